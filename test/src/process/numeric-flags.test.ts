@@ -24,6 +24,7 @@ const restricted: Readonly<Record<string, readonly string[]>> = {
   "quota-backend-bytes": ["0", "-1", "33554433", ...beyond32Bits],
   "max-request-bytes": ["1001", ...beyond32Bits, "18446744073709551615"],
   "max-txn-ops": ["1", "3", ...beyond32Bits],
+  "target-voters": ["0", "4294967295"],
   "min-voters": ["1", "3", "2147483648", "4294967295"],
   // Any other value needs --join.
   "bootstrap-expect": ["0"],

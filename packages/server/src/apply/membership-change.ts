@@ -17,6 +17,7 @@ import { assert } from "../lib/assert.ts";
 import {
   decodeConfigChangeContext,
   decodeGenerationChange,
+  decodeRemovalCause,
   decodeWitnessChange,
   type Generation,
   type MembershipChange,
@@ -58,7 +59,10 @@ export function decodeCommittedChange(entry: Entry): CommittedChange {
 }
 
 function meaningOf({ type, nodeId, context }: ConfChange): { change: MembershipChange; legacy: boolean } {
-  if (type === ConfChangeType.removeNode) return { change: { type: "remove", id: nodeId }, legacy: false };
+  if (type === ConfChangeType.removeNode) {
+    const cause = decodeRemovalCause(context);
+    return { change: { type: "remove", id: nodeId, ...(cause && { cause }) }, legacy: false };
+  }
   const decoded = decodeConfigChangeContext(context, nodeId);
   if (!decoded.ok) throw new Error(`membership change of ${nodeId.toString(16)}: ${decoded.error}`);
   const { member, isPromote, legacy } = decoded.value;

@@ -6,6 +6,7 @@
  */
 import { encodeExtension, type Setting } from "../apply/index.ts";
 import { jsonResponse, type PeerAuth } from "../joining/index.ts";
+import { assert } from "../lib/assert.ts";
 import {
   type AutopilotSettings,
   type Member,
@@ -131,7 +132,8 @@ export class Autopilot implements Service {
   }
 
   #runAfter(pauseMs: number): void {
-    const survey = this.#survey!;
+    const survey = this.#survey;
+    assert(survey !== undefined, "rounds run only on the leader");
     this.#pause?.cancel();
     this.#pause = this.#member.ports.clock.setTimer(pauseMs, () => {
       this.#pause = undefined;
@@ -152,6 +154,7 @@ export class Autopilot implements Service {
     // A transfer that an operator or a shutdown has begun goes first.
     const action = isCurrent && this.#member.raftStatus().transferee === 0n ? decide(health) : undefined;
     if (action === undefined) return isIdle(health) ? pausesMs.idle : pausesMs.active;
+    assert(this.#pause === undefined, "no other round is scheduled during an action");
     const { type, reason } = action;
     // The outcome is recorded below, but this member may not live to see it.
     ports.log.info("starting an automatic action", { action: type, reason });
@@ -167,18 +170,29 @@ export class Autopilot implements Service {
     for (const id of this.#failedTransfers.keys()) if (membership.isRemoved(id)) this.#failedTransfers.delete(id);
     const members = survey.observe(this.#report()).map((observed) => ({
       ...observed,
+      isGo: this.#cluster.network.releaseOf(observed.id)?.isOurs === false,
       isLeaving: this.#leavingMs.has(observed.id),
       failedTransfers: this.#failedTransfers.get(observed.id) ?? 0,
     }));
     const refusal = this.#member.refusalOfExtension(this.#stored.kind)?.message;
     const { settings } = this;
     const { isLeaderPinned } = survey;
-    const health = { leaderId: memberId, members, settings, canStoreSettings: refusal === undefined, isLeaderPinned };
+    const health = {
+      leaderId: memberId,
+      members,
+      settings,
+      expectedVoters: this.#member.options.expectedVoters,
+      canStoreSettings: refusal === undefined,
+      isLeaderPinned,
+    };
     const obstacle = pendingSettings(health) === undefined ? undefined : refusal;
     if (obstacle !== undefined && obstacle !== this.#lastRefusal)
-      ports.log.warn("--dead-member-timeout and --slow-disk-timeout are off until all members support them", {
-        error: obstacle,
-      });
+      ports.log.warn(
+        "--target-voters, --dead-member-timeout and --slow-disk-timeout are off until all members support them",
+        {
+          error: obstacle,
+        },
+      );
     this.#lastRefusal = obstacle;
     return health;
   }
@@ -190,7 +204,8 @@ export class Autopilot implements Service {
       return new Promise((resolve) => this.#member.proposeWhileLeading("extension", request, resolve));
     }
     if (action.type !== "transfer-leadership") {
-      const outcome = await changes[action.type](action.id, { isAutomatic: true });
+      const cause = action.type === "remove" ? action.cause : undefined;
+      const outcome = await changes[action.type](action.id, { isAutomatic: true, cause });
       return outcome instanceof Error ? outcome : undefined;
     }
     const error = await leadership.moveTo(action.id, { isAutomatic: true });

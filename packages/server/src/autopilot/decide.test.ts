@@ -47,8 +47,26 @@ test("a cluster that asked for nothing is left alone, whatever its state", () =>
 test("a joined learner is promoted after 5 s of health, if a majority is healthy", () => {
   assert.equal(decided([{}, { ...joined, healthyMs: 4_999 }]), "nothing");
   assert.equal(decided([{}, { ...joined, healthyMs: 5_000 }]), "promote 2");
-  assert.equal(decided([{}, {}, down, joined]), "promote 4");
+  assert.equal(decided([{}, {}, { healthyMs: undefined }, joined]), "promote 4");
   assert.equal(decided([{}, down, joined]), "nothing");
+});
+
+test("at the target size, a learner takes the place of a voter that was unreachable for 20 s", () => {
+  assert.equal(decided([{}, {}, { ...down, unreachableMs: 19_999 }, joined]), "nothing");
+  assert.equal(decided([{}, {}, { ...down, unreachableMs: 20_000 }, joined]), "remove 3");
+  assert.equal(decided([{}, {}, { ...dead, isGo: true }, joined]), "promote 4");
+  assert.equal(decided([{}, {}, dead, joined], { expectedVoters: 5 }), "promote 4");
+  assert.equal(decided([{}, {}, {}, joined]), "promote 4");
+});
+
+test("with --target-voters, further learners stand by, and only dead voters beyond the target are removed", () => {
+  const settings = { ...defaultSettings, targetVoters: 3 };
+  assert.equal(decided([{}, {}, joined], { settings }), "promote 3");
+  assert.equal(decided([{}, {}, {}, joined], { settings }), "nothing");
+  assert.equal(decided([{}, {}, dead, joined], { settings }), "remove 3");
+  assert.equal(decided([{}, {}, dead], { settings }), "nothing");
+  assert.equal(decided([{}, {}, {}, down], { settings }), "nothing");
+  assert.equal(decided([{}, {}, {}, dead], { settings }), "remove 4");
 });
 
 test("a dead member is removed after the timeout, never below the minimum or without a healthy majority", () => {
@@ -136,7 +154,8 @@ test("no action costs the healthy voters their majority, or goes to an unhealthy
     if (action.type === "remove" && target.isLearner) return;
     const voters = cluster.members.filter((one) => (one === target ? action.type !== "remove" : !one.isLearner));
     assert.ok(2 * voters.filter(({ healthyMs }) => healthyMs !== undefined).length > voters.length);
-    if (action.type === "remove" && !target.isLeaving) assert.ok(voters.length >= minVoters);
+    const hasSuccessor = cluster.members.some(({ wantsPromotion, healthyMs = 0 }) => wantsPromotion && healthyMs > 0);
+    if (action.type === "remove" && !target.isLeaving) assert.ok(voters.length + Number(hasSuccessor) >= minVoters);
   });
   fc.assert(property, { numRuns: 2_000 });
 });

@@ -4,7 +4,9 @@
  * Invariants: after a membership change, the healthy voters are a majority of the new voters. Unless a member asked to leave,
  * nothing happens without a healthy majority of the current voters. A witness is never counted.
  */
+import { assert } from "../lib/assert.ts";
 import type { AutopilotSettings } from "../member/index.ts";
+import type { RemovalCause } from "../membership/index.ts";
 import { defaultSettings, isSameSettings, periods } from "./settings.ts";
 
 /** The health of one member, as the leader has observed it during its current term. */
@@ -19,6 +21,8 @@ export interface MemberHealth {
   readonly unreachableMs: number;
   readonly priority: number;
   readonly wantsPromotion: boolean;
+  /** Set for a Go member, which cannot join again by itself. */
+  readonly isGo?: boolean;
   /** Whether its removal has been requested. */
   readonly isLeaving: boolean;
   /** The settings in its flags; undefined if it did not report them. */
@@ -37,6 +41,8 @@ export interface ClusterHealth {
   readonly members: readonly MemberHealth[];
   /** The settings as the cluster has stored them. */
   readonly settings: AutopilotSettings;
+  /** The size that the cluster was started with, if the leader knows it. */
+  readonly expectedVoters?: number | undefined;
   /** Whether every member can apply a change of the settings. */
   readonly canStoreSettings: boolean;
   /** Whether an operator chose this leader within `periods.moveLeaderMs`. */
@@ -45,7 +51,8 @@ export interface ClusterHealth {
 
 /** One change of the cluster, with the reason for the log and the audit log. */
 export type Action =
-  | { readonly type: "promote" | "remove" | "transfer-leadership"; readonly id: bigint; readonly reason: string }
+  | { readonly type: "remove"; readonly id: bigint; readonly cause: RemovalCause; readonly reason: string }
+  | { readonly type: "promote" | "transfer-leadership"; readonly id: bigint; readonly reason: string }
   | { readonly type: "store-settings"; readonly settings: AutopilotSettings; readonly reason: string };
 
 /** Leadership leaves a disk that is this slow. */
@@ -57,6 +64,30 @@ const failedTransfersFree = 2;
 
 /** Returns the one action to take now, if any. Call it again only after that action has been applied or has failed. */
 export function decide(cluster: ClusterHealth): Action | undefined {
+  const action = choose(cluster);
+  if (action !== undefined) assertSafe(action, cluster);
+  return action;
+}
+
+function assertSafe(action: Action, cluster: ClusterHealth): void {
+  if (action.type === "store-settings") return;
+
+  const target = cluster.members.find(({ id }) => id === action.id);
+  assert(target !== undefined && target.id !== cluster.leaderId, "an action concerns a member other than the leader");
+
+  const others = votersOf(cluster).filter((voter) => voter !== target);
+  if (action.type === "remove") {
+    assert(target.isLeaving || target.unreachableMs > 0, "a reachable member is removed only on request");
+    assert(target.isLearner || hasHealthyMajority(others), "a removal leaves a healthy majority");
+    return;
+  }
+
+  assert(isHealthy(target), "only a healthy member gets a vote or the leadership");
+  assert(target.isLearner === (action.type === "promote"), "learners are promoted, and voters lead");
+  assert(hasHealthyMajority([...others, target]), "a promotion or a transfer leaves a healthy majority");
+}
+
+function choose(cluster: ClusterHealth): Action | undefined {
   const departure = leave(cluster);
   if (departure !== undefined || !hasHealthyMajority(votersOf(cluster))) return departure;
   const agreed = pendingSettings(cluster);
@@ -64,7 +95,7 @@ export function decide(cluster: ClusterHealth): Action | undefined {
     return { type: "store-settings", settings: agreed, reason: "all responding voters have these flags" };
   // Stored settings that no member has any more must not cause an action.
   const current = agreed === undefined ? cluster : { ...cluster, settings: defaultSettings };
-  return promote(current) ?? removeDead(current) ?? moveLeadership(current);
+  return promote(current) ?? removeSurplus(current) ?? removeDead(current) ?? moveLeadership(current);
 }
 
 /** Returns the settings in the flags of all voters that report any, if they agree and are not stored yet. */
@@ -94,19 +125,31 @@ function leave(cluster: ClusterHealth): Action | undefined {
   const next = leaving
     .sort((left, right) => Number(isHealthy(left)) - Number(isHealthy(right)))
     .find((member) => member.isLearner || hasHealthyMajority(voters.filter((voter) => voter !== member)));
-  if (next !== undefined) return { type: "remove", id: next.id, reason: "it was asked to leave" };
+  if (next !== undefined) return { type: "remove", id: next.id, cause: "leave", reason: "it was asked to leave" };
   if (!leaderOf(cluster).isLeaving || !hasHealthyMajority(voters.filter(({ id }) => id !== cluster.leaderId)))
     return undefined;
   return transfer(successorsOf(cluster), () => "the leader was asked to leave");
 }
 
-/** The caller has checked for a healthy majority, and one more healthy voter keeps it. */
-function promote({ members }: ClusterHealth): Action | undefined {
-  const learner = members.find(
+/**
+ * Promotes a learner. At the target size, an unreachable voter goes first, or dead voters would pile up until they are half of all.
+ * The caller has checked for a healthy majority, which both steps keep.
+ */
+function promote(cluster: ClusterHealth): Action | undefined {
+  const learner = cluster.members.find(
     (member) =>
       member.isLearner && member.wantsPromotion && !member.isLeaving && isHealthyFor(member, periods.promotionMs),
   );
   if (learner === undefined) return undefined;
+
+  const { targetVoters, minVoters } = cluster.settings;
+  const voters = votersOf(cluster);
+  if (voters.length >= (targetVoters ?? Math.max(minVoters, cluster.expectedVoters ?? 0))) {
+    const absent = longestUnreachable(voters.filter(({ isGo }) => isGo !== true));
+    if (absent !== undefined) return swapOut(absent, "a learner is ready to take its place");
+    if (targetVoters !== undefined) return undefined;
+  }
+
   return {
     type: "promote",
     id: learner.id,
@@ -114,16 +157,40 @@ function promote({ members }: ClusterHealth): Action | undefined {
   };
 }
 
+function removeSurplus(cluster: ClusterHealth): Action | undefined {
+  const { targetVoters } = cluster.settings;
+  const voters = votersOf(cluster);
+  if (targetVoters === undefined || voters.length <= targetVoters) return undefined;
+
+  const absent = longestUnreachable(voters);
+  return absent && swapOut(absent, `--target-voters is ${targetVoters}`);
+}
+
+/** Removes a voter that the cluster can do without, unless it may only be restarting. */
+function swapOut({ id, unreachableMs }: MemberHealth, why: string): Action | undefined {
+  if (unreachableMs < periods.swapMs) return undefined;
+
+  return {
+    type: "remove",
+    id,
+    cause: "automatic",
+    reason: `it has been unreachable for ${seconds(unreachableMs)}; ${why}`,
+  };
+}
+
+function longestUnreachable(members: readonly MemberHealth[]): MemberHealth | undefined {
+  const unreachable = members.filter(({ unreachableMs }) => unreachableMs > 0);
+  return unreachable.sort((left, right) => right.unreachableMs - left.unreachableMs)[0];
+}
+
 function removeDead(cluster: ClusterHealth): Action | undefined {
   const { deadMemberMs, minVoters } = cluster.settings;
   if (deadMemberMs === 0) return undefined;
   const hasSpareVoter = votersOf(cluster).length > minVoters;
-  const [dead] = cluster.members
-    .filter(({ unreachableMs, isLearner }) => unreachableMs >= deadMemberMs && (isLearner || hasSpareVoter))
-    .sort((left, right) => right.unreachableMs - left.unreachableMs);
-  if (dead === undefined) return undefined;
+  const dead = longestUnreachable(cluster.members.filter(({ isLearner }) => isLearner || hasSpareVoter));
+  if (dead === undefined || dead.unreachableMs < deadMemberMs) return undefined;
   const reason = `it has been unreachable for ${seconds(dead.unreachableMs)}; --dead-member-timeout is ${seconds(deadMemberMs)}`;
-  return { type: "remove", id: dead.id, reason };
+  return { type: "remove", id: dead.id, cause: "automatic", reason };
 }
 
 function moveLeadership(cluster: ClusterHealth): Action | undefined {
@@ -182,7 +249,9 @@ function votersOf({ members }: ClusterHealth): MemberHealth[] {
 }
 
 function leaderOf({ members, leaderId }: ClusterHealth): MemberHealth {
-  return members.find(({ id }) => id === leaderId)!;
+  const leader = members.find(({ id }) => id === leaderId);
+  assert(leader !== undefined, "the leader is in the member list");
+  return leader;
 }
 
 function seconds(durationMs: number): string {

@@ -7,7 +7,7 @@
 
 import { fieldsOf, json, jsonResponse, type PeerAuth, textsOf } from "../joining/index.ts";
 import { waitMs } from "../lib/wait.ts";
-import { catchUp, type Member } from "../member/index.ts";
+import { confirmLeadership, type Member } from "../member/index.ts";
 import type { Clock, Logger, PeerClient, PeerResponse } from "../ports/index.ts";
 
 /** The peer endpoint that takes requests to leave. */
@@ -39,7 +39,7 @@ export async function answerLeave(server: LeaveServer, body: Uint8Array): Promis
   if (names.length === 0 || names.includes(""))
     return jsonResponse(statuses.malformed, { message: "give the name or peer URL of each member that is to leave" });
   // Only a leader with a quorum knows that a name is not that of a member.
-  if (!member.isLeader || (await catchUp(member)) !== undefined || !member.isLeader) {
+  if (!(await confirmLeadership(member))) {
     const leaderUrls = membership.member(member.leaderId)?.peerUrls ?? [];
     return jsonResponse(statuses.notLeader, { message: "no leader with a quorum has responded", leaderUrls });
   }

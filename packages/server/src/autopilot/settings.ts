@@ -11,6 +11,8 @@ export const defaultPriority = 1;
 export const periods = {
   /** A learner must be healthy for this long before it is promoted. */
   promotionMs: 5_000,
+  /** A voter must be unreachable for this long before a learner takes its place. */
+  swapMs: 20_000,
   /** A member must be healthy for this long before it is given leadership. */
   leadershipMs: 15_000,
   /** The limit of that period for a member that keeps losing the leadership it was given. */
@@ -24,15 +26,17 @@ export function isSameSettings(left: AutopilotSettings, right: AutopilotSettings
   return (
     left.deadMemberMs === right.deadMemberMs &&
     left.minVoters === right.minVoters &&
+    left.targetVoters === right.targetVoters &&
     left.slowDiskMs === right.slowDiskMs
   );
 }
 
 /** Returns the settings in a parsed JSON value; undefined if one is missing or invalid. */
 export function settingsOf(value: unknown): AutopilotSettings | undefined {
-  const { deadMemberMs, minVoters, slowDiskMs } = (value ?? {}) as Record<string, unknown>;
+  const { deadMemberMs, minVoters, slowDiskMs, targetVoters } = (value ?? {}) as Record<string, unknown>;
   const isValid = isAmount(deadMemberMs) && isAmount(minVoters) && isAmount(slowDiskMs);
-  return isValid ? { deadMemberMs, minVoters, slowDiskMs } : undefined;
+  const target = isAmount(targetVoters) && targetVoters > 0 ? { targetVoters } : {};
+  return isValid ? { deadMemberMs, minVoters, slowDiskMs, ...target } : undefined;
 }
 
 /** Returns whether a parsed JSON value is a finite number that is not negative. */

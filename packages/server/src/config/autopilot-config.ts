@@ -15,7 +15,15 @@ export function readAutopilot(settings: Settings): Parsed<Pick<ServerConfig, "le
   if (!slowDiskMs.ok) return slowDiskMs;
   const minVoters = settings.number("min-voters");
   if (minVoters < 1) return { ok: false, error: "--min-voters must be at least 1" };
-  const autopilot = { deadMemberMs: deadMemberMs.value, minVoters, slowDiskMs: slowDiskMs.value };
+  const targetVoters = settings.number("target-voters");
+  if (targetVoters > 0 && targetVoters < minVoters)
+    return { ok: false, error: `--target-voters ${targetVoters} is below --min-voters ${minVoters}` };
+  const autopilot = {
+    deadMemberMs: deadMemberMs.value,
+    minVoters,
+    slowDiskMs: slowDiskMs.value,
+    ...(targetVoters > 0 && { targetVoters }),
+  };
   return { ok: true, value: { leaderPriority: settings.number("leader-priority"), autopilot } };
 }
 

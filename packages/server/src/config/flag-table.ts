@@ -246,7 +246,7 @@ const clustering: FlagGroup = {
       "initial-cluster-token",
       "text",
       "etcd-cluster",
-      "Token that makes the cluster ID unique at bootstrap, even if another cluster has the same URLs.",
+      "Token that makes the cluster ID unique at bootstrap, even if another cluster has the same URLs. With --join, the name of the cluster.",
     ),
     row(
       "advertise-client-urls",
@@ -377,6 +377,12 @@ const clustering: FlagGroup = {
       "text",
       "off",
       "Remove a member that has been unreachable for this long, such as 10m. Set it alike on all members.",
+    ),
+    row(
+      "target-voters",
+      "uint32",
+      "0",
+      "Number of voters to keep; further members with --join stay learners until a voter fails. 0 sets no limit. Set it alike on all members.",
     ),
     row(
       "min-voters",

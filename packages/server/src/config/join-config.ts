@@ -17,9 +17,11 @@ export function readJoin(settings: Settings, warn: (line: string) => void): Pars
   if (conflict !== undefined) return refuse(`--join cannot be used with ${conflict}`);
   const unusable = urls.find((url) => !canConnectTo(url));
   if (unusable !== undefined) return refuse(`--join takes peer URLs, and cannot connect to ${unusable.text}`);
-  if (bootstrapExpect > urls.length + 1)
+  // One DNS name may stand for all members.
+  const isOneName = urls.length === 1 && urls.every(({ host }) => /^[^:]*[a-z][^:]*$/i.test(host));
+  if (bootstrapExpect > urls.length + 1 && !isOneName)
     return refuse(`--bootstrap-expect ${bootstrapExpect} needs the peer URLs of all initial members in --join`);
-  for (const name of ["initial-cluster", "initial-cluster-state", "initial-cluster-token"])
+  for (const name of ["initial-cluster", "initial-cluster-state"])
     if (settings.isSet(name)) warn(`--${name} has no effect with --join`);
   return { ok: true, value: { urls: urls.map(({ text }) => text), bootstrapExpect } };
 }

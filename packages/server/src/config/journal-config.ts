@@ -21,6 +21,7 @@ const raftOnly = [
   "leader-priority",
   "dead-member-timeout",
   "min-voters",
+  "target-voters",
   "slow-disk-timeout",
 ];
 

@@ -11,9 +11,11 @@ function response(id: string, fields: Partial<PeerStatus> = {}): StatusResponse 
   return { url: `http://${id}:2380`, status, hasResponded: true };
 }
 
+const alone = { self: participant("a"), bootstrapExpect: 3, hasOldData: false, clusterName: "", callers: [] };
+
 function kindOf(last: StatusResponse, view: Partial<StartView> = {}): string {
   const responses = [response("b"), last];
-  return decideStart({ self: participant("a"), bootstrapExpect: 3, hasOldData: false, responses, ...view }).kind;
+  return decideStart({ ...alone, responses, ...view }).kind;
 }
 
 test("only the member with the lowest name bootstraps", () => {
@@ -39,4 +41,21 @@ test("a member joins only if the listed peers name one cluster, and only under a
   assert.equal(kindOf(response("c", { ...leader, hasRequesterServed: true })), "newId");
   const responses = [response("b", { state: "member", clusterId: "2" }), response("c", leader)];
   assert.equal(kindOf(response("c"), { responses }), "wait");
+});
+
+test("members with different cluster names do not bootstrap together", () => {
+  assert.equal(kindOf(response("c", { clusterName: "production" }), { clusterName: "staging" }), "wait");
+  assert.equal(kindOf(response("c", { clusterName: "staging" }), { clusterName: "staging" }), "bootstrap");
+});
+
+test("a call from a member blocks the bootstrap, unless that member is empty by now", () => {
+  const calledBy = (id: string) => ({ callers: [{ ...participant(id), clusterId: "1" }] });
+  assert.equal(kindOf(response("c"), { callers: undefined }), "wait");
+  assert.equal(kindOf(response("c"), calledBy("d")), "called");
+  assert.equal(kindOf(response("c"), calledBy("b")), "bootstrap");
+});
+
+test("the join request goes to the leader's own URL, and not through a load balancer", () => {
+  const balanced = { ...response("c", { state: "member", clusterId: "1", isLeader: true }), url: "http://all:2380" };
+  assert.deepEqual(decideStart({ ...alone, responses: [balanced] }), { kind: "join", leaderUrl: "http://c:2380" });
 });

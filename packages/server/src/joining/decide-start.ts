@@ -5,7 +5,10 @@
  * listed peer has reported that it saw exactly the same IDs, all empty. IDs are random and never survive a lost disk, so no report
  * from before a wipe can count. docs/adr/0029-joining.md has the argument.
  */
+
+import { assert } from "../lib/assert.ts";
 import { compareText, computeClusterId, formatId, parseId } from "../membership/index.ts";
+import type { Caller } from "./callers.ts";
 import { hasSameItems, type Participant, type PeerStatus, type Placement, type StatusResponse } from "./protocol.ts";
 
 /** The next step of a member without data. */
@@ -13,6 +16,7 @@ export type StartDecision =
   | { readonly kind: "bootstrap"; readonly placement: Placement; readonly reason: string }
   | { readonly kind: "join"; readonly leaderUrl: string }
   | { readonly kind: "newId" }
+  | { readonly kind: "called"; readonly caller: Caller }
   | { readonly kind: "wait"; readonly reason: string; readonly emptyIds?: readonly string[] };
 
 /** A member without data, and the responses of its peers. */
@@ -23,6 +27,10 @@ export interface StartView {
   /** Whether the data directory holds the data of a removed member. */
   readonly hasOldData: boolean;
   readonly responses: readonly StatusResponse[];
+  /** The cluster name in this member's flags, or an empty one. */
+  readonly clusterName: string;
+  /** The members that dial this one; undefined until all have had time to. */
+  readonly callers: readonly Caller[] | undefined;
 }
 
 const wait = (reason: string): StartDecision => ({ kind: "wait", reason });
@@ -38,16 +46,29 @@ export function decideStart(view: StartView): StartDecision {
   if (members.some((status) => status.hasRequesterServed || status.isRequesterRemoved)) return { kind: "newId" };
   const initial = members.find(({ initialMembers }) => initialMembers.some(({ id }) => id === self.id));
   if (initial !== undefined) {
-    const placement = { clusterId: first.clusterId, members: initial.initialMembers, isBootstrap: true };
+    const { clusterId, clusterName } = initial;
+    const placement = {
+      clusterId,
+      ...(clusterName && { clusterName }),
+      members: initial.initialMembers,
+      isBootstrap: true,
+    };
     return { kind: "bootstrap", placement, reason: `${initial.self?.name} has bootstrapped it with this member` };
   }
   const leader = responses.find(({ status }) => status?.isLeader);
-  if (leader !== undefined) return { kind: "join", leaderUrl: leader.url };
+  if (leader !== undefined) return { kind: "join", leaderUrl: directUrlOf(leader) };
   const failures = responses.flatMap(({ url, error }) => (error === undefined ? [] : `${url}: ${error}`));
   return wait([`cluster ${first.clusterId} has no reachable leader`, ...failures].join("; "));
 }
 
-function decideBootstrap({ self, bootstrapExpect, hasOldData, responses }: StartView): StartDecision {
+/** Returns a URL of the responder itself: a load balancer or a shared name may lead to another member next time. */
+function directUrlOf({ url, status }: StatusResponse): string {
+  const advertised = status?.self?.peerUrls ?? [];
+  return advertised.includes(url) ? url : (advertised[0] ?? url);
+}
+
+function decideBootstrap(view: StartView): StartDecision {
+  const { self, bootstrapExpect, hasOldData, responses, callers } = view;
   const obstacles = responses.flatMap(({ url, status, error }) => {
     if (status?.state === "empty" && status.self !== undefined) return [];
     return status === undefined ? `${url} cannot be asked: ${error}` : `${url} has data`;
@@ -55,16 +76,34 @@ function decideBootstrap({ self, bootstrapExpect, hasOldData, responses }: Start
   if (obstacles.length > 0) return wait(obstacles.join("; "));
   if (bootstrapExpect === 0) return wait("no listed peer is a member of a cluster, and --bootstrap-expect is not set");
   if (hasOldData) return wait("no listed peer is a member of a cluster, and this member has the data of a removed one");
+
   const peers = responses.map(({ status }) => status!).filter((status) => status.self!.id !== self.id);
   const byId = new Map([self, ...peers.map((status) => status.self!)].map((one) => [one.id, one]));
   const members = [...byId.values()].sort((left, right) => compareText(left.id, right.id));
+
+  // Until this member reports `emptyIds`, no other one can bootstrap with it. A caller that is empty by now has lost its disk too.
+  if (callers === undefined) return wait("listening for calls from an existing cluster");
+  const emptyUrls = members.flatMap(({ peerUrls }) => peerUrls);
+  const caller = callers.find(({ peerUrls }) => !peerUrls.some((url) => emptyUrls.includes(url)));
+  if (caller !== undefined) return { kind: "called", caller };
+
+  const names = new Set([view.clusterName, ...peers.map((peer) => peer.clusterName)].filter((name) => name !== ""));
+  if (names.size > 1) return wait(`the listed peers differ in --initial-cluster-token: ${[...names].join(", ")}`);
+  const [clusterName] = names;
+
   const emptyIds = members.map(({ id }) => id);
   const reason = disagreement({ members, peers, bootstrapExpect });
   if (reason !== undefined) return { kind: "wait", reason, emptyIds };
   const [lowest] = members.map(({ name }) => name).sort(compareText);
   if (lowest !== self.name) return { kind: "wait", reason: `${lowest} will bootstrap the cluster`, emptyIds };
+
+  assert(members.length >= bootstrapExpect, "a cluster is bootstrapped with all expected members");
+  assert(
+    peers.every(({ state }) => state === "empty"),
+    "no listed peer has data at a bootstrap",
+  );
   const clusterId = formatId(computeClusterId(emptyIds.map((id) => parseId(id)!)));
-  const placement = { clusterId, members, isBootstrap: true };
+  const placement = { clusterId, ...(clusterName && { clusterName }), members, isBootstrap: true };
   return { kind: "bootstrap", placement, reason: `all ${members.length} listed members are empty` };
 }
 

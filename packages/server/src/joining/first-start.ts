@@ -1,7 +1,11 @@
 /** The first start of a member with `--join`: polls the listed peers until it can bootstrap with them or join their cluster. */
+
+import { assert } from "../lib/assert.ts";
 import { waitMs } from "../lib/wait.ts";
 import type { MemberOptions, MemberPorts } from "../member/index.ts";
 import { formatId } from "../membership/index.ts";
+import type { Callers } from "./callers.ts";
+import { clusterNameOf } from "./cluster-name.ts";
 import { decideStart } from "./decide-start.ts";
 import { type JoinIntent, readIntent, writeIntent } from "./join-intent.ts";
 import { hasOldData } from "./old-data.ts";
@@ -19,12 +23,23 @@ import {
   statusOf,
   surveyPeers,
 } from "./protocol.ts";
+import type { Waiting } from "./waiting.ts";
 
 /** The values of `--join` and `--bootstrap-expect`. */
 export interface JoinConfig {
   readonly urls: readonly string[];
   /** 0 if this member never bootstraps a cluster. */
   readonly bootstrapExpect: number;
+  /** The size of the StatefulSet, for one of its pods. Such a member left only because of a scale-down, and so may join again. */
+  readonly replicas?: number;
+}
+
+interface FirstStartParts {
+  readonly options: MemberOptions;
+  readonly join: JoinConfig;
+  readonly auth: PeerAuth;
+  readonly callers: Callers;
+  readonly waiting: Waiting;
 }
 
 /** Returns the pause after a round of requests: short at first, when peers are usually starting too. */
@@ -42,13 +57,17 @@ export class FirstStart {
   readonly #options: MemberOptions;
   readonly #join: JoinConfig;
   readonly #auth: PeerAuth;
+  readonly #callers: Callers;
+  readonly #waiting: Waiting;
   #loggedReason = "";
 
-  constructor(ports: MemberPorts, settings: { options: MemberOptions; join: JoinConfig; auth: PeerAuth }) {
+  constructor(ports: MemberPorts, settings: FirstStartParts) {
     this.#ports = ports;
     this.#options = settings.options;
     this.#join = settings.join;
     this.#auth = settings.auth;
+    this.#callers = settings.callers;
+    this.#waiting = settings.waiting;
   }
 
   /** Waits without a limit, and returns a durable intent that has a placement. Rejects if the cluster refuses this member. */
@@ -61,10 +80,20 @@ export class FirstStart {
     if (resumed?.placement !== undefined) return resumed;
     let self = resumed?.self ?? (await this.#chooseId());
     const state = (await hasOldData(disk, dataDir)) ? "removed" : "empty";
-    this.status = statusOf({ state, self, bootstrapExpect: this.#join.bootstrapExpect });
+    this.status = statusOf({
+      state,
+      self,
+      clusterName: clusterNameOf(this.#options),
+      bootstrapExpect: this.#join.bootstrapExpect,
+    });
     for (let round = 0; ; round++) {
       const outcome = await this.#round(self);
       if (typeof outcome === "object") {
+        assert(
+          outcome.members.some(({ id }) => id === self.id),
+          "a placement includes the new member",
+        );
+        await this.#waiting.clear();
         this.status = undefined;
         await writeIntent(disk, this.#options, { self, placement: outcome });
         return { self, placement: outcome };
@@ -90,11 +119,27 @@ export class FirstStart {
     const { bootstrapExpect } = this.#join;
     const urls = this.#join.urls.filter((url) => !self.peerUrls.includes(url));
     const responses = await surveyPeers(peerClient, { urls, requester: { id: self.id } });
-    const decision = decideStart({ self, bootstrapExpect, hasOldData: this.status!.state === "removed", responses });
+    const callers = this.#callers.hasListened ? this.#callers.recent : undefined;
+    const decision = decideStart({
+      self,
+      callers,
+      clusterName: clusterNameOf(this.#options),
+      bootstrapExpect,
+      hasOldData: this.status!.state === "removed",
+      responses,
+    });
     this.status = { ...this.status!, emptyIds: (decision.kind === "wait" && decision.emptyIds) || [] };
     switch (decision.kind) {
       case "wait":
         return this.#waits(decision.reason);
+      case "called": {
+        // The call is not authenticated, so this member does not send its join token there.
+        const { clusterId, peerUrls } = decision.caller;
+        return this.#needsOperator(
+          "second-cluster",
+          `this member has no data, but cluster ${clusterId} dials it: mount its volume, or add ${peerUrls[0]} to --join`,
+        );
+      }
       case "newId":
         return "newId";
       case "join":
@@ -110,7 +155,7 @@ export class FirstStart {
 
   async #register(self: Participant, leaderUrl: string): Promise<Placement | "newId" | undefined> {
     const { peerClient, log } = this.#ports;
-    const body = json({ self, token: await this.#auth.token() });
+    const body = json({ self, clusterName: clusterNameOf(this.#options), token: await this.#auth.token() });
     const response = await peerClient
       .ask(leaderUrl, { method: "POST", path: joinPaths.join, body })
       .catch((error: Error) => error);
@@ -118,18 +163,25 @@ export class FirstStart {
     const { status } = response;
     const fields = fieldsOf(response.body);
     const placement = status === joinStatuses.ok ? decodePlacement(fields) : undefined;
-    if (placement !== undefined) {
+    if (placement?.members.some(({ id }) => id === self.id)) {
       log.info("joining a cluster as a learner", { "cluster-id": placement.clusterId, "local-member-id": self.id });
       return placement;
     }
     if (status === joinStatuses.idUsed) return "newId";
     const reason = typeof fields["error"] === "string" ? fields["error"] : `HTTP ${status}`;
+    if (status === joinStatuses.otherCluster) return this.#needsOperator("cluster-name", reason);
     if (status === joinStatuses.refused || status === joinStatuses.duplicate || status === joinStatuses.malformed)
       throw new Error(`${leaderUrl} refused the join request: ${reason}`);
     return this.#waits(reason);
   }
 
-  #waits(reason: string): undefined {
+  async #needsOperator(code: string, reason: string): Promise<undefined> {
+    await this.#waiting.set({ code, reason, command: "", loses: "" });
+    return undefined;
+  }
+
+  async #waits(reason: string): Promise<undefined> {
+    await this.#waiting.clear();
     if (reason !== this.#loggedReason) this.#ports.log.warn("waiting to join a cluster", { reason });
     this.#loggedReason = reason;
     return undefined;

@@ -5,7 +5,7 @@
 import { assert } from "../lib/assert.ts";
 import { waitMs } from "../lib/wait.ts";
 import {
-  catchUp,
+  confirmLeadership,
   type Identity,
   type Member,
   type MemberCallbacks,
@@ -17,7 +17,17 @@ import {
   whenFree,
 } from "../member/index.ts";
 import { formatId, parseId } from "../membership/index.ts";
-import type { PeerClient, PeerGuard, PeerIdentity, PeerNetwork, PeerRequest, PeerResponse } from "../ports/index.ts";
+import type {
+  LinkHeaders,
+  PeerClient,
+  PeerGuard,
+  PeerIdentity,
+  PeerNetwork,
+  PeerRequest,
+  PeerResponse,
+} from "../ports/index.ts";
+import { Callers } from "./callers.ts";
+import { clusterNameOf } from "./cluster-name.ts";
 import { FirstStart, type JoinConfig, pauseMsAfter } from "./first-start.ts";
 import { type JoinIntent, readIntent, writeIntent } from "./join-intent.ts";
 import { isCopyOf, watchMembership } from "./membership-watch.ts";
@@ -30,8 +40,8 @@ import {
   joinStatuses,
   jsonResponse,
   memberOf,
-  type Participant,
   type PeerStatus,
+  type Placement,
   type Requester,
   type StatusResponse,
   statusOf,
@@ -77,6 +87,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   readonly #start: StartMember<Ports, Started>;
   readonly #options: JoiningOptions;
   readonly #auth: PeerAuth;
+  readonly #callers: Callers;
   /** Actions taken before there was a member and an audit log. */
   readonly #earlyActions: { readonly action: string; readonly reason: string }[] = [];
   #firstStart: FirstStart | undefined;
@@ -88,10 +99,16 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
   constructor(start: StartMember<Ports, Started>, { ports, options }: { ports: Ports; options: JoiningOptions }) {
     this.waiting = new Waiting(ports.log);
+    this.#callers = new Callers(ports.clock);
     this.#start = start;
     this.#ports = ports;
     this.#options = options;
     this.#auth = new PeerAuth(ports.disk, options.peerAuth);
+  }
+
+  /** Notes the sender of a stream request. Call it for each one, also before the member runs. */
+  heard(headers: LinkHeaders): void {
+    this.#callers.heard(headers);
   }
 
   /** Handles a POST request of a peer. Returns undefined if its path is not one of joining. */
@@ -121,7 +138,8 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   /** Begins to accept joins and to watch the membership. Call it once the audit log observes the member. */
   run(member: Member, onRemoved: () => void): void {
     const { peerClient: client } = this.#ports;
-    this.#running = { member, registrar: new Registrar(member, { client, auth: this.#auth }) };
+    const clusterName = this.#intent?.placement?.clusterName;
+    this.#running = { member, registrar: new Registrar(member, { client, auth: this.#auth, clusterName }) };
     for (const action of this.#earlyActions) recordAction(member, { ...action, memberId: member.memberId });
     const endRecovering = () => {
       if (member.leaderId !== 0n) this.#isRecovering = false;
@@ -201,6 +219,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const options = {
       ...this.#options,
       forceNewCluster: forceNewCluster === true || this.#isRecovering,
+      expectedVoters: join?.replicas ?? join?.bootstrapExpect,
       wantsPromotion: join !== undefined,
     };
     const openNetwork = (self: PeerIdentity) => {
@@ -215,7 +234,13 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   }
 
   async #create(join: JoinConfig): Promise<Identity> {
-    this.#firstStart = new FirstStart(this.#ports, { options: this.#options, join, auth: this.#auth });
+    this.#firstStart = new FirstStart(this.#ports, {
+      options: this.#options,
+      join,
+      auth: this.#auth,
+      callers: this.#callers,
+      waiting: this.waiting,
+    });
     const intent = await this.#firstStart.run();
     const { bootstrapReason: reason } = this.#firstStart;
     if (reason !== undefined) this.#earlyActions.push({ action: "bootstrap", reason });
@@ -323,16 +348,16 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     if (waiting !== undefined) return statusOf({ state: "waiting", self: { id: "1", name, peerUrls }, waiting });
     if (member === undefined) return undefined;
     const placement = this.#intent?.placement;
-    return memberStatus(member, { body, initialMembers: placement?.isBootstrap ? placement.members : [] });
+    return memberStatus(member, { body, placement });
   }
 }
 
 async function memberStatus(
   member: Member,
-  { body, initialMembers }: { readonly body: Uint8Array; readonly initialMembers: readonly Participant[] },
+  { body, placement }: { readonly body: Uint8Array; readonly placement: Placement | undefined },
 ): Promise<PeerStatus> {
   const { membership, options } = member;
-  const isLeader = member.isLeader && (await catchUp(member)) === undefined && member.isLeader;
+  const isLeader = await confirmLeadership(member);
   const fields = fieldsOf(body);
   const id = parseId(decodeId(fields["id"]) ?? "0")!;
   const requester = membership.member(id);
@@ -343,7 +368,9 @@ async function memberStatus(
     state: "member",
     self: { id: formatId(member.memberId), name: options.name, peerUrls: options.advertisePeerUrls },
     clusterId,
-    initialMembers,
+    clusterName: placement?.clusterName ?? clusterNameOf(options),
+    initialMembers: placement?.isBootstrap ? placement.members : [],
+    removalCause: membership.removalCause(id),
     isLeader,
     leaderUrls: membership.member(member.leaderId)?.peerUrls ?? [],
     requesterUrls: requester?.peerUrls ?? [],

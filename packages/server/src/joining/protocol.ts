@@ -2,7 +2,14 @@
  * The two JSON requests of joining, on the peer port. `POST /cluster/status` changes nothing and, like `/members`, needs no token.
  * `POST /cluster/join` goes to the leader and can be repeated. IDs are hexadecimal strings.
  */
-import { formatId, parseId, parseUrls, type ReadonlyMember } from "../membership/index.ts";
+import {
+  formatId,
+  parseId,
+  parseUrls,
+  type ReadonlyMember,
+  type RemovalCause,
+  removalCauses,
+} from "../membership/index.ts";
 import type { PeerClient, PeerResponse } from "../ports/index.ts";
 import { decodeWaitingReport, type WaitingReport } from "./waiting.ts";
 
@@ -19,6 +26,8 @@ export interface Participant {
 /** A cluster in which a new member has a place. */
 export interface Placement {
   readonly clusterId: string;
+  /** Absent if the cluster has no name. */
+  readonly clusterName?: string;
   readonly members: readonly Participant[];
   /** Whether `members` are the initial members, which all write the same first log entries. */
   readonly isBootstrap: boolean;
@@ -37,6 +46,10 @@ export interface PeerStatus {
   /** The sorted IDs of its listed peers and itself, if all of them were empty when it last asked. */
   readonly emptyIds: readonly string[];
   readonly clusterId: string;
+  /** The name that it has recorded for its cluster, or else the one in its flags. */
+  readonly clusterName: string;
+  /** The token of its incarnation; empty if it has none. */
+  readonly incarnation: string;
   /** The members that it bootstrapped the cluster with, if it did. */
   readonly initialMembers: readonly Participant[];
   /** Whether it is the leader, as a quorum has confirmed for this request. */
@@ -48,6 +61,7 @@ export interface PeerStatus {
   readonly hasRequesterServed: boolean;
   /** Whether the requester's ID is certain to be no member now or later. */
   readonly isRequesterRemoved: boolean;
+  readonly removalCause: RemovalCause | undefined;
 }
 
 /** A listed URL and its status, or the reason why there is none. */
@@ -59,8 +73,16 @@ export interface StatusResponse {
   readonly hasResponded: boolean;
 }
 
-/** The HTTP statuses of a join request. After `refused` and `duplicate`, only the operator can help. */
-export const joinStatuses = { ok: 200, malformed: 400, refused: 403, duplicate: 409, idUsed: 410, retry: 503 } as const;
+/** The HTTP statuses of a join request. After `refused`, `duplicate` and `otherCluster`, only the operator can help. */
+export const joinStatuses = {
+  ok: 200,
+  malformed: 400,
+  refused: 403,
+  duplicate: 409,
+  idUsed: 410,
+  otherCluster: 412,
+  retry: 503,
+} as const;
 
 const nameLengthMax = 1_024;
 const urlsMax = 32;
@@ -68,10 +90,15 @@ const urlsMax = 32;
 /** Requests the status of one URL. Never rejects. */
 export async function requestStatus(
   client: PeerClient,
-  { url, requester }: { readonly url: string; readonly requester: Requester },
+  { url, address, requester }: { readonly url: string; readonly address?: string; readonly requester: Requester },
 ): Promise<StatusResponse> {
   try {
-    const { status, body } = await client.ask(url, { method: "POST", path: joinPaths.status, body: json(requester) });
+    const { status, body } = await client.ask(url, {
+      method: "POST",
+      path: joinPaths.status,
+      body: json(requester),
+      address,
+    });
     const decoded = status === 200 ? decodeStatus(fieldsOf(body)) : undefined;
     if (decoded !== undefined) return { url, status: decoded, hasResponded: true };
     const error = status === 503 ? "it is starting" : `it does not support --join (HTTP ${status})`;
@@ -92,11 +119,34 @@ export async function surveyPeers(
   client: PeerClient,
   { urls, requester }: { readonly urls: readonly string[]; readonly requester: Requester },
 ): Promise<StatusResponse[]> {
-  const ask = (all: readonly string[]) => Promise.all(all.map((url) => requestStatus(client, { url, requester })));
+  const ask = async (all: readonly string[]) =>
+    (await Promise.all(all.map((url) => requestAtAllAddresses(client, { url, requester })))).flat();
   const listed = await ask(urls);
   if (listed.some(({ status }) => status?.isLeader)) return listed;
   const leaderUrls = new Set(listed.flatMap(({ status }) => status?.leaderUrls ?? []));
   return [...listed, ...(await ask([...leaderUrls].filter((url) => !urls.includes(url))))];
+}
+
+/** Requests a status at every address of a URL's host, because one name may stand for several members. */
+async function requestAtAllAddresses(
+  client: PeerClient,
+  request: { readonly url: string; readonly requester: Requester },
+): Promise<StatusResponse[]> {
+  const addresses = (await client.resolve?.(request.url))?.slice(0, urlsMax) ?? [];
+  if (addresses.length < 2) return [await requestStatus(client, request)];
+
+  const responses = await Promise.all(
+    addresses.map(async (address) => ({
+      ...(await requestStatus(client, { ...request, address })),
+      isV6: address.includes(":"),
+    })),
+  );
+  const reached = responses.filter(({ hasResponded }) => hasResponded);
+  if (reached.length === 0) return responses.slice(0, 1);
+
+  // A silent address is a member that is down, unless the name is one member's own, or nobody listens in that address family.
+  if (reached.some(({ status }) => status?.self?.peerUrls.includes(request.url))) return reached;
+  return responses.filter(({ isV6 }) => reached.some((other) => other.isV6 === isV6));
 }
 
 /** Returns a status with the given fields, and all others empty. */
@@ -114,6 +164,9 @@ function decodeStatus(fields: Record<string, unknown>): PeerStatus | undefined {
     bootstrapExpect: Number(fields["bootstrapExpect"] ?? 0),
     emptyIds: textsOf(fields["emptyIds"]),
     clusterId: decodeId(fields["clusterId"]) ?? "",
+    clusterName: textOf(fields["clusterName"]),
+    incarnation: textOf(fields["incarnation"]),
+    removalCause: removalCauses.find((cause) => cause === fields["removalCause"]),
     initialMembers: decodeParticipants(fields["initialMembers"]) ?? [],
     isLeader: fields["isLeader"] === true,
     leaderUrls: decodeUrls(fields["leaderUrls"]) ?? [],
@@ -129,7 +182,8 @@ export function decodePlacement(value: unknown): Placement | undefined {
   const clusterId = decodeId(fields["clusterId"]);
   const members = decodeParticipants(fields["members"]);
   if (clusterId === undefined || members === undefined) return undefined;
-  return { clusterId, members, isBootstrap: fields["isBootstrap"] === true };
+  const clusterName = textOf(fields["clusterName"]);
+  return { clusterId, ...(clusterName && { clusterName }), members, isBootstrap: fields["isBootstrap"] === true };
 }
 
 /** Validates a participant from JSON. Returns undefined if it is malformed. */
@@ -151,10 +205,16 @@ export function decodeId(value: unknown): string | undefined {
   return id === undefined || id === 0n ? undefined : formatId(id);
 }
 
-function decodeUrls(value: unknown): string[] | undefined {
+/** Validates a non-empty list of URLs from JSON. Returns undefined if it is malformed. */
+export function decodeUrls(value: unknown): string[] | undefined {
   const texts = textsOf(value);
   const urls = texts.length <= urlsMax ? parseUrls(texts) : undefined;
   return urls?.ok ? urls.value.map(({ text }) => text) : undefined;
+}
+
+/** Returns a parsed JSON string; an empty one if the value is anything else. */
+export function textOf(value: unknown): string {
+  return typeof value === "string" ? value : "";
 }
 
 /** Returns the strings in a parsed JSON array; none if the value is not an array. */

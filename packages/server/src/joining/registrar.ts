@@ -4,9 +4,12 @@
  * Neither step can lose a quorum. A learner does not vote, and a member is removed only after a quorum without it has confirmed this
  * leader. Requests run one at a time, each on the committed member list.
  */
-import { catchUp, type Member, recordAction } from "../member/index.ts";
+
+import { assert } from "../lib/assert.ts";
+import { confirmLeadership, type Member, recordAction } from "../member/index.ts";
 import { formatId, type ReadonlyMember } from "../membership/index.ts";
 import type { PeerClient, PeerResponse } from "../ports/index.ts";
+import { agreedClusterName } from "./cluster-name.ts";
 import type { PeerAuth } from "./peer-auth.ts";
 import {
   decodeParticipant,
@@ -19,9 +22,10 @@ import {
   participantOf,
   requestStatus,
   type StatusResponse,
+  textOf,
 } from "./protocol.ts";
 
-/** The time for which a member at another address must be unreachable before a new member of the same name replaces it. */
+/** The time for which a member at another address must be unreachable before a new member of the same name replaces it. The same goes for a learner whose slot is needed. */
 export const goneAfterMs = 30_000;
 /** Checks that are further apart than this do not show that a member was unreachable in between. */
 const checkGapMsMax = 15_000;
@@ -30,16 +34,25 @@ const failure = (status: number, error: string) => jsonResponse(status, { error 
 const retry = (reason: string) => failure(joinStatuses.retry, reason);
 const requestOf = ({ name, peerUrls }: Participant) => `${name} at ${peerUrls.join(",")} was started with --join`;
 
+interface RegistrarParts {
+  readonly client: PeerClient;
+  readonly auth: PeerAuth;
+  /** The name that this member recorded when it bootstrapped or joined. */
+  readonly clusterName: string | undefined;
+}
+
 /** Handles the join requests that reach one member. */
 export class Registrar {
   readonly #member: Member;
   readonly #client: PeerClient;
   readonly #auth: PeerAuth;
-  /** The former selves that were unreachable in every check, with the times of the first and the last check. */
+  readonly #clusterName: string | undefined;
+  /** The former selves and learners that were unreachable in every check, with the times of the first and the last check. */
   readonly #unreachable = new Map<bigint, { readonly sinceMs: number; readonly lastMs: number }>();
   #isBusy = false;
 
-  constructor(member: Member, { client, auth }: { readonly client: PeerClient; readonly auth: PeerAuth }) {
+  constructor(member: Member, { client, auth, clusterName }: RegistrarParts) {
+    this.#clusterName = clusterName;
     this.#member = member;
     this.#client = client;
     this.#auth = auth;
@@ -52,12 +65,20 @@ export class Registrar {
     const joiner = decodeParticipant(fields["self"]);
     if (joiner === undefined || joiner.name === "")
       return failure(joinStatuses.malformed, "a join request needs an ID, a name and peer URLs");
-    if (!(await this.#leads())) return retry("the leader has changed");
+    if (!(await confirmLeadership(member))) return retry("the leader has changed");
     const refusal = await this.#auth.refusal(member, fields["token"]);
     if (refusal !== undefined) {
       recordAction(member, { action: "add-learner", reason: requestOf(joiner), error: new Error(refusal) });
       return failure(joinStatuses.refused, refusal);
     }
+
+    const wanted = textOf(fields["clusterName"]);
+    const clusterName = this.#clusterName ?? (await agreedClusterName(member, this.#client));
+    if (wanted !== "" && clusterName !== "" && wanted !== clusterName) {
+      const mismatch = `--join leads to the cluster "${clusterName}", but --initial-cluster-token is "${wanted}"`;
+      return failure(joinStatuses.otherCluster, `${mismatch}: correct one of them`);
+    }
+
     const problem = await this.#checkUrls(joiner);
     if (problem !== undefined) return retry(problem);
     const former = this.#formerSelf(joiner);
@@ -65,16 +86,12 @@ export class Registrar {
     if (this.#isBusy) return retry("the leader is adding another member");
     this.#isBusy = true;
     try {
-      if (!(await this.#leads()) || this.#formerSelf(joiner) !== former) return retry("the cluster has changed");
-      return (former && (await this.#replace(former, { joiner, responses }))) ?? (await this.#add(joiner));
+      if (!(await confirmLeadership(member)) || this.#formerSelf(joiner) !== former)
+        return retry("the cluster has changed");
+      return (former && (await this.#replace(former, { joiner, responses }))) ?? (await this.#add(joiner, clusterName));
     } finally {
       this.#isBusy = false;
     }
-  }
-
-  async #leads(): Promise<boolean> {
-    const member = this.#member;
-    return member.isLeader && (await catchUp(member)) === undefined && member.isLeader;
   }
 
   #ask(urls: readonly string[]): Promise<StatusResponse[]> {
@@ -97,7 +114,10 @@ export class Registrar {
     const { id } = memberOf(joiner);
     if (membership.member(id) !== undefined || membership.isRemoved(id)) return undefined;
     const atUrl = membership.members.find(({ peerUrls }) => peerUrls.some((url) => joiner.peerUrls.includes(url)));
-    return atUrl ?? membership.members.find(({ name }) => name === joiner.name);
+    if (atUrl?.name === joiner.name) return atUrl;
+
+    // The name goes first: of two empty members that have swapped addresses, each then frees the URL that the other needs.
+    return membership.members.find(({ name }) => name === joiner.name) ?? atUrl;
   }
 
   /** Removes the former self if it is gone. Returns the response that ends the request otherwise. */
@@ -122,12 +142,28 @@ export class Registrar {
     const isSucceeded = responses.every(({ status }) => status?.self?.id === joiner.id);
     if (!isSucceeded && this.#unreachableMs(former.id) < goneAfterMs)
       return retry(`${where} has the same name; it is replaced once it was unreachable for ${goneAfterMs / 1_000} s`);
+    assert(former.id !== memberId && id !== joiner.id, "a join removes neither the leader nor the joiner");
     const outcome = await cluster.changes.remove(former.id, { isAutomatic: true });
     if (outcome instanceof Error) return retry(`cannot remove ${where}: ${outcome.message}`);
     const evidence = isSucceeded ? "runs at its peer URLs" : `replaces it after ${goneAfterMs / 1_000} s unreachable`;
     const reason = `${joiner.id}, a new member with the name ${joiner.name}, ${evidence}`;
     recordAction(this.#member, { action: "replace", memberId: former.id, reason });
     return this.#formerSelf(joiner) && retry("another member has the same name or peer URL");
+  }
+
+  /** Frees a learner's slot, if one has been unreachable for long enough. With `--join`, it joins again when it returns. */
+  async #removeDeadLearner(learners: readonly ReadonlyMember[], joiner: Participant): Promise<void> {
+    const { cluster } = this.#member;
+
+    for (const { id } of learners) {
+      if (cluster.connectionOf(id).isConnected) this.#unreachable.delete(id);
+      else if (this.#unreachableMs(id) >= goneAfterMs) {
+        const outcome = await cluster.changes.remove(id, { isAutomatic: true });
+        const error = outcome instanceof Error ? outcome : undefined;
+        const reason = `this learner has been unreachable for ${goneAfterMs / 1_000} s, and ${joiner.name} waits to join`;
+        return recordAction(this.#member, { action: "remove", memberId: id, reason, error });
+      }
+    }
   }
 
   /** Records that a member is unreachable now, and returns for how long it has been. */
@@ -140,7 +176,8 @@ export class Registrar {
     return nowMs - sinceMs;
   }
 
-  async #add(joiner: Participant): Promise<PeerResponse> {
+  async #add(joiner: Participant, clusterName: string): Promise<PeerResponse> {
+    assert(this.#isBusy, "joins change the membership one at a time");
     const { membership, cluster, clusterId, options } = this.#member;
     const learner = { ...memberOf(joiner), isLearner: true };
     const known = membership.member(learner.id);
@@ -149,6 +186,7 @@ export class Registrar {
     if (known === undefined) {
       const learners = membership.members.filter(({ isLearner }) => isLearner);
       if (learners.length >= options.maxLearners) {
+        await this.#removeDeadLearner(learners, joiner);
         const names = learners.map(({ id, name }) => name || formatId(id)).join(", ");
         return retry(`--max-learners is ${options.maxLearners}; waiting for the promotion or removal of: ${names}`);
       }
@@ -157,7 +195,7 @@ export class Registrar {
       recordAction(this.#member, { action: "add-learner", memberId: learner.id, reason: requestOf(joiner) });
     }
     const members = membership.members.map(participantOf);
-    const placement: Placement = { clusterId: formatId(clusterId), members, isBootstrap: false };
+    const placement: Placement = { clusterId: formatId(clusterId), clusterName, members, isBootstrap: false };
     return jsonResponse(joinStatuses.ok, placement);
   }
 }

@@ -10,6 +10,7 @@ import { waitMs } from "../lib/wait.ts";
 import {
   type ClusterOperations,
   catchUp,
+  confirmLeadership,
   LeaderHistory,
   LeaseCalls,
   type MemberCore,
@@ -100,7 +101,7 @@ export class JournalCluster implements ClusterOperations {
       network: mailbox,
       lessor: member.lessor,
       store: member.store,
-      confirmLeadership: async () => member.isLeader && (await catchUp(member)) === undefined && member.isLeader,
+      confirmLeadership: () => confirmLeadership(member),
       confirmQuorum: async () =>
         member.isLeader && (await new Promise((done) => member.confirmQuorum(done))) === undefined && member.isLeader,
       proposeCheckpoint: (request, done) => member.proposeWhileLeading("leaseCheckpoint", request, done),

@@ -1,4 +1,5 @@
 export type { LeaseTimeToLive } from "../lease/index.ts";
+export { confirmLeadership } from "./cluster/confirm-leadership.ts";
 export {
   entriesAfter,
   generationsOf,

@@ -69,6 +69,7 @@ export function createCounters(metrics: Metrics) {
       "etcd_server_learner_promote_successes",
       "The total number of successful learner promotions while this member is leader.",
     ),
+    automaticActions: declareAutomaticActions(metrics),
     /** Returns the counter for a failure reason. Each series is created on its first failure. */
     learnerPromoteFailures: (reason: string) =>
       metrics.counter({
@@ -130,3 +131,19 @@ function createDiskTimes(metrics: Metrics) {
 
 /** The member's metrics that are updated when events occur. */
 export type MemberCounters = ReturnType<typeof createCounters>;
+
+/** Returns the lookup of an action's counter. The leader's actions start at 0, so that `increase()` sees the first one. */
+function declareAutomaticActions(metrics: Metrics) {
+  const counterOf = (action: string, result: "ok" | "failed") =>
+    metrics.counter({
+      name: "etcd_ts_automatic_actions_total",
+      help: "The total number of automatic actions of this member, such as promotions and removals.",
+      labels: { action, result },
+    });
+
+  for (const action of ["add-learner", "promote", "remove", "replace", "transfer-leadership"]) {
+    counterOf(action, "ok");
+    counterOf(action, "failed");
+  }
+  return counterOf;
+}

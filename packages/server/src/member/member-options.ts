@@ -57,6 +57,8 @@ export interface AutopilotSettings {
   readonly deadMemberMs: number;
   /** No dead voter is removed if fewer voters than this would remain. */
   readonly minVoters: number;
+  /** If set, no learner is promoted beyond this number of voters. */
+  readonly targetVoters?: number;
   /** How long the leader's disk must be much slower than a follower's before leadership moves; 0 never moves it. */
   readonly slowDiskMs: number;
 }
@@ -93,6 +95,8 @@ export interface MemberOptions {
   readonly leaderPriority?: number;
   /** Whether the leader should promote this member, while it is a learner. */
   readonly wantsPromotion?: boolean;
+  /** The size that the cluster was started with, if known. Below it, a learner is promoted without replacing a voter. */
+  readonly expectedVoters?: number | undefined;
   readonly autopilot?: AutopilotSettings;
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;

@@ -32,6 +32,7 @@ export type { DowngradeInfo, MemberAttributes, MembershipChange, MembershipRefus
 export { Membership, MembershipCorruptionError, refusalForClients } from "./membership.ts";
 export { canAddVoter, canPromote, canRemoveVoter } from "./quorum-safety.ts";
 export { clusterIdOf, decodeMembers, encodeMembers, findSelf, type OwnView } from "./remote-members.ts";
+export { decodeRemovalCause, encodeRemovalCause, type RemovalCause, removalCauses } from "./removal-cause.ts";
 export {
   compareResolved,
   joinHostPort,

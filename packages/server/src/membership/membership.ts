@@ -1,6 +1,6 @@
 /**
  * The members of the cluster: a replicated, deterministic state machine, changed only by committed entries and kept in the buckets `members` (id
- * in hexadecimal → JSON), `members_removed` (id → "removed") and `cluster` (version, downgrade), as etcd keeps them. A removed id never comes
+ * in hexadecimal → JSON), `members_removed` (id → who removed it) and `cluster` (version, downgrade), as etcd keeps them. A removed id never comes
  * back. The witness is part of the membership (`witness-setting.ts`). Before a change is applied, `validate` says whether it still holds: everybody then skips it alike.
  */
 import type { EtcdErrorCode } from "@etcd-ts/proto";
@@ -9,6 +9,7 @@ import { type Backend, type Bucket, buckets } from "../ports/index.ts";
 import { formatGeneration, type Generation, parseGeneration } from "./generation.ts";
 import { compareIds, formatId, parseId } from "./ids.ts";
 import { decodeMember, encodeMember, type ReadonlyMember } from "./member-json.ts";
+import { decodeRemovalCause, encodeRemovalCause, type RemovalCause } from "./removal-cause.ts";
 import {
   decodeStoredWitness,
   encodeStoredWitness,
@@ -21,7 +22,7 @@ import {
 export type MembershipChange =
   | { readonly type: "add"; readonly member: ReadonlyMember }
   | { readonly type: "promote"; readonly id: bigint }
-  | { readonly type: "remove"; readonly id: bigint }
+  | { readonly type: "remove"; readonly id: bigint; readonly cause?: RemovalCause }
   | { readonly type: "update"; readonly id: bigint; readonly peerUrls: readonly string[] };
 
 /** Why a change no longer holds: keys of the error table. */
@@ -70,7 +71,6 @@ export class MembershipCorruptionError extends Error {
 
 /** Members read at once when loading. */
 const pageEntries = 1000;
-const removedMark = encodeText("removed");
 /** The value for the ID of a removed witness, among those of removed members. */
 const removedWitnessMark = "removed witness";
 const clusterVersionKey = encodeText("clusterVersion");
@@ -83,7 +83,7 @@ export class Membership {
   readonly #maxLearners: number;
   /** Sorted by id. Never changed in place, so it can be handed out. */
   #members: readonly ReadonlyMember[] = [];
-  readonly #removed = new Set<bigint>();
+  readonly #removed = new Map<bigint, RemovalCause | undefined>();
   #clusterVersion: string | undefined;
   #downgrade: DowngradeInfo = { targetVersion: "", enabled: false };
   #witness: StoredWitness | undefined;
@@ -101,7 +101,7 @@ export class Membership {
   reload(): void {
     this.#removed.clear();
     const removed = this.#entries(buckets.membersRemoved);
-    for (const { id } of removed) this.#removed.add(id);
+    for (const { id, value } of removed) this.#removed.set(id, decodeRemovalCause(value));
     this.#witness = this.#readWitness();
     this.#generations = removed
       .flatMap(({ value }) => parseGeneration(decodeText(value)) ?? [])
@@ -139,6 +139,11 @@ export class Membership {
     return this.#removed.has(id);
   }
 
+  /** Returns who removed a member; undefined if that is unknown, or if it was not removed. */
+  removalCause(id: bigint): RemovalCause | undefined {
+    return this.#removed.get(id);
+  }
+
   /** `major.minor.0`, or `undefined` while the cluster has not agreed on one. */
   get clusterVersion(): string | undefined {
     return this.#clusterVersion;
@@ -168,7 +173,7 @@ export class Membership {
   applyGeneration(generation: Generation): void {
     if (this.#removed.has(generation.id)) return;
 
-    this.#removed.add(generation.id);
+    this.#removed.set(generation.id, undefined);
     this.#generations = [...this.#generations, generation];
     const key = encodeText(formatId(generation.id));
     this.#backend.put(buckets.membersRemoved, key, encodeText(formatGeneration(generation)));
@@ -209,9 +214,9 @@ export class Membership {
     if (change.type === "promote") return this.#save({ ...member, isLearner: false });
     if (change.type === "update") return this.#save({ ...member, peerUrls: [...change.peerUrls] });
     this.#members = this.#members.filter((other) => other !== member);
-    this.#removed.add(id);
+    this.#removed.set(id, change.cause);
     this.#backend.delete(buckets.members, encodeText(formatId(id)));
-    this.#backend.put(buckets.membersRemoved, encodeText(formatId(id)), removedMark.slice());
+    this.#backend.put(buckets.membersRemoved, encodeText(formatId(id)), encodeRemovalCause(change.cause));
   }
 
   /** Applies the change of the witness at a log index. A change that is repeated or no longer holds does nothing. */
@@ -262,7 +267,7 @@ export class Membership {
     if (this.#witness === undefined) return;
     const { id } = this.#witness;
     this.#witness = undefined;
-    this.#removed.add(id);
+    this.#removed.set(id, undefined);
     this.#backend.delete(buckets.membersRemoved, encodeText(witnessKey));
     this.#backend.put(buckets.membersRemoved, encodeText(formatId(id)), encodeText(removedWitnessMark));
   }

@@ -19,6 +19,8 @@ export interface LinkRequest {
   readonly path: string;
   readonly headers: LinkHeaders;
   readonly body: Uint8Array | AsyncIterable<Uint8Array>;
+  /** The IP address to connect to, instead of the first one of the URL's host. TLS still verifies the host. */
+  readonly address?: string | undefined;
   /** Timeout from the last byte sent until the response. */
   readonly timeoutMs: number;
 }

@@ -12,6 +12,8 @@ export interface PeerRequest {
   readonly method: "GET" | "POST";
   readonly path: string;
   readonly body: Uint8Array;
+  /** The IP address to connect to, instead of the first one of the URL's host. TLS still verifies the host. */
+  readonly address?: string | undefined;
 }
 
 /** The response to a `PeerRequest`. Header names are lowercase; only `x-etcd-cluster-id` is guaranteed. */
@@ -104,6 +106,8 @@ export interface PeerRelease {
 export interface PeerClient {
   /** Resolves with the response, whatever its status; rejects if none arrives in time. */
   ask(url: string, request: PeerRequest): Promise<PeerResponse>;
+  /** Returns the IP addresses of a URL's host; none if the lookup fails. */
+  resolve?(url: string): Promise<readonly string[]>;
 }
 
 /** The network of one member: `peer/peer-transport.ts`, or a fake. */

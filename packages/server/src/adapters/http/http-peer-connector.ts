@@ -136,10 +136,10 @@ export class HttpPeerConnector implements PeerConnector {
     return { close: () => end({}) };
   }
 
-  request(url: string, { method, path, headers, body, timeoutMs }: LinkRequest): Promise<LinkResponse> {
+  request(url: string, { method, path, headers, body, timeoutMs, address }: LinkRequest): Promise<LinkResponse> {
     return new Promise((resolve, reject) => {
       const fixed = body instanceof Uint8Array ? { "Content-Length": String(body.length) } : {};
-      const outgoing = this.#request(url, { method, path, headers: { ...headers, ...fixed } });
+      const outgoing = this.#request(url, { method, path, address, headers: { ...headers, ...fixed } });
       let isAnswered = false;
       const fail = (error: Error) => {
         reject(error);
@@ -172,6 +172,15 @@ export class HttpPeerConnector implements PeerConnector {
     });
   }
 
+  /** Returns the IP addresses of a URL's host; none if the lookup fails. */
+  async resolve(url: string): Promise<string[]> {
+    const parsed = parseUrl(url);
+    if (!parsed.ok || isUnix(parsed.value)) return [];
+
+    const found = await this.#hosts.addresses(parsed.value.host).catch(() => []);
+    return found.map(({ address }) => address);
+  }
+
   close(): void {
     for (const end of this.#open) end();
     this.#http.destroy();
@@ -196,7 +205,7 @@ export class HttpPeerConnector implements PeerConnector {
 
   #request(
     url: string,
-    options: { method: string; path: string; headers: LinkHeaders; isAlone?: true },
+    options: { method: string; path: string; headers: LinkHeaders; isAlone?: true; address?: string | undefined },
   ): ClientRequest {
     const parsed = parseUrl(url);
     if (!parsed.ok) throw new Error(parsed.error);
@@ -210,7 +219,9 @@ export class HttpPeerConnector implements PeerConnector {
       headers,
       timeout: this.#connecting.connectTimeoutMs,
     };
-    const { isAlone = false } = options;
+    // Pools are keyed by host, so a request to one of its addresses needs its own connection.
+    const { address, isAlone = address !== undefined } = options;
+    if (address !== undefined) common.lookup = (_host, ...rest) => this.#hosts.lookup(address, ...rest);
     const outgoing = isSecure(parsed.value)
       ? httpsRequest({ ...common, agent: isAlone ? this.#httpsAlone : this.#https })
       : httpRequest({ ...common, agent: !isAlone && this.#http, highWaterMark: highWaterBytes } as RequestOptions);

@@ -17,6 +17,7 @@ import type {
   Clock,
   HttpHandler,
   HttpRequest,
+  LinkHeaders,
   LinkResponse,
   Logger,
   Metrics,
@@ -44,8 +45,13 @@ const plainText = { "Content-Type": "text/plain; charset=utf-8" };
 /** Handles the HTTP routes of the peer port. Returns undefined for peer protocol traffic. */
 type PeerPages = (request: HttpRequest) => ReturnType<HttpHandler> | undefined;
 
-/** Handles requests that do not need the peer transport. Returns undefined for all others. */
-type EarlyRoutes = (request: PeerRequest) => Promise<PeerResponse> | undefined;
+/** The part of a server that works before the peer transport exists. */
+interface EarlyRoutes {
+  /** Handles the requests that do not need the transport. Returns undefined for all others. */
+  respond(request: PeerRequest): Promise<PeerResponse> | undefined;
+  /** Sees the headers of every stream request. */
+  heard(headers: LinkHeaders): void;
+}
 
 /** No browser has a reason to send these requests, and a website must not change the membership through one. */
 const membershipPaths = /^\/(?:cluster|raft)\//;
@@ -99,6 +105,7 @@ export class PeerServer {
   get client(): PeerClient {
     return {
       ask: (url, request) => this.#connector.request(url, { ...request, headers: {}, timeoutMs: peerRequestTimeoutMs }),
+      resolve: (url) => this.#connector.resolve(url),
     };
   }
 
@@ -139,13 +146,16 @@ export class PeerServer {
 
   #withPages(endpoint: PeerEndpoint): PeerEndpoint {
     return {
-      onStream: (request) => endpoint.onStream(request),
+      onStream: (request) => {
+        this.#earlyRoutes?.heard(request.headers);
+        return endpoint.onStream(request);
+      },
       onUpload: (request, body) => endpoint.onUpload(request, body),
       onRequest: async (request, body) => {
         const { method, path, headers } = request;
         if (headers["origin"] !== undefined && membershipPaths.test(path))
           return textResponse(403, "requests from browsers are not accepted");
-        const early = method === "POST" ? this.#earlyRoutes?.({ method, path, body }) : undefined;
+        const early = method === "POST" ? this.#earlyRoutes?.respond({ method, path, body }) : undefined;
         if (early !== undefined) return early;
         // These routes never block for long, so client disconnects are not signaled.
         const { signal } = new AbortController();

@@ -216,7 +216,7 @@ async function startMemberBehind(
       return { member: await startOnJournal(config.journal, { ports: all, options, onFatal }) };
     const joining = new Joining<FullMemberPorts, FullMember>(startMember, { ports: all, options });
     listenWhileWaiting(joining.waiting, { config, ...ports });
-    if (peers instanceof PeerServer) peers.serveEarly((request) => joining.respond(request));
+    if (peers instanceof PeerServer) peers.serveEarly(joining);
     return { member: await joining.start({ onFatal, onRemoved }), joining };
   } catch (error) {
     await peers.close();

@@ -161,7 +161,10 @@ export class StatefulSetPod {
   }
 
   #joining(size: number, { mayBootstrap = false } = {}): ServerConfig {
-    return { ...this.#config, join: { urls: this.#peerUrls(size), bootstrapExpect: mayBootstrap ? size : 0 } };
+    return {
+      ...this.#config,
+      join: { urls: this.#peerUrls(size), bootstrapExpect: mayBootstrap ? size : 0, replicas: size },
+    };
   }
 
   #peerUrls(size: number): string[] {

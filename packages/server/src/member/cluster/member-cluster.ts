@@ -26,6 +26,7 @@ import type { ReadDone } from "../requests/read-queue.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import type { SpaceManager } from "../space/space-manager.ts";
 import { ChangeProposals } from "./change-proposals.ts";
+import { confirmLeadership } from "./confirm-leadership.ts";
 import { Downgrades } from "./downgrades.ts";
 import { ExtensionFence } from "./extension-fence.ts";
 import { Isolation, type IsolationParts } from "./isolation.ts";
@@ -103,8 +104,8 @@ export class MemberCluster {
       ...shared,
       lessor: member.lessor,
       store: member.store,
-      confirmLeadership: () => this.#confirmLeadership("linearizableRead"),
-      confirmQuorum: () => this.#confirmLeadership("confirmQuorum"),
+      confirmLeadership: () => confirmLeadership(member),
+      confirmQuorum: () => confirmLeadership(member, "confirmQuorum"),
       proposeCheckpoint: (request, done) => member.propose("leaseCheckpoint", request, done),
     });
     this.downgrades = new Downgrades(member);
@@ -245,16 +246,6 @@ export class MemberCluster {
     while (member.membership.clusterVersion === undefined && !member.lifetime.isOver) {
       await waitMs(member.ports.clock, versionPollMs);
     }
-  }
-
-  /** Confirms leadership with a read index. It must be of this member's term, since a later leader would confirm the read too. */
-  async #confirmLeadership(read: "linearizableRead" | "confirmQuorum"): Promise<boolean> {
-    const { member } = this.#parts;
-    const { isLeader, term } = member;
-    if (!isLeader) return false;
-    return (
-      (await new Promise((resolve) => member[read](resolve))) === undefined && member.isLeader && member.term === term
-    );
   }
 
   #leaveIfRemoved(): void {

@@ -15,10 +15,12 @@ import {
   decodeMembers,
   encodeConfigChangeContext,
   encodeMember,
+  encodeRemovalCause,
   formatId,
   type Membership,
   parseUrls,
   type ReadonlyMember,
+  type RemovalCause,
 } from "../../membership/index.ts";
 import type { Clock, Logger, PeerNetwork, PeerResponse } from "../../ports/index.ts";
 import type { MemberCounters } from "../member-metrics.ts";
@@ -39,6 +41,8 @@ export type ProposedChange = Omit<ConfChange, "id"> & { readonly isWanted?: (() 
 export interface ChangeOptions {
   /** Set for a change that this leader decided on. It fails instead of being retried under another leader or membership. */
   readonly isAutomatic?: boolean;
+  /** The recorded cause of a removal. Default: `automatic` or `operator`, as `isAutomatic` says. */
+  readonly cause?: RemovalCause | undefined;
 }
 
 /** Dependencies of `MembershipChanges`: the membership, peer connection state, and a way to propose a change. */
@@ -97,7 +101,8 @@ export class MembershipChanges {
     const refusal = this.#mayRemove(id);
     if (refusal !== undefined) return this.#refuse("rejecting member remove request", refusal);
     await this.#parts.releaseLeadership(id);
-    return this.#parts.configure({ type: ConfChangeType.removeNode, nodeId: id, context: noBytes, isWanted });
+    const context = encodeRemovalCause(options.cause ?? (options.isAutomatic ? "automatic" : "operator"));
+    return this.#parts.configure({ type: ConfChangeType.removeNode, nodeId: id, context, isWanted });
   }
 
   /** Updates the peer URLs of a member. */
