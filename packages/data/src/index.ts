@@ -2,3 +2,5 @@
 export * from "./changes/index.ts";
 export * from "./formats/index.ts";
 export * from "./keys/index.ts";
+export * from "./kubernetes/index.ts";
+export * from "./lines/index.ts";

@@ -27,8 +27,8 @@ const packageArrows: Readonly<Record<string, readonly string[]>> = {
   proxy: ["client", "wire", "proto", "server"],
   embedded: ["server", "client"],
   ctl: ["client", "wire", "proto", "bbolt", "data", "server"],
-  // Their types only: the page runs in browsers.
-  dashboard: ["server", "client"],
+  // Of the server and the client only their types: the page runs in browsers.
+  dashboard: ["data", "server", "client"],
 };
 
 /** Lowest first; a folder may import the levels before its own, never its own level or a later one. */

@@ -25,7 +25,15 @@ export function historyView(
       : `${json.slice(0, -1)},"audit":${messageJson(inspectpb.AuditedChange, author)}}`;
   };
   return {
-    simple: () => changes.map((event) => `${rowOf(event).join("\t").trimEnd()}\n`),
+    *simple({ decoder }) {
+      for (const event of changes) {
+        // A decoded value has many lines, so it follows its row.
+        const cells = decoder === undefined ? rowOf(event) : rowOf(event).toSpliced(titles.indexOf("value"), 1);
+        yield `${cells.join("\t").trimEnd()}\n`;
+        if (decoder !== undefined && event.kv !== undefined && event.type === mvccpb.EventType.PUT)
+          yield `${decoder(event.kv)}\n`;
+      }
+    },
     table: () => ({ titles: authors === undefined ? titles : [...titles, ...authorTitles], rows: changes.map(rowOf) }),
     json: () => `[${changes.map(jsonOf).join(",")}]`,
     fields: () =>

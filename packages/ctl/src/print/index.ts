@@ -19,4 +19,13 @@ export { deleteView, eventName, putView, rangeView, txnView, watchView } from ".
 export { grantView, keepAliveView, leasesView, revokeView, timeToLiveView } from "./lease-views.ts";
 export { messageJson } from "./message-json.ts";
 export { deletedView, printable, quotaListView, rateLimitListView, usageView } from "./quota-views.ts";
-export { type Format, formats, leaseName, type Shown, type Style, showView, type View } from "./view.ts";
+export {
+  type Format,
+  formats,
+  leaseName,
+  type Shown,
+  type Style,
+  showView,
+  type ValueDecoder,
+  type View,
+} from "./view.ts";

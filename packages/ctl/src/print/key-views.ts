@@ -17,7 +17,7 @@ import {
   WatchResponse as WatchType,
 } from "@etcd-ts/proto";
 import type { Piece } from "../ports/index.ts";
-import { goQuote } from "../text/index.ts";
+import { goQuote, terminalText } from "../text/index.ts";
 import { messageJson } from "./message-json.ts";
 import { headerFields, leaseName, messageForms, type Style, type View } from "./view.ts";
 
@@ -146,8 +146,14 @@ export function eventName({ type }: mvccpb.Event): string {
   return ["PUT", "DELETE"][type] ?? String(type);
 }
 
-/** A key and its value on a line each, just as they are, or every byte as `\x61`. */
-function* simpleKey({ key, value }: KeyValue, { isHex, valuesOnly }: Style): Generator<Piece> {
+/** A key and its value on a line each, just as they are, decoded, or every byte as `\x61`. */
+function* simpleKey({ key, value }: KeyValue, { isHex, valuesOnly, decoder }: Style): Generator<Piece> {
+  if (decoder !== undefined) {
+    if (!valuesOnly) yield `${terminalText(key)}\n`;
+    yield `${decoder({ key, value })}\n`;
+    return;
+  }
+
   for (const bytes of valuesOnly ? [value] : [key, value]) {
     yield isHex ? Array.from(bytes, (byte) => `\\x${byte.toString(16).padStart(2, "0")}`).join("") : bytes;
     yield "\n";

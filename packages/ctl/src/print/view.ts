@@ -10,11 +10,16 @@ import { messageJson } from "./message-json.ts";
 export const formats = ["fields", "json", "protobuf", "simple", "table"] as const;
 export type Format = (typeof formats)[number];
 
+/** Returns a value as lines of text that are safe for a terminal. */
+export type ValueDecoder = (pair: { readonly key: Uint8Array; readonly value: Uint8Array }) => string;
+
 /** How bytes and ids are written. */
 export interface Style {
   readonly isHex: boolean;
   /** Leaves the keys out of the simple form. */
   readonly valuesOnly: boolean;
+  /** Makes the values of the simple form readable. */
+  readonly decoder?: ValueDecoder | undefined;
 }
 
 /** One response. A form that is missing is none that etcdctl offers for it. */

@@ -5,6 +5,7 @@ import type { Command, Flag, FlagValues } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { rangeView } from "../print/index.ts";
 import { bytesOf, goQuote, prefixEnd } from "../text/index.ts";
+import { decodeFlags, decoderOf } from "./decode.ts";
 import { numberFlag, switchFlag, textFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
@@ -132,10 +133,11 @@ export const getCommand: Command<Session> = {
   use: "get [options] <key> [range_end]",
   short: "Gets the key or a range of keys",
   group: helpTitles.keys,
-  flags: getFlags,
+  flags: [...getFlags, ...decodeFlags],
   async run(session) {
     const { flags } = session;
     const request = rangeRequest(flags, session.args);
+    await decoderOf(session);
     const response = flags.isOn("stream")
       ? await readStream(session, request)
       : await session.call(services.KV.Range, request);

@@ -7,6 +7,7 @@ import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { historyView } from "../print/index.ts";
 import { bytesOf } from "../text/index.ts";
+import { decodeFlags, decoderOf } from "./decode.ts";
 import { findAuthors } from "./find-authors.ts";
 import { numberFlag, switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
@@ -23,12 +24,14 @@ Compacted revisions are not shown, except for the value that the key had at the 
   flags: [
     numberFlag("limit", "Maximum number of changes to show, counted from the newest"),
     switchFlag("who", "Show who made each change, from the audit logs of the members (--audit-log)"),
+    ...decodeFlags,
   ],
   async run(session) {
     const [name] = session.args;
     if (name === undefined || session.args.length !== 1) {
       throw new ExitError(exitCodes.badArgs, "history command needs one argument as key");
     }
+    await decoderOf(session);
     const key = bytesOf(name);
     const { header, kvs } = await session.call(services.KV.Range, { key });
     const until = kvs[0]?.modRevision;

@@ -6,7 +6,7 @@ import { type CallOptions, type EtcdClient, EtcdError } from "@etcd-ts/client";
 import type { MethodInfo } from "@etcd-ts/proto";
 import { type Flag, type FlagValues, type Invocation, inheritedFlags, type Program } from "../cli/index.ts";
 import { ExitError, exitCodes, type Shell } from "../ports/index.ts";
-import { type Format, formats, showView, type View } from "../print/index.ts";
+import { type Format, formats, showView, type ValueDecoder, type View } from "../print/index.ts";
 import { isUtf8 } from "../text/index.ts";
 import { type Cluster, clusterOf, connectTo, type Timeouts } from "./connect.ts";
 import { errorText } from "./error-text.ts";
@@ -33,6 +33,8 @@ export class Session {
   readonly program: Program<Session>;
   /** Leaves the keys out of the simple form. */
   valuesOnly = false;
+  /** Set by `--decode`. */
+  decoder: ValueDecoder | undefined;
   readonly #inherited: readonly Flag[];
   readonly #clients: EtcdClient[] = [];
   #cluster: Promise<Cluster> | undefined;
@@ -139,7 +141,7 @@ export class Session {
   /** Prints a response; ends the program when it does not have the form that was requested. */
   show(view: View): void {
     const style = { isHex: this.flags.isOn("hex"), valuesOnly: this.valuesOnly, format: this.format };
-    const shown = showView(view, style);
+    const shown = showView(view, { ...style, decoder: this.decoder });
     if (!shown.ok) throw new ExitError(exitCodes.badFeature, shown.error);
     for (const piece of shown.pieces) this.shell.out(piece);
   }

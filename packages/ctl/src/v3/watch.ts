@@ -6,6 +6,7 @@ import { type Command, type Flag, FlagValues, parseFlags } from "../cli/index.ts
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { eventName, watchView } from "../print/index.ts";
 import { bytesOf, goQuote, prefixEnd } from "../text/index.ts";
+import { decodeFlags, decoderOf } from "./decode.ts";
 import { errorText } from "./error-text.ts";
 import { numberFlag, switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
@@ -29,12 +30,13 @@ export const watchCommand: Command<Session> = {
   use: "watch [options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]",
   short: "Watches events stream on keys or prefixes",
   group: helpTitles.keys,
-  flags: watchFlags,
+  flags: [...watchFlags, ...decodeFlags],
   async run(session) {
     const { env } = session.shell;
     const [key = "", end = ""] = [env["ETCDCTL_WATCH_KEY"], env["ETCDCTL_WATCH_RANGE_END"]];
     if (key === "" && end !== "")
       throw refuse(`ETCDCTL_WATCH_KEY is empty but got ETCDCTL_WATCH_RANGE_END=${goQuote(end)}`);
+    await decoderOf(session);
     if (session.flags.isOn("interactive")) return readWatches(session);
     const { range, program } = splitArguments(session, session);
     const request = watchRequest(session.flags, range);

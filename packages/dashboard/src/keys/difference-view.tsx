@@ -1,8 +1,9 @@
 /** Two values beside each other in time: lines that went, lines that came, and some around them. */
+
+import { aroundChanges, compareLines } from "@etcd-ts/data";
 import { useMemo } from "preact/hooks";
 import type { ByteString } from "../lib/byte-string.ts";
 import { counted } from "../lib/format.ts";
-import { aroundChanges, compareLines } from "../lib/line-difference.ts";
 import { SecretGuard } from "./kubernetes-view.tsx";
 import { formsOf, type ValueForm, valueLines } from "./value-view.tsx";
 

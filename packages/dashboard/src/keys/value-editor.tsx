@@ -1,8 +1,9 @@
 /** Changes a value. A concurrent change of the key is never overwritten unseen: it is shown first. */
+
+import { jsonLines } from "@etcd-ts/data";
 import { useRef, useState } from "preact/hooks";
 import { explain } from "../api/index.ts";
 import { editableText, valueOfText } from "../lib/editable-text.ts";
-import { jsonLines } from "../lib/json-lines.ts";
 import { Notice, useSubmit } from "../ui/index.ts";
 import { ConflictError } from "./conflict-error.ts";
 import { DifferenceView } from "./difference-view.tsx";

@@ -1,10 +1,11 @@
 /** A value as text, as JSON with a line for each member, or as bytes; the beginning of a long one until the user wants more. */
+
+import { jsonLines } from "@etcd-ts/data";
 import { useMemo, useState } from "preact/hooks";
 import { saveFile } from "../adapters/index.ts";
 import { type ByteString, toArray, utf8Text } from "../lib/byte-string.ts";
 import { formatBytes } from "../lib/format.ts";
 import { hexLines } from "../lib/hex-lines.ts";
-import { jsonLines } from "../lib/json-lines.ts";
 import { shownLines } from "../lib/shown-text.ts";
 import { Choice, CopyButton } from "../ui/index.ts";
 

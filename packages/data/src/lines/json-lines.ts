@@ -2,14 +2,17 @@
 
 const spaces = /\s/;
 const indent = "  ";
+/** Indentation makes the output grow with the square of the depth. */
+const depthMax = 200;
 
-/** Returns JSON with a line for each member and element; undefined for a text that is no object or array in JSON. */
+/** Returns JSON with a line for each member and element; undefined for a text that is no object or array in JSON, or nested too deeply. */
 export function jsonLines(text: string): string | undefined {
   if (!/^\s*[[{]/.test(text) || !isJson(text)) return undefined;
   let lines = "";
   let depth = 0;
   for (let at = 0; at < text.length; at++) {
     const character = text[at]!;
+    if (depth > depthMax) return undefined;
     if (spaces.test(character)) continue;
     if (character === '"') {
       const end = endOfString(text, at);
@@ -27,7 +30,8 @@ export function jsonLines(text: string): string | undefined {
   return lines;
 }
 
-function isJson(text: string): boolean {
+/** Returns whether a text is one valid JSON value. */
+export function isJson(text: string): boolean {
   try {
     JSON.parse(text);
     return true;

@@ -31,3 +31,7 @@ test("jsonLines() writes as JSON.stringify() does, whatever the spaces before", 
     }),
   );
 });
+
+test("very deep nesting is not indented", () => {
+  assert.equal(jsonLines("[".repeat(1_000) + "]".repeat(1_000)), undefined);
+});

@@ -1,0 +1,1 @@
+export { type DecodedValue, type KubernetesDecoder, loadKubernetesDecoder } from "./kubernetes-decoder.ts";

@@ -1,0 +1,135 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { loadKubernetesDecoder } from "./kubernetes-decoder.ts";
+
+const decode = await loadKubernetesDecoder();
+
+type Value = bigint | string | Uint8Array | Fields;
+type Fields = { readonly [number: number]: Value | Value[] };
+
+function varint(value: bigint): number[] {
+  return value < 128n ? [Number(value)] : [Number(value & 127n) | 128, ...varint(value >> 7n)];
+}
+
+function encodeField(number: bigint, value: Value): number[] {
+  if (typeof value === "bigint") return [...varint(number * 8n), ...varint(BigInt.asUintN(64, value))];
+  const bytes = typeof value === "string" || value instanceof Uint8Array ? Buffer.from(value) : encode(value);
+  return [...varint(number * 8n + 2n), ...varint(BigInt(bytes.length)), ...bytes];
+}
+
+function encode(fields: Fields): number[] {
+  return Object.entries(fields).flatMap(([number, values]) =>
+    [values].flat().flatMap((value) => encodeField(BigInt(number), value)),
+  );
+}
+
+function stored(type: string, object: Value): Uint8Array {
+  const [apiVersion = "", kind = ""] = type.split(" ");
+  return Buffer.from([...Buffer.from("k8s\0"), ...encode({ 1: { 1: apiVersion, 2: kind }, 2: object })]);
+}
+
+const textOf = (value: Uint8Array) => decode(value)?.text ?? assert.fail("not decoded");
+const objectOf = (type: string, object: Value) => JSON.parse(textOf(stored(type, object)));
+const secret = stored("v1 Secret", {
+  1: { 1: "db", 12: { 1: "copy", 2: "hunter2" } },
+  2: { 1: "password", 2: "hunter2" },
+  3: "Opaque",
+  9: "hunter2",
+});
+
+test("zero values are omitted as in Kubernetes' JSON, except those that were set explicitly", () => {
+  assert.deepEqual(
+    objectOf("apps/v1 Deployment", { 1: { 1: "web", 2: "", 8: { 1: 86_400n, 2: 0n } }, 2: { 1: 0n, 5: 0n } }),
+    {
+      apiVersion: "apps/v1",
+      kind: "Deployment",
+      metadata: { name: "web", creationTimestamp: "1970-01-02T00:00:00Z" },
+      spec: { replicas: 0 },
+    },
+  );
+});
+
+test("inlined messages, quantities, ports and precise times have their JSON form", () => {
+  const { spec } = objectOf("v1 Pod", { 2: { 1: { 1: "tmp", 2: { 2: { 2: { 1: "1Gi" } } } }, 25: -5n } });
+  assert.deepEqual(spec, { volumes: [{ name: "tmp", emptyDir: { sizeLimit: "1Gi" } }], priority: -5 });
+
+  const service = objectOf("v1 Service", { 2: { 1: [{ 4: { 1: 0n, 2: 80n } }, { 4: { 1: 1n, 3: "http" } }] } });
+  assert.deepEqual(service.spec.ports, [{ targetPort: 80 }, { targetPort: "http" }]);
+
+  const lease = objectOf("coordination.k8s.io/v1 Lease", { 2: { 4: { 1: 1n, 2: 12_000n } } });
+  assert.equal(lease.spec.renewTime, "1970-01-01T00:00:01.000012Z");
+});
+
+test("large integers are not rounded", () => {
+  assert.match(textOf(stored("v1 Pod", { 1: { 7: 9007199254740993n } })), /"generation": 9007199254740993\n/);
+  assert.match(textOf(Buffer.from('{"apiVersion":"a/v1","kind":"A","n":9007199254740993}')), /9007199254740993/);
+});
+
+test("unknown fields, fields of another type and unknown kinds are shown by number", () => {
+  const { spec } = objectOf("v1 Pod", { 2: { 1: { 2: { 99: 1n }, 99: 2n }, 3: 7n, 900: ["a", Buffer.from([255])] } });
+  assert.deepEqual(spec, { volumes: [{ "#2.99": 1, "#99": 2 }], "#3": 7, "#900": ["a", { base64: "/w==" }] });
+
+  assert.deepEqual(objectOf("example.com/v1 Route", { 1: { 1: "r" }, 2: { 1: "host" } }), {
+    apiVersion: "example.com/v1",
+    kind: "Route",
+    metadata: { name: "r" },
+    "#2": { "#1": "host" },
+  });
+});
+
+test("a Secret's data, annotations and unknown fields are masked until asked for", () => {
+  const shown = decode(secret, { showSecrets: true })?.text ?? "";
+  assert.equal(JSON.parse(shown).data.password, btoa("hunter2"));
+
+  for (const value of [secret, Buffer.from(shown)]) {
+    assert.deepEqual(JSON.parse(textOf(value)), {
+      apiVersion: "v1",
+      kind: "Secret",
+      metadata: { name: "db", annotations: { copy: "<masked>" } },
+      data: { password: "<masked>" },
+      type: "Opaque",
+      "#9": "<masked>",
+    });
+  }
+});
+
+test("an object that is cut off anywhere is reported as damaged", () => {
+  for (let length = 4; length < secret.length; length++)
+    assert.equal(decode(secret.subarray(0, length))?.form, "damaged");
+});
+
+test("an encrypted value is named with its provider and key", () => {
+  assert.equal(
+    textOf(Buffer.from("k8s:enc:aescbc:v1:key1:\x1b:")),
+    '<encrypted by kube-apiserver with aescbc "key1", 25 bytes>',
+  );
+});
+
+test("other values are not decoded", () => {
+  for (const value of ["", "text", "{", '{"kind":"x"}', "[]"]) assert.equal(decode(Buffer.from(value)), undefined);
+});
+
+test("control characters are escaped, and parse back to themselves", () => {
+  const data = "\x1b[2J\x7f\x9b\u202e\r";
+  const text = textOf(stored("v1 ConfigMap", { 2: { 1: "__proto__", 2: data } }));
+  assert.match(text, /^[ -~\n]+$/);
+  assert.deepEqual(Object.entries(JSON.parse(text).data), [["__proto__", data]]);
+});
+
+test("any well-formed message gives an object without control characters", () => {
+  const { fields } = fc.letrec<{ fields: Fields; value: Value }>((tie) => ({
+    fields: fc.dictionary(fc.integer({ min: 1, max: 12 }).map(String), fc.array(tie("value"), { maxLength: 2 }), {
+      maxKeys: 4,
+    }),
+    value: fc.oneof({ maxDepth: 4 }, fc.bigInt(), fc.string({ unit: "binary" }), fc.uint8Array(), tie("fields")),
+  }));
+
+  fc.assert(
+    fc.property(fields, (object) => {
+      const text = textOf(stored("v1 Pod", object));
+      assert.equal(JSON.parse(text).kind, "Pod");
+      assert.doesNotMatch(text, /(?!\n)\p{Cc}/u);
+    }),
+  );
+});

@@ -1,0 +1,29 @@
+/** Hides the data of a Secret. Only what is known to be harmless stays visible. */
+
+/** This is not Base64, so Kubernetes refuses a masked Secret instead of storing the mask. */
+const mask = "<masked>";
+const visibleFields = new Set(["apiVersion", "kind", "metadata", "type", "immutable"]);
+
+/** Other annotations are masked, because `kubectl apply` and other tools keep a copy of the data in them. */
+const visibleAnnotation = /^kubernetes\.io\/service-account\.(name|uid)$/;
+
+/** Returns a copy of a Secret with the names of its entries and annotations, but not their values. */
+export function maskSecret(secret: Readonly<Record<string, unknown>>): unknown {
+  return mapValues(secret, (name, value) => {
+    if (name === "metadata") return mapValues(value, maskMetadata);
+    return visibleFields.has(name) ? value : mapValues(value, () => mask);
+  });
+}
+
+function maskMetadata(name: string, value: unknown): unknown {
+  if (name.startsWith("#")) return mask;
+  if (name !== "annotations") return value;
+  return mapValues(value, (annotation, text) => (visibleAnnotation.test(annotation) ? text : mask));
+}
+
+/** Maps the values of an object, and masks anything else whole. */
+function mapValues(object: unknown, map: (name: string, value: unknown) => unknown): unknown {
+  if (object === null) return null;
+  if (typeof object !== "object" || Array.isArray(object)) return mask;
+  return Object.fromEntries(Object.entries(object).map(([name, value]) => [name, map(name, value)]));
+}

@@ -1,0 +1,65 @@
+/**
+ * The schema of Kubernetes' built-in kinds, read from the generated table. `messages` has one row per message, with comma-separated
+ * fields of the form `NUMBER NAME TYPE [FORM]`, where the type is a leaf type, a row or `self`.
+ * `kinds` has one line per API version, followed by `KIND ROW` for each kind.
+ */
+
+/** The types that are not decoded field by field. */
+export type LeafType =
+  | "string"
+  | "bytes"
+  | "bool"
+  | "int"
+  | "time"
+  | "microTime"
+  | "json"
+  | "quantity"
+  | "intOrString"
+  | "strings";
+
+/** One field of a message, with its name in JSON. */
+export interface Field {
+  readonly number: number;
+  readonly name: string;
+  readonly type: LeafType | Message;
+  /** JSON puts the fields of an `inline` message into its parent, and leaves out an `omitZero` field that has its zero value. */
+  readonly form?: "list" | "map" | "inline" | "omitZero" | undefined;
+}
+
+/** The fields of a message, in the order in which Kubernetes prints them. */
+export type Message = readonly Field[];
+
+/** Returns the message of a kind. Of an unknown kind it has only `metadata`, which is field 1 of every object. */
+export type Schema = (apiVersion: string, kind: string) => Message;
+
+/** A message that contains itself is unrolled this often, which bounds the recursion of decoding. Deeper fields count as unknown. */
+const selfDepthMax = 16;
+
+/** Loads and parses the table, which no other code imports. */
+export async function loadSchema(): Promise<Schema> {
+  const table = await import("./generated/table.ts");
+
+  // A row refers only to earlier rows.
+  const messages: Message[] = [];
+  for (const row of table.messages.split("\n")) messages.push(parseRow(row, { messages, depth: 0 }));
+
+  const byKind = new Map<string, Message | undefined>();
+  for (const line of table.kinds.split("\n")) {
+    const [apiVersion, ...kinds] = line.split(",");
+    for (const [kind, row] of kinds.map((one) => one.split(" ")))
+      byKind.set(`${apiVersion} ${kind}`, messages[Number(row)]);
+  }
+
+  const unknownKind = parseRow(`1 metadata ${table.objectMetaRow}`, { messages, depth: 0 });
+  return (apiVersion, kind) => byKind.get(`${apiVersion} ${kind}`) ?? unknownKind;
+}
+
+function parseRow(row: string, { messages, depth }: { messages: readonly Message[]; depth: number }): Message {
+  if (row === "" || depth > selfDepthMax) return [];
+
+  return row.split(",").map((field) => {
+    const [number, name = "", type, form] = field.split(" ");
+    const message = type === "self" ? parseRow(row, { messages, depth: depth + 1 }) : messages[Number(type)];
+    return { number: Number(number), name, type: message ?? (type as LeafType), form: form as Field["form"] };
+  });
+}
