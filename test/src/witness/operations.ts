@@ -47,7 +47,7 @@ export async function runMistakes(dir: string): Promise<void> {
     await ctl(first, "witness remove", [1, /only 1 of 2 voters are connected/]);
     await first.process?.kill();
     await cluster.spawn(second, "existing");
-    await expectStatus(second, /state: degraded/);
+    await expectStatus(second, /state: stopped.*holds the witness/s);
     await ctl(second, "put only second", [1, /./]);
     await second.process?.kill();
     await cluster.run(first);

@@ -9,7 +9,8 @@ import type { Session } from "./session.ts";
 /** The server probes the store with about a dozen round trips, before it proposes the change. */
 const setTimeoutMs = 30_000;
 /** The other members and the leader's first write need a moment before a new witness is ready. */
-const [settleMs, pollMs] = [5_000, 200];
+const settleMs = 15_000;
+const pollMs = 200;
 
 const setCommand: Command<Session> = {
   use: "set <url>",

@@ -2,6 +2,7 @@
  * One member's use of one witness. The record is updated only after the store has passed the probe in this process, and only while the
  * member's token shows that it is no clone.
  */
+import { assert } from "../lib/assert.ts";
 import type { Disk } from "../ports/index.ts";
 import { CloneGuard } from "./clone-guard.ts";
 import { probeStore } from "./probe-store.ts";
@@ -24,9 +25,17 @@ export class WitnessClient {
     this.#guard = new CloneGuard(place, tokenFile);
   }
 
-  /** Does all that an update needs, including a conditional write, and returns the record's payload. Overlapping calls share one run. */
-  check(): Promise<Uint8Array> {
-    this.#checking ??= this.#check().finally(() => {
+  /** Whether the store has passed the probe, so that an update starts no check. */
+  get isProbed(): boolean {
+    return this.#probe === "passed";
+  }
+
+  /**
+   * Makes the round trips of an update, with the conditional write going to the token, and calls `onRehearsed`. Then probes the store
+   * if that is due, and returns the record's payload. Overlapping calls share the run of the first.
+   */
+  check(onRehearsed = () => {}): Promise<Uint8Array> {
+    this.#checking ??= this.#check(onRehearsed).finally(() => {
       this.#checking = undefined;
     });
     return this.#checking;
@@ -35,14 +44,17 @@ export class WitnessClient {
   /** Applies a step to the record: see `WitnessRecord.update`. */
   async update(step: RecordStep): Promise<Uint8Array> {
     await (this.#probe === "passed" ? this.#guard.verify() : this.check());
+    assert(this.isProbed, "the witness record is written only to a store that has passed the probe");
     return await this.#record.update(step);
   }
 
-  async #check(): Promise<Uint8Array> {
+  async #check(onRehearsed: () => void): Promise<Uint8Array> {
     if (this.#probe instanceof WitnessError) throw this.#probe;
     // In this order, nothing is written to a folder that is not mounted, and a clone does not disturb the original's probe.
     const payload = await this.#record.read();
     await this.#guard.renew();
+    onRehearsed();
+
     if (this.#probe === "passed") return payload;
     try {
       await probeStore(this.#place);

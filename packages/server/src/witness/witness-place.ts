@@ -4,7 +4,7 @@
  *
  *   etcd-witness-<ID>/record            the state of the protocol (`witness-record.ts`)
  *   etcd-witness-<ID>/token-<member>    the proof that a member is no clone (`clone-guard.ts`)
- *   etcd-witness-<ID>/probe-<member>    the object on which a member tests the store (`probe-store.ts`)
+ *   etcd-witness-<ID>/probe-<member>*   the objects on which a member tests the store (`probe-store.ts`)
  */
 import { formatId } from "../membership/index.ts";
 import type { Random, WitnessStore } from "../ports/index.ts";

@@ -91,7 +91,7 @@ test("an unreachable witness is reported before it is needed, without anyone ask
   site.mode = "up";
   await site.expect(/^ready$/);
   site.mode = "hung";
-  await site.expect(/^not-ready; member m\d cannot use the witness: no response within 3 s/);
+  await site.expect(/^not-ready; member m\d cannot use the witness: no response within 3.5 s/);
 });
 
 test("a missing record grants no vote, and a new witness repairs that", async () => {

@@ -7,17 +7,18 @@ import type { PeerRequest, PeerResponse } from "../ports/index.ts";
 import { probeStore } from "./probe-store.ts";
 import { WitnessBootstrap } from "./witness-bootstrap.ts";
 import { witnessExtension } from "./witness-extension.ts";
+import { WitnessHandover } from "./witness-handover.ts";
 import { declareWitnessMetrics } from "./witness-metrics.ts";
-import { type OpenWitnessStore, placeOf, WitnessMonitor } from "./witness-monitor.ts";
+import { type OpenWitnessStore, placeOf, updateTimeoutMs, WitnessMonitor } from "./witness-monitor.ts";
+import { askPeer, reportIn, responseOf, routeOf, senderOf, type WitnessRoute } from "./witness-peers.ts";
 import { folderOf } from "./witness-place.ts";
+import { WitnessReadiness } from "./witness-readiness.ts";
 import { WitnessRecord } from "./witness-record.ts";
 import { assessWitness } from "./witness-status.ts";
 
-/** The path of a member's report on the peer port. */
-const reportPath = "/raft/witness";
-
 /** Both fit in the default timeout of `etcdctl`. */
-const [checkMsMax, reportMsMax] = [3_000, 4_000];
+const checkMsMax = 3_500;
+const reportMsMax = 4_200;
 const urlLengthMax = 2_048;
 const [kind] = witnessExtension.kinds;
 
@@ -37,27 +38,51 @@ export class Witness implements Service {
   readonly #open: OpenWitnessStore;
   #monitor: WitnessMonitor | undefined;
   readonly #bootstrap: WitnessBootstrap | undefined;
+  readonly #handover: WitnessHandover;
+  readonly #readiness: WitnessReadiness;
   #isSetting = false;
 
   constructor(member: Member, { open, url }: WitnessOptions = withoutStores) {
     this.#member = member;
     this.#link = member.cluster.witness;
     this.#open = open;
+    this.#handover = new WitnessHandover(member);
+    this.#readiness = new WitnessReadiness(member);
     if (url !== undefined)
       this.#bootstrap = new WitnessBootstrap(member, this.#newSetting(url), (setting) =>
         this.#set(setting, { onlyFirst: true }),
       );
-    this.#link?.connect(async ({ id }, step) => {
-      const monitor = this.#follow();
-      if (monitor?.setting.id !== id) throw new Error("the witness is no longer in use");
-      return await monitor.update(step);
-    });
+    this.#link?.connect(
+      async ({ id }, step) => {
+        const monitor = this.#follow();
+        if (monitor?.setting.id !== id) throw new Error("the witness is no longer in use");
+        return await monitor.update(step);
+      },
+      { timeoutMsMin: updateTimeoutMs },
+    );
     declareWitnessMetrics(member.ports.metrics, () => this.report());
   }
 
   tick(): void {
     this.#follow()?.tick();
     this.#bootstrap?.tick();
+    this.#handover.tick();
+  }
+
+  async handOver(): Promise<void> {
+    if (this.#link?.setting !== undefined) await this.#handover.depart();
+  }
+
+  /** Whether the cluster has a witness, or is about to get that of `--witness-url`. */
+  get isInUse(): boolean {
+    const link = this.#link;
+    if (link === undefined || this.#member.isReadOnly) return false;
+    return link.setting !== undefined || (this.#bootstrap !== undefined && !link.wasEverSet);
+  }
+
+  /** Resolves with the reason why `/readyz` must fail, or undefined: see `WitnessReadiness`. */
+  async whyNotReady(): Promise<string | undefined> {
+    return this.isInUse ? await this.#readiness.whyNotReady(this.#follow()) : undefined;
   }
 
   async close(): Promise<void> {
@@ -69,15 +94,21 @@ export class Witness implements Service {
     const [link, monitor] = [this.#link, this.#monitor];
     if (link === undefined || monitor === undefined || monitor.setting.id !== link.setting?.id)
       return witnesspb.WitnessReport.create({ problem: this.#bootstrap?.problem ?? "" });
+
     const { role, epoch } = link;
-    const isHeld = monitor.record?.isHeld === true && monitor.record.epoch === epoch;
-    return witnesspb.WitnessReport.create({
+    const { record } = monitor;
+    const isHeld = record?.isHeld === true && record.epoch === epoch;
+    const isStopped = epoch !== 0 && role === "none" && this.#member.leaderId === 0n;
+    return {
       id: formatId(monitor.setting.id),
       isCounted: epoch !== 0,
-      isDegraded: role === "holding" || (isHeld && (role === "recovering" || this.#member.leaderId === 0n)),
+      isDegraded: role === "holding" || (isHeld && role === "recovering"),
       isReleased: role === "released",
+      isStopped,
+      holder: isStopped && isHeld ? formatId(record.writer) : "",
+      isUnconfirmed: monitor.isUnconfirmed,
       problem: monitor.problem,
-    });
+    };
   }
 
   /** Checks the witness now, and resolves with this member's view. */
@@ -92,14 +123,24 @@ export class Witness implements Service {
     return isDone ? report : { ...report, problem: report.problem || `no response within ${checkMsMax / 1000} s` };
   }
 
-  servePeer({ method, path }: PeerRequest): Promise<PeerResponse> | undefined {
-    if (method !== "GET" || path !== reportPath) return undefined;
-    const headers = { "Content-Type": "application/protobuf" };
-    return this.#checkedReport().then((report) => ({
-      status: 200,
-      headers,
-      body: witnesspb.WitnessReport.encode(report),
-    }));
+  servePeer(request: PeerRequest): Promise<PeerResponse> | undefined {
+    const route = routeOf(request);
+    return route === undefined ? undefined : this.#serve(route, request);
+  }
+
+  async #serve(route: WitnessRoute, request: PeerRequest): Promise<PeerResponse> {
+    if (route === "check" || route === "report") {
+      const report = route === "check" ? await this.#checkedReport() : this.report();
+      return responseOf("ok", witnesspb.WitnessReport.encode(report));
+    }
+
+    const monitor = this.#follow();
+    const sender = senderOf(this.#member, request);
+    if (monitor === undefined || sender === undefined) return responseOf("unable");
+    if (route === "depart") return this.#handover.serve(sender, monitor);
+
+    const checksum = await monitor.readToken(sender);
+    return checksum === undefined ? responseOf("unable") : responseOf("ok", checksum);
   }
 
   /** Makes every voter check the witness, and resolves with the result. Needs no quorum. */
@@ -123,7 +164,6 @@ export class Witness implements Service {
 
   /** Probes the store, creates a new record in it, and makes that the cluster's witness. Rejects with an `EtcdError`. */
   async set(url: string): Promise<void> {
-    // Each call on a hung mount would block a thread that the WAL needs too.
     if (this.#isSetting) throw refused("another request to set it is in progress");
     this.#isSetting = true;
     try {
@@ -183,15 +223,8 @@ export class Witness implements Service {
   }
 
   async #reportOf(id: bigint): Promise<witnesspb.WitnessReport | undefined> {
-    const { memberId, network, ports } = this.#member;
-    if (id === memberId) return await this.#checkedReport();
-    const request = { method: "GET", path: reportPath, body: new Uint8Array(0) } as const;
-    try {
-      const response = await within(ports.clock, reportMsMax, network.request!(id, request));
-      return response?.status === 200 ? witnesspb.WitnessReport.decode(response.body) : undefined;
-    } catch {
-      return undefined;
-    }
+    if (id === this.#member.memberId) return await this.#checkedReport();
+    return reportIn(await askPeer(this.#member, { id, route: "check", timeoutMs: reportMsMax }));
   }
 
   #newSetting(url: string): WitnessSetting {

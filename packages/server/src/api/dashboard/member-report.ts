@@ -45,7 +45,7 @@ export function reportOf(member: FullMember, auditFailure?: string): MemberRepor
     errors: [...(leaderId === 0n ? ["no leader"] : []), ...(auditFailure === undefined ? [] : [auditFailure])],
     resources: resourcesOf(member),
     isBackupFailing: member.backupStatus()?.error !== undefined,
-    witness: { isDegraded: witness.isDegraded, isFailing: witness.problem !== "" },
+    witness: { isDegraded: witness.isDegraded || witness.holder !== "", isFailing: witness.problem !== "" },
     latenciesMs: Object.fromEntries(latencies),
     heldIndexes: Object.fromEntries([...cluster.heldIndexes()].map(([id, index]) => [formatId(id), index])),
   };

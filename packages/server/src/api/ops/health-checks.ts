@@ -19,7 +19,20 @@ export interface HealthCheckOptions {
 }
 
 /** Serves `/livez`, `/readyz` and the paths of their checks. */
-export function createHealthChecks({ member, metrics, log }: HealthCheckOptions): HttpRoute {
+export function createHealthChecks(options: HealthCheckOptions): HttpRoute {
+  const { witness } = options.member;
+  const plain = routeWith(options, new Map());
+  let witnessed: HttpRoute | undefined;
+
+  // Without a witness, the pages and their metrics list only etcd's checks.
+  return (request) => {
+    if (witness?.isInUse !== true) return plain(request);
+    witnessed ??= routeWith(options, new Map([["witness", () => witness.whyNotReady()]]));
+    return witnessed(request);
+  };
+}
+
+function routeWith({ member, metrics, log }: HealthCheckOptions, moreReadyChecks: Checks): HttpRoute {
   const groups: ReadonlyMap<string, Checks> = new Map([
     ["livez", new Map([["serializable_read", () => member.read({ serializable: true })]])],
     [
@@ -30,6 +43,7 @@ export function createHealthChecks({ member, metrics, log }: HealthCheckOptions)
         ["linearizable_read", () => member.read({ serializable: false })],
         ["non_learner", () => (member.isLearner() ? "not supported for learner" : undefined)],
         ...(member.auditFailure === undefined ? [] : [["audit_log", member.auditFailure] as const]),
+        ...moreReadyChecks,
       ]),
     ],
   ]);

@@ -12,6 +12,8 @@ export interface OpsMember {
   read(options: { serializable: boolean }): Promise<string | undefined>;
   /** Returns why the audit log makes the member refuse requests, if it does. Absent without an audit log. */
   readonly auditFailure?: (() => string | undefined) | undefined;
+  /** The cluster's witness, which adds a check to `/readyz` while it is in use. */
+  readonly witness?: { readonly isInUse: boolean; whyNotReady(): Promise<string | undefined> };
   /** `major.minor.0` once the cluster has agreed on it. */
   clusterVersion(): string | undefined;
   /** Values for `/debug/vars`, by name; anything JSON can hold. */

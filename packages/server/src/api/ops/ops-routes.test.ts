@@ -182,6 +182,16 @@ test("/livez and /readyz report their checks", async () => {
   await expect("/readyz/non_learner/x", { status: 404, body: "404 page not found\n" });
 });
 
+test("/readyz has the check witness only while one is in use", async () => {
+  const witness = { isInUse: false, whyNotReady: () => Promise.resolve("not released") };
+  const given = { member: { witness } };
+  await expect("/readyz", { status: 200, body: "ok\n", given });
+
+  witness.isInUse = true;
+  await expect("/readyz/witness", { status: 503, body: "[-]witness failed: not released\n\n", given });
+  await expect("/readyz?exclude=witness", { status: 200, body: "ok\n", given });
+});
+
 test("health checks are counted by kind, name and outcome", async () => {
   const { handler, metrics } = start({ member: { isLearner: () => true } });
   await handler(requestOf("/readyz/non_learner"));

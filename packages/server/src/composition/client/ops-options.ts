@@ -55,7 +55,7 @@ export function createOpsOptions(
     };
     const compat = dialect === "3.7" ? "3.7" : "3.4";
     return {
-      member: { ...view, clusterVersion, auditFailure },
+      member: { ...view, clusterVersion, auditFailure, witness: member.witness },
       serverVersion,
       compat,
       metrics,
