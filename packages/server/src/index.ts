@@ -54,15 +54,25 @@ export {
 } from "./composition/index.ts";
 export { type FlagKind, parseFlagValue, parseSubcommandLine } from "./config/index.ts";
 export {
+  type Access as DoctorAccess,
+  type Action as DoctorAction,
+  type Advice as DoctorAdvice,
+  bareDiagnosis,
   type CheckName,
   catchUpMsMax,
   certificateWarningMsDefault,
   checkNames,
   type Diagnosis,
   diagnose,
+  diagnoseEndpoints,
+  diagnosticLogin,
+  type EndpointResult,
   examinationMsMax,
+  findSplit,
+  shellWord,
 } from "./doctor/index.ts";
 export { FullMember as Member, type FullMemberPorts as MemberPorts, startMember } from "./features/index.ts";
+export { decodeWaitingReport } from "./joining/index.ts";
 export type { MemberOptions } from "./member/index.ts";
 export {
   type Backend,

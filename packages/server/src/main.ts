@@ -138,6 +138,7 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
         log,
         metrics,
         runtime: process.version,
+        ownVersion: build.version,
         ...callbacks,
       });
     } catch (error) {

@@ -1,13 +1,15 @@
 /** `etcdctl doctor` on real clusters: it finds each problem, and nothing on a healthy cluster. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
+import { promisify } from "node:util";
+import { EtcdClient, services } from "@etcd-ts/client";
 import { runInProcess } from "@etcd-ts/ctl/testing";
-import type { Diagnosis } from "@etcd-ts/server";
+import { type Diagnosis, diagnosticLogin } from "@etcd-ts/server";
 import {
   type ClusterMember,
   eventually,
@@ -28,6 +30,12 @@ const anyDisk = ["--skip", "fsync"];
 async function etcdctl(endpoints: string, ...args: string[]) {
   const { code, stdout, stderr } = await runInProcess({ args: ["--endpoints", endpoints, ...args] });
   return { code, text: new TextDecoder().decode(stdout) + stderr };
+}
+
+/** Runs a command line in a shell, as an operator would, and resolves with its output. Rejects if it fails. */
+async function paste(command: string, variables: Record<string, string> = {}): Promise<string> {
+  const env = { PATH: `${join(workingTree, "bin")}:${process.env["PATH"]}`, ...variables };
+  return (await promisify(execFile)("sh", ["-c", command], { env, cwd: dir })).stdout;
 }
 
 async function doctor(endpoints: string, ...args: string[]): Promise<Diagnosis> {
@@ -96,8 +104,11 @@ test("a healthy cluster has no findings, also under load; a misconfigured member
   for (const member of cluster.members) loaded.push(await etcdctl(endpointOf(member), "doctor", ...anyDisk));
   isLoaded = false;
   await Promise.all(writers);
-  for (const result of loaded)
-    assert.deepEqual(result, { code: 0, text: "OK: The cluster tolerates 1 failure. Available voters: 3 of 3.\n" });
+  for (const { code, text } of loaded) {
+    assert.equal(code, 0, text);
+    assert.match(text, /^OK: The cluster tolerates 1 failure. Available voters: 3 of 3.\n\n(member .*\n){3}$/);
+    assert.match(text, /member m3 \(\w+\): (leader|voter), etcd-ts \d+\.\d+\.\S+, etcd 3\./);
+  }
 
   await m3.process!.stop();
   const fastClock = "--import=data:text/javascript,{const{now}=Date;Date.now=()=>now()+5000}";
@@ -141,15 +152,14 @@ test("it finds a slow disk, a lagging member, a stuck learner, a dead member and
     m1.client.call("Cluster.MemberAdd", { peerURLs: ["http://127.0.0.1:1"], isLearner: true }),
   );
   const { findings } = await expectFindings(at, [/The learner \w+ was added, but has never started/]);
-  const [, ...removal] = findings.find(({ check }) => check === "learners")!.commands[0]!.split(" ");
-  assert.equal((await etcdctl(at, ...removal)).code, 0);
+  await paste(findings.find(({ check }) => check === "learners")!.commands[0]!);
   await expectFindings(at, []);
 
   const quick = [...anyDisk, "--command-timeout=1s"];
   await m3.process!.kill();
   assert.equal((await expectFindings(at, [/warning: m3 is unreachable/], quick)).failuresTolerated, 0);
   await m2.process!.kill();
-  await expectFindings(at, [/critical: No member can serve/], quick);
+  await expectFindings(at, [/critical: The members that respond have no quorum/], quick);
   await m1.process!.kill();
   assert.match((await doctor(at, ...quick)).summary, /^No endpoint responds/);
 });
@@ -165,8 +175,7 @@ test("it finds a full disk, a full store and its alarm, and its commands clear t
     async () => (await etcdctl(at, "put", "k", "v".repeat(100_000))).code || undefined,
   );
   const { findings } = await expectFindings(at, [/critical: The NOSPACE alarm is active for n1/, /n1 uses \d+ % of/]);
-  for (const command of findings[0]!.commands)
-    assert.equal((await etcdctl(at, ...command.split(" ").slice(1))).code, 0);
+  for (const command of findings[0]!.commands) await paste(command);
   await expectFindings(at, []);
   disk.fill(100 * 2 ** 20);
   await expectFindings(at, [/n1 has \d+ MiB of free disk space/]);
@@ -205,6 +214,67 @@ test("it finds certificates that expire or cannot be loaded, and shows details o
   };
   assert.equal((await dashboard("tenant", "t")).status, 403);
   assert.match(await (await dashboard("root", "r")).text(), /cannot be loaded/);
+});
+
+test("its commands reach the examined cluster, whichever endpoints the shell's environment names", async (t) => {
+  const [full, other] = await Promise.all([
+    ServerProcess.start({ binary, flags: ["--quota-backend-bytes=1000000"] }),
+    ServerProcess.start({ binary }),
+  ]);
+  t.after(() => Promise.all([full.stop(), other.stop()]));
+  const fill = async () => (await etcdctl(full.endpoint, "put", "k", "v".repeat(100_000))).code || undefined;
+  await eventually("the store is full", fill);
+  await expectFindings(full.endpoint, [/NOSPACE/]);
+  for (let count = 0; count < 20; count++) await etcdctl(other.endpoint, "put", "k", "v");
+
+  const text = await paste("etcdctl doctor --skip fsync || true", { ETCDCTL_ENDPOINTS: full.endpoint });
+  assert.match(text, /# Can lose the history before revision \d+.*\n +etcdctl .* compact /);
+  for (const command of text.match(/^ {4}etcdctl .*/gm)!) await paste(command, { ETCDCTL_ENDPOINTS: other.endpoint });
+
+  assert.equal((await etcdctl(full.endpoint, "put", "k", "v")).code, 0);
+  assert.equal((await etcdctl(other.endpoint, "get", "k", "--rev=2")).code, 0);
+});
+
+test("a password works without a quorum, for the diagnosis and for nothing else", async (t) => {
+  const { cluster, m2, m3, at } = await startCluster(t);
+  for (const command of ["user add root:secret", "user add tenant:t", "user grant-role root root", "auth enable"])
+    await etcdctl(at, ...command.split(" "));
+  const all = cluster.members.map(endpointOf).join(",");
+  await expectFindings(all, [], [...anyDisk, "--user=root:secret"]);
+  await Promise.all([m2.process!.kill(), m3.process!.kill()]);
+
+  const quick = [...anyDisk, "--command-timeout=2s"];
+  const [diagnosis, refused] = await Promise.all([
+    expectFindings(all, [/critical: .* have no quorum/], [...quick, "--user=root:secret"]),
+    doctor(at, "--user=root:wrong"),
+  ]);
+  assert.match(diagnosis.findings[1]!.commands[0]!, / --user=root endpoint status$/);
+  assert.doesNotMatch(JSON.stringify(diagnosis), /secret/);
+  assert.match(refused.summary, /^The request was refused/);
+
+  const client = new EtcdClient({ endpoints: [at] });
+  t.after(() => client.close());
+  const logIn = async (name: string, password: string) => {
+    const metadata = { [diagnosticLogin.key]: "true" };
+    const { token } = await client.call(services.Auth.Authenticate, { name, password }, { metadata });
+    return { metadata: { token }, timeoutMs: 2_000 };
+  };
+  const [asRoot, asTenant] = await Promise.all([logIn("root", "secret"), logIn("tenant", "t")]);
+  const isUncovered = (error: Error) => /no leader/.test(`${error.message} ${String(error.cause)}`);
+
+  await Promise.all([
+    client.call(services.Maintenance.Status, {}, asRoot),
+    assert.rejects(client.call(services.Doctor.Examine, {}, asTenant), /permission denied/),
+    assert.rejects(client.call(services.KV.Range, { key: Buffer.from("k"), serializable: true }, asRoot), isUncovered),
+    assert.rejects(client.call(services.Maintenance.HashKV, {}, asRoot), isUncovered),
+    assert.rejects(client.call(services.Maintenance.Defragment, {}, asRoot), isUncovered),
+  ]);
+  const { token } = asRoot.metadata;
+  assert.match(
+    (await etcdctl(at, `--auth-jwt-token=${token}`, "snapshot", "save", join(dir, "s.db"))).text,
+    /no leader/,
+  );
+  assert.equal((await fetch(`http://${at}/dashboard/api/cluster`, { headers: { authorization: token } })).status, 401);
 });
 
 test("with Go etcd it reports what it can, and says what it could not check", {

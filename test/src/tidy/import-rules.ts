@@ -42,8 +42,8 @@ const serverLevels: readonly (readonly string[])[] = [
   ["member"],
   // Optional features, which the core of a member must not import.
   ["witness"],
-  ["backup", "doctor", "journal", "limits", "joining"],
-  ["autopilot", "replica"],
+  ["backup", "journal", "limits", "joining"],
+  ["autopilot", "doctor", "replica"],
   ["features"],
   ["peer"],
   ["api"],

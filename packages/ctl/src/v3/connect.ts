@@ -30,8 +30,9 @@ export async function clusterOf(flags: FlagValues, shell: Shell): Promise<Cluste
   };
   const domain = flags.text("discovery-srv");
   const takesInsecure = flags.isOn("insecure-discovery");
-  let endpoints = flags.list("endpoints").map((endpoint) => endpoint.trim());
-  if (domain !== "") {
+  const isOverridden = flags.isSet("override-endpoints");
+  let endpoints = flags.list(isOverridden ? "override-endpoints" : "endpoints").map((endpoint) => endpoint.trim());
+  if (domain !== "" && !isOverridden) {
     const found = await shell.discover(domain, flags.text("discovery-srv-name")).catch((error: Error) => {
       throw new ExitError(exitCodes.error, error.message);
     });

@@ -10,7 +10,7 @@ import { doctorCommand } from "./doctor/doctor.ts";
 import { endpointCommand } from "./endpoint.ts";
 import { completionCommand, helpCommand, optionsCommand, versionCommand } from "./general.ts";
 import { getCommand } from "./get.ts";
-import { globalFlags } from "./global-flags.ts";
+import { globalFlags, overrideEndpointsFlag } from "./global-flags.ts";
 import { helpTitles } from "./help-titles.ts";
 import { historyCommand } from "./history.ts";
 import { leaseCommand } from "./lease.ts";
@@ -34,7 +34,7 @@ const rootCommand: Command<Session> = {
   use: "etcdctl",
   short: "A simple command line client for etcd3.",
   groups: Object.values(helpTitles),
-  commonFlags: globalFlags,
+  commonFlags: [...globalFlags, overrideEndpointsFlag],
   commands: [
     getCommand,
     putCommand,

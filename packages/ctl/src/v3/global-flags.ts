@@ -97,6 +97,15 @@ const rows: readonly Flag[] = [
 /** The same, left out of the usage of every command: `etcdctl options` lists them. */
 export const globalFlags: readonly Flag[] = rows.map((flag) => ({ ...flag, hidden: true }));
 
+/** Unlike `--endpoints`, this flag may be combined with `ETCDCTL_ENDPOINTS`. The commands that `doctor` prints need that. */
+export const overrideEndpointsFlag: Flag = {
+  name: "override-endpoints",
+  kind: "stringSlice",
+  preset: "",
+  usage: "gRPC endpoints that take precedence over --endpoints, --discovery-srv and their environment variables",
+  hidden: true,
+};
+
 const prefix = "ETCDCTL_";
 /** Variables that are no flags and mean something all the same. */
 const others = new Set(["ETCDCTL_API", "ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RANGE_END"]);

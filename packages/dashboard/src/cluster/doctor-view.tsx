@@ -44,10 +44,12 @@ export function DoctorView() {
           </p>
         ))}
       </Notice>
-      {findings.map(({ severity, message, commands }) => (
+      {findings.map(({ severity, message, advice }) => (
         <Notice key={message} state={stateOf[severity]}>
           <p>{message}</p>
-          <Command lines={commands} />
+          <Command
+            lines={advice.flatMap(({ command, loses }) => (loses === "" ? command : [`# Can lose ${loses}:`, command]))}
+          />
         </Notice>
       ))}
     </>

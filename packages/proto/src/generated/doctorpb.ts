@@ -58,6 +58,7 @@ export interface Examination {
   startedMs: number;
   finishedMs: number;
   members: ExaminedMember[];
+  commit: CommitProbe | undefined;
 }
 
 export function createExamination(init: Partial<Examination> = {}): Examination {
@@ -65,6 +66,7 @@ export function createExamination(init: Partial<Examination> = {}): Examination 
     startedMs: init.startedMs ?? 0,
     finishedMs: init.finishedMs ?? 0,
     members: init.members ?? [],
+    commit: init.commit,
   };
 }
 
@@ -73,11 +75,13 @@ export function sizeExamination(message: Examination): number {
   { const v = message.startedMs; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
   { const v = message.finishedMs; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
   for (const v of message.members) { const n = sizeExaminedMember(v); size += 1 + sizeOfVarint32(n) + n; }
+  { const v = message.commit; if (v !== undefined) { const n = sizeCommitProbe(v); size += 1 + sizeOfVarint32(n) + n; } }
   return size;
 }
 
 export function writeExamination(message: Examination, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.commit; if (v !== undefined) { const q = p; p = writeCommitProbe(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 34; } }
   for (let i = message.members.length - 1; i >= 0; i--) { const v = message.members[i]!; const q = p; p = writeExaminedMember(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 26; }
   { const v = message.finishedMs; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 16; } }
   { const v = message.startedMs; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 8; } }
@@ -88,16 +92,18 @@ export function readExamination(r: Reader, end: number): Examination {
   let startedMs: number = 0;
   let finishedMs: number = 0;
   const members: ExaminedMember[] = [];
+  let commit: CommitProbe | undefined = undefined;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
       case 8: startedMs = readInt64(r, end); break;
       case 16: finishedMs = readInt64(r, end); break;
       case 26: members.push(readExaminedMember(r, enter(r, end))); leave(r); break;
+      case 34: commit = readCommitProbe(r, enter(r, end), commit); leave(r); break;
       default: skipField(r, tag, { end, type: Examination });
     }
   }
-  return { startedMs, finishedMs, members, };
+  return { startedMs, finishedMs, members, commit, };
 }
 
 /** Codec of doctorpb.Examination. */
@@ -105,7 +111,48 @@ export const Examination: Codec<Examination> = defineMessage<Examination>("docto
   { number: 1, protoName: "started_ms", localName: "startedMs", goName: "StartedMs", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
   { number: 2, protoName: "finished_ms", localName: "finishedMs", goName: "FinishedMs", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
   { number: 3, protoName: "members", localName: "members", goName: "Members", type: "message", repeated: true, packed: false, presence: "implicit", message: () => ExaminedMember },
+  { number: 4, protoName: "commit", localName: "commit", goName: "Commit", type: "message", repeated: false, packed: false, presence: "implicit", message: () => CommitProbe },
 ], { create: createExamination, size: sizeExamination, write: writeExamination, read: readExamination });
+
+/** Message doctorpb.CommitProbe. */
+export interface CommitProbe {
+  error: string;
+}
+
+export function createCommitProbe(init: Partial<CommitProbe> = {}): CommitProbe {
+  return {
+    error: init.error ?? "",
+  };
+}
+
+export function sizeCommitProbe(message: CommitProbe): number {
+  let size = 0;
+  { const v = message.error; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  return size;
+}
+
+export function writeCommitProbe(message: CommitProbe, bytes: Uint8Array, end: number): number {
+  let p = end;
+  { const v = message.error; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; } }
+  return p;
+}
+
+export function readCommitProbe(r: Reader, end: number, base?: CommitProbe): CommitProbe {
+  let error: string = base === undefined ? "" : base.error;
+  while (r.pos < end) {
+    const tag = readTag(r, end);
+    switch (tag) {
+      case 10: error = readString(r, end); break;
+      default: skipField(r, tag, { end, type: CommitProbe });
+    }
+  }
+  return { error, };
+}
+
+/** Codec of doctorpb.CommitProbe. */
+export const CommitProbe: Codec<CommitProbe> = defineMessage<CommitProbe>("doctorpb.CommitProbe", [
+  { number: 1, protoName: "error", localName: "error", goName: "Error", type: "string", repeated: false, packed: false, presence: "implicit" },
+], { create: createCommitProbe, size: sizeCommitProbe, write: writeCommitProbe, read: readCommitProbe });
 
 /** Message doctorpb.ExaminedMember. */
 export interface ExaminedMember {
@@ -117,6 +164,7 @@ export interface ExaminedMember {
   error: string;
   report: MemberReport | undefined;
   clock: ClockOffset | undefined;
+  waiting: Problem | undefined;
 }
 
 export function createExaminedMember(init: Partial<ExaminedMember> = {}): ExaminedMember {
@@ -129,6 +177,7 @@ export function createExaminedMember(init: Partial<ExaminedMember> = {}): Examin
     error: init.error ?? "",
     report: init.report,
     clock: init.clock,
+    waiting: init.waiting,
   };
 }
 
@@ -142,11 +191,13 @@ export function sizeExaminedMember(message: ExaminedMember): number {
   { const v = message.error; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.report; if (v !== undefined) { const n = sizeMemberReport(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.clock; if (v !== undefined) { const n = sizeClockOffset(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.waiting; if (v !== undefined) { const n = sizeProblem(v); size += 1 + sizeOfVarint32(n) + n; } }
   return size;
 }
 
 export function writeExaminedMember(message: ExaminedMember, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.waiting; if (v !== undefined) { const q = p; p = writeProblem(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 74; } }
   { const v = message.clock; if (v !== undefined) { const q = p; p = writeClockOffset(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 66; } }
   { const v = message.report; if (v !== undefined) { const q = p; p = writeMemberReport(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 58; } }
   { const v = message.error; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 50; } }
@@ -167,6 +218,7 @@ export function readExaminedMember(r: Reader, end: number): ExaminedMember {
   let error: string = "";
   let report: MemberReport | undefined = undefined;
   let clock: ClockOffset | undefined = undefined;
+  let waiting: Problem | undefined = undefined;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -178,10 +230,11 @@ export function readExaminedMember(r: Reader, end: number): ExaminedMember {
       case 50: error = readString(r, end); break;
       case 58: report = readMemberReport(r, enter(r, end), report); leave(r); break;
       case 66: clock = readClockOffset(r, enter(r, end), clock); leave(r); break;
+      case 74: waiting = readProblem(r, enter(r, end), waiting); leave(r); break;
       default: skipField(r, tag, { end, type: ExaminedMember });
     }
   }
-  return { id, name, peerUrls, clientUrls, isLearner, error, report, clock, };
+  return { id, name, peerUrls, clientUrls, isLearner, error, report, clock, waiting, };
 }
 
 /** Codec of doctorpb.ExaminedMember. */
@@ -194,6 +247,7 @@ export const ExaminedMember: Codec<ExaminedMember> = defineMessage<ExaminedMembe
   { number: 6, protoName: "error", localName: "error", goName: "Error", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 7, protoName: "report", localName: "report", goName: "Report", type: "message", repeated: false, packed: false, presence: "implicit", message: () => MemberReport },
   { number: 8, protoName: "clock", localName: "clock", goName: "Clock", type: "message", repeated: false, packed: false, presence: "implicit", message: () => ClockOffset },
+  { number: 9, protoName: "waiting", localName: "waiting", goName: "Waiting", type: "message", repeated: false, packed: false, presence: "implicit", message: () => Problem },
 ], { create: createExaminedMember, size: sizeExaminedMember, write: writeExaminedMember, read: readExaminedMember });
 
 /** Message doctorpb.ClockOffset. */
@@ -265,6 +319,16 @@ export interface MemberReport {
   problems: Problem[];
   unchecked: string[];
   witness: witnesspb.WitnessReport | undefined;
+  version: string;
+  ownVersion: string;
+  runId: bigint;
+  generation: string;
+  dataDir: string;
+  walDir: string;
+  compactRevision: number;
+  rejoinObstacles: string[];
+  isReadOnly: boolean;
+  backupKeyFile: string;
 }
 
 export function createMemberReport(init: Partial<MemberReport> = {}): MemberReport {
@@ -289,6 +353,16 @@ export function createMemberReport(init: Partial<MemberReport> = {}): MemberRepo
     problems: init.problems ?? [],
     unchecked: init.unchecked ?? [],
     witness: init.witness,
+    version: init.version ?? "",
+    ownVersion: init.ownVersion ?? "",
+    runId: init.runId ?? 0n,
+    generation: init.generation ?? "",
+    dataDir: init.dataDir ?? "",
+    walDir: init.walDir ?? "",
+    compactRevision: init.compactRevision ?? 0,
+    rejoinObstacles: init.rejoinObstacles ?? [],
+    isReadOnly: init.isReadOnly ?? false,
+    backupKeyFile: init.backupKeyFile ?? "",
   };
 }
 
@@ -314,11 +388,31 @@ export function sizeMemberReport(message: MemberReport): number {
   for (const v of message.problems) { const n = sizeProblem(v); size += 2 + sizeOfVarint32(n) + n; }
   for (const v of message.unchecked) { const n = sizeOfUtf8(v); size += 2 + sizeOfVarint32(n) + n; }
   { const v = message.witness; if (v !== undefined) { const n = witnesspb.sizeWitnessReport(v); size += 2 + sizeOfVarint32(n) + n; } }
+  { const v = message.version; if (v.length > 0) { const n = sizeOfUtf8(v); size += 2 + sizeOfVarint32(n) + n; } }
+  { const v = message.ownVersion; if (v.length > 0) { const n = sizeOfUtf8(v); size += 2 + sizeOfVarint32(n) + n; } }
+  { const v = message.runId; if (v !== 0n) { size += 2 + sizeOfVarintBig(v); } }
+  { const v = message.generation; if (v.length > 0) { const n = sizeOfUtf8(v); size += 2 + sizeOfVarint32(n) + n; } }
+  { const v = message.dataDir; if (v.length > 0) { const n = sizeOfUtf8(v); size += 2 + sizeOfVarint32(n) + n; } }
+  { const v = message.walDir; if (v.length > 0) { const n = sizeOfUtf8(v); size += 2 + sizeOfVarint32(n) + n; } }
+  { const v = message.compactRevision; if (v !== 0) { size += 2 + sizeOfVarint(v); } }
+  for (const v of message.rejoinObstacles) { const n = sizeOfUtf8(v); size += 2 + sizeOfVarint32(n) + n; }
+  { const v = message.isReadOnly; if (v) { size += 2 + 1; } }
+  { const v = message.backupKeyFile; if (v.length > 0) { const n = sizeOfUtf8(v); size += 2 + sizeOfVarint32(n) + n; } }
   return size;
 }
 
 export function writeMemberReport(message: MemberReport, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.backupKeyFile; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 1; bytes[--p] = 242; } }
+  { const v = message.isReadOnly; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 1; bytes[--p] = 232; } }
+  for (let i = message.rejoinObstacles.length - 1; i >= 0; i--) { const v = message.rejoinObstacles[i]!; const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 1; bytes[--p] = 226; }
+  { const v = message.compactRevision; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 1; bytes[--p] = 216; } }
+  { const v = message.walDir; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 1; bytes[--p] = 210; } }
+  { const v = message.dataDir; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 1; bytes[--p] = 202; } }
+  { const v = message.generation; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 1; bytes[--p] = 194; } }
+  { const v = message.runId; if (v !== 0n) { p = writeVarintBig(bytes, p, v); bytes[--p] = 1; bytes[--p] = 184; } }
+  { const v = message.ownVersion; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 1; bytes[--p] = 178; } }
+  { const v = message.version; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 1; bytes[--p] = 170; } }
   { const v = message.witness; if (v !== undefined) { const q = p; p = witnesspb.writeWitnessReport(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 1; bytes[--p] = 162; } }
   for (let i = message.unchecked.length - 1; i >= 0; i--) { const v = message.unchecked[i]!; const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 1; bytes[--p] = 154; }
   for (let i = message.problems.length - 1; i >= 0; i--) { const v = message.problems[i]!; const q = p; p = writeProblem(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 1; bytes[--p] = 146; }
@@ -363,6 +457,16 @@ export function readMemberReport(r: Reader, end: number, base?: MemberReport): M
   const problems: Problem[] = base === undefined ? [] : base.problems;
   const unchecked: string[] = base === undefined ? [] : base.unchecked;
   let witness: witnesspb.WitnessReport | undefined = base?.witness;
+  let version: string = base === undefined ? "" : base.version;
+  let ownVersion: string = base === undefined ? "" : base.ownVersion;
+  let runId: bigint = base === undefined ? 0n : base.runId;
+  let generation: string = base === undefined ? "" : base.generation;
+  let dataDir: string = base === undefined ? "" : base.dataDir;
+  let walDir: string = base === undefined ? "" : base.walDir;
+  let compactRevision: number = base === undefined ? 0 : base.compactRevision;
+  const rejoinObstacles: string[] = base === undefined ? [] : base.rejoinObstacles;
+  let isReadOnly: boolean = base === undefined ? false : base.isReadOnly;
+  let backupKeyFile: string = base === undefined ? "" : base.backupKeyFile;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -386,10 +490,20 @@ export function readMemberReport(r: Reader, end: number, base?: MemberReport): M
       case 146: problems.push(readProblem(r, enter(r, end))); leave(r); break;
       case 154: unchecked.push(readString(r, end)); break;
       case 162: witness = witnesspb.readWitnessReport(r, enter(r, end), witness); leave(r); break;
+      case 170: version = readString(r, end); break;
+      case 178: ownVersion = readString(r, end); break;
+      case 184: runId = readUid64(r, end); break;
+      case 194: generation = readString(r, end); break;
+      case 202: dataDir = readString(r, end); break;
+      case 210: walDir = readString(r, end); break;
+      case 216: compactRevision = readInt64(r, end); break;
+      case 226: rejoinObstacles.push(readString(r, end)); break;
+      case 232: isReadOnly = readBool(r, end); break;
+      case 242: backupKeyFile = readString(r, end); break;
       default: skipField(r, tag, { end, type: MemberReport });
     }
   }
-  return { clusterId, memberId, startedMs, finishedMs, leaderId, isCurrent, commitIndex, appliedIndex, revision, links, alarms, settings, certificates, fsyncMs, space, backup, backupIntervalMs, problems, unchecked, witness, };
+  return { clusterId, memberId, startedMs, finishedMs, leaderId, isCurrent, commitIndex, appliedIndex, revision, links, alarms, settings, certificates, fsyncMs, space, backup, backupIntervalMs, problems, unchecked, witness, version, ownVersion, runId, generation, dataDir, walDir, compactRevision, rejoinObstacles, isReadOnly, backupKeyFile, };
 }
 
 /** Codec of doctorpb.MemberReport. */
@@ -414,6 +528,16 @@ export const MemberReport: Codec<MemberReport> = defineMessage<MemberReport>("do
   { number: 18, protoName: "problems", localName: "problems", goName: "Problems", type: "message", repeated: true, packed: false, presence: "implicit", message: () => Problem },
   { number: 19, protoName: "unchecked", localName: "unchecked", goName: "Unchecked", type: "string", repeated: true, packed: false, presence: "implicit" },
   { number: 20, protoName: "witness", localName: "witness", goName: "Witness", type: "message", repeated: false, packed: false, presence: "implicit", message: () => witnesspb.WitnessReport },
+  { number: 21, protoName: "version", localName: "version", goName: "Version", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 22, protoName: "own_version", localName: "ownVersion", goName: "OwnVersion", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 23, protoName: "run_id", localName: "runId", goName: "RunId", type: "uint64", repeated: false, packed: false, presence: "implicit", integer64: "bigint" },
+  { number: 24, protoName: "generation", localName: "generation", goName: "Generation", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 25, protoName: "data_dir", localName: "dataDir", goName: "DataDir", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 26, protoName: "wal_dir", localName: "walDir", goName: "WalDir", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 27, protoName: "compact_revision", localName: "compactRevision", goName: "CompactRevision", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
+  { number: 28, protoName: "rejoin_obstacles", localName: "rejoinObstacles", goName: "RejoinObstacles", type: "string", repeated: true, packed: false, presence: "implicit" },
+  { number: 29, protoName: "is_read_only", localName: "isReadOnly", goName: "IsReadOnly", type: "bool", repeated: false, packed: false, presence: "implicit" },
+  { number: 30, protoName: "backup_key_file", localName: "backupKeyFile", goName: "BackupKeyFile", type: "string", repeated: false, packed: false, presence: "implicit" },
 ], { create: createMemberReport, size: sizeMemberReport, write: writeMemberReport, read: readMemberReport });
 
 /** Message doctorpb.PeerLink. */
@@ -691,6 +815,7 @@ export interface Problem {
   message: string;
   command: string;
   isCritical: boolean;
+  loses: string;
 }
 
 export function createProblem(init: Partial<Problem> = {}): Problem {
@@ -698,6 +823,7 @@ export function createProblem(init: Partial<Problem> = {}): Problem {
     message: init.message ?? "",
     command: init.command ?? "",
     isCritical: init.isCritical ?? false,
+    loses: init.loses ?? "",
   };
 }
 
@@ -706,31 +832,35 @@ export function sizeProblem(message: Problem): number {
   { const v = message.message; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.command; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.isCritical; if (v) { size += 1 + 1; } }
+  { const v = message.loses; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   return size;
 }
 
 export function writeProblem(message: Problem, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.loses; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 34; } }
   { const v = message.isCritical; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 24; } }
   { const v = message.command; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 18; } }
   { const v = message.message; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; } }
   return p;
 }
 
-export function readProblem(r: Reader, end: number): Problem {
-  let message: string = "";
-  let command: string = "";
-  let isCritical: boolean = false;
+export function readProblem(r: Reader, end: number, base?: Problem): Problem {
+  let message: string = base === undefined ? "" : base.message;
+  let command: string = base === undefined ? "" : base.command;
+  let isCritical: boolean = base === undefined ? false : base.isCritical;
+  let loses: string = base === undefined ? "" : base.loses;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
       case 10: message = readString(r, end); break;
       case 18: command = readString(r, end); break;
       case 24: isCritical = readBool(r, end); break;
+      case 34: loses = readString(r, end); break;
       default: skipField(r, tag, { end, type: Problem });
     }
   }
-  return { message, command, isCritical, };
+  return { message, command, isCritical, loses, };
 }
 
 /** Codec of doctorpb.Problem. */
@@ -738,4 +868,5 @@ export const Problem: Codec<Problem> = defineMessage<Problem>("doctorpb.Problem"
   { number: 1, protoName: "message", localName: "message", goName: "Message", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 2, protoName: "command", localName: "command", goName: "Command", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 3, protoName: "is_critical", localName: "isCritical", goName: "IsCritical", type: "bool", repeated: false, packed: false, presence: "implicit" },
+  { number: 4, protoName: "loses", localName: "loses", goName: "Loses", type: "string", repeated: false, packed: false, presence: "implicit" },
 ], { create: createProblem, size: sizeProblem, write: writeProblem, read: readProblem });

@@ -29,6 +29,7 @@ export const messageTypes: readonly MessageType<unknown>[] = [
   backuppb.BackupStatusResponse,
   doctorpb.ExamineRequest,
   doctorpb.Examination,
+  doctorpb.CommitProbe,
   doctorpb.ExaminedMember,
   doctorpb.ClockOffset,
   doctorpb.MemberReport,

@@ -1,3 +1,4 @@
+export { absolutePath } from "./absolute-path.ts";
 export { type ArchiveAccess, openArchive } from "./archive/open-archive.ts";
 export { withScratchDirectory } from "./archive/scratch-directory.ts";
 export { BcryptPasswords } from "./auth/bcrypt-passwords.ts";

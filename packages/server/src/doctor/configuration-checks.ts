@@ -1,41 +1,41 @@
 /** The checks of how members are set up: settings, certificates and clocks. */
-import { type doctorpb, formatGoDuration } from "@etcd-ts/proto";
-import { type Finding, nameOf, namesOf, type Reporting, reporting, shellWord } from "./finding.ts";
-
-type Members = readonly doctorpb.ExaminedMember[];
+import { formatGoDuration } from "@etcd-ts/proto";
+import { inspect, runOn } from "./advice.ts";
+import type { ClusterView } from "./cluster-view.ts";
+import { type Fault, nameOf, namesOf, type Reporting, reporting } from "./finding.ts";
 
 const dayMs = 86_400_000;
 /** The drift at which etcd logs a warning. */
 const skewMsMax = 1_000;
 
 /** Finds settings that differ between the members that report them. */
-export function* checkSettings(members: Members): Iterable<Finding> {
+export function* checkSettings({ members }: ClusterView): Iterable<Fault> {
   const groupsByName = new Map<string, Map<string, Reporting[]>>();
   for (const member of reporting(members))
     for (const { name, value } of member.report.settings) {
       const groups = groupsByName.get(name) ?? new Map<string, Reporting[]>();
       groupsByName.set(name, groups.set(value, [...(groups.get(value) ?? []), member]));
     }
+
   for (const [name, groups] of groupsByName) {
     if (groups.size === 1) continue;
     const sorted = [...groups].sort(([, a], [, b]) => b.length - a.length);
     const values = sorted.map(([value, group]) => `${value || "unset"} on ${namesOf(group)}`).join("; ");
-    const message = `--${name} differs: ${values}. Restart the members with one value, one at a time.`;
-    yield { check: "settings", severity: "warning", message, commands: [`etcd --${name}=VALUE ...`] };
+    const message = `--${name} differs: ${values}. Restart the members with one value, one at a time, and check again after each.`;
+    yield { check: "settings", severity: "warning", message, steps: [inspect("doctor")] };
   }
 }
 
 /** Finds certificates that cannot be loaded, have expired or expire within `warningMs`. */
-export function* checkCertificates(
-  members: Members,
-  { nowMs, warningMs }: { readonly nowMs: number; readonly warningMs: number },
-): Iterable<Finding> {
+export function* checkCertificates({ members, nowMs }: ClusterView, warningMs: number): Iterable<Fault> {
   for (const member of reporting(members))
     for (const { flag, file, expiresMs, error } of member.report.certificates) {
       const subject = `The certificate in --${flag} of ${nameOf(member)}`;
-      const commands = [`openssl x509 -noout -subject -enddate -in ${shellWord(file || "FILE")}`];
-      const finding = { check: "certificates", severity: "warning", commands } as const;
+      const show = runOn(nameOf(member), ["openssl", "x509", "-noout", "-subject", "-enddate", "-in", file]);
+      const steps = [file === "" ? inspect("doctor") : show];
+      const finding = { check: "certificates", severity: "warning", steps } as const;
       const leftMs = expiresMs - nowMs;
+
       if (error !== "") {
         yield { ...finding, message: `${subject} cannot be loaded, so the member cannot restart: ${error}` };
       } else if (leftMs < warningMs) {
@@ -49,12 +49,14 @@ export function* checkCertificates(
 }
 
 /** Finds the two clocks that are furthest apart, if the difference exceeds the limit whatever the network latency was. */
-export function* checkClocks(members: Members): Iterable<Finding> {
+export function* checkClocks({ members }: ClusterView): Iterable<Fault> {
   const clocks = members.flatMap((member) => (member.clock === undefined ? [] : [{ ...member.clock, member }]));
   const [ahead] = clocks.toSorted((a, b) => b.minMs - a.minMs);
   const [behind] = clocks.toSorted((a, b) => a.maxMs - b.maxMs);
   if (ahead === undefined || behind === undefined || ahead.minMs - behind.maxMs <= skewMsMax) return;
+
   const skew = formatGoDuration(ahead.minMs - behind.maxMs);
   const message = `The clock of ${nameOf(ahead.member)} is at least ${skew} ahead of that of ${nameOf(behind.member)}. Certificates, tokens and backup times depend on it: synchronize the clocks with NTP.`;
-  yield { check: "clock", severity: "warning", message, commands: ["timedatectl set-ntp true"] };
+  const steps = [ahead, behind].map(({ member }) => runOn(nameOf(member), ["timedatectl", "set-ntp", "true"]));
+  yield { check: "clock", severity: "warning", message, steps };
 }

@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { backuppb, doctorpb, witnesspb } from "@etcd-ts/proto";
 import fc from "fast-check";
-import { diagnose } from "./diagnose.ts";
+import { plainAccess } from "./advice.ts";
+import { diagnose, diagnoseEndpoints } from "./diagnose.ts";
 
 type Member = doctorpb.ExaminedMember;
 
@@ -110,4 +111,86 @@ test("a witness adds to the margin only while it is ready", () => {
   assert.deepEqual(outcomeOf(member(1, witness()), follower), ["warning", 0, "witness"]);
   assert.deepEqual(outcomeOf(member(1, witness({ isDegraded: true })), down(2)), ["critical", 0, "witness", "members"]);
   assert.deepEqual(outcomeOf(leader, follower, member(3, witness()), down(4)), ["warning", 1, "members"]);
+});
+
+const unreachable = (id: number) => member(id, {}, { report: undefined, error: "refused" });
+const healthy = [member(1), member(2), member(3)];
+
+/** Returns the result of the endpoint of one member, which sees these members. */
+function resultAt(id: number, members: Member[], commitError = "") {
+  const examination = { members, finishedMs: 0, commit: { error: commitError } };
+  return { endpoint: `given${id}:2379`, clusterId: 1n, memberId: BigInt(id), examination };
+}
+
+test("endpoints that do not respond are reported and leave no margin, although their members run", () => {
+  const blocked = [2, 3].map((id) => ({ endpoint: `m${id}:2379`, error: "reset" }));
+  const { status, failuresTolerated, findings } = diagnoseEndpoints([resultAt(1, healthy), ...blocked]);
+
+  assert.deepEqual([status, failuresTolerated, findings.length], ["warning", 0, 2]);
+  assert.match(findings[0]!.message, /m2:2379 does not respond \(reset\), although m2 runs/);
+});
+
+test("two leaders or two copies of a member are critical whatever is skipped, and the advice changes nothing", () => {
+  const majority = [unreachable(1), member(2, { leaderId: 2n }), member(3, { leaderId: 2n })];
+  const copies = [1n, 2n].map((runId) => resultAt(Number(runId), [member(1, { runId }), member(2)]));
+
+  for (const results of [[resultAt(1, [member(1)]), resultAt(2, majority)], copies]) {
+    const { status, findings } = diagnoseEndpoints(results, { skipped: ["quorum"] });
+    const kinds = findings.flatMap(({ advice }) => advice.map(({ action }) => action.kind));
+    assert.deepEqual([status, ...kinds], ["critical", "inspect", "saveSnapshot", "saveSnapshot"]);
+  }
+});
+
+test("an endpoint on the minority side neither hides the quorum nor receives a command", () => {
+  const minority = resultAt(
+    3,
+    [unreachable(1), unreachable(2), member(3, { isCurrent: false, leaderId: 0n })],
+    "no leader",
+  );
+  const alarms = [{ name: "NOSPACE", memberId: 1n }];
+  const majority = resultAt(1, [member(1, { alarms, revision: 9 }), member(2), unreachable(3)]);
+
+  const { findings } = diagnoseEndpoints([minority, majority]);
+  assert.ok(findings.every(({ check, commands }) => check !== "quorum" && !commands.join().includes("member remove")));
+  assert.match(findings[0]!.commands[0]!, /^etcdctl --endpoints given1:2379 compact 9 /);
+  assert.match(findings[0]!.advice[0]!.loses, /history before revision 9/);
+});
+
+test("a cluster in which no commit could be tried is not ok", () => {
+  const examination = { members: healthy, finishedMs: 0 };
+  assert.equal(diagnoseEndpoints([{ endpoint: "m1", memberId: 1n, examination }]).status, "unknown");
+});
+
+test("a recovery is advised only after a copy and a plan, and not beside a holder of the witness or a running majority", () => {
+  const leaderless = { isCurrent: false, leaderId: 0n, dataDir: "/var/my etcd" };
+  const adviceFor = (members: Member[], access = plainAccess) =>
+    diagnoseEndpoints([resultAt(1, members, "no leader")], { access }).findings[0]!.advice;
+  const kindsFor = (members: Member[]) => adviceFor(members).map(({ action }) => action.kind);
+
+  const alone = [member(1, leaderless), unreachable(2), unreachable(3)];
+  assert.deepEqual(kindsFor(alone), ["saveSnapshot", "planRecovery", "recoverQuorum"]);
+  assert.match(adviceFor(alone)[2]!.command, /^etcdutl recover-quorum --data-dir '\/var\/my etcd' {2}# on m1, only if/);
+  assert.equal(adviceFor(alone, { ...plainAccess, usesPassword: true })[0]!.action.kind, "archiveData");
+
+  const witness = witnesspb.WitnessReport.create({ id: "7", holder: "2" });
+  assert.deepEqual(kindsFor([member(1, { ...leaderless, witness }), unreachable(2)]), ["saveSnapshot", "planRecovery"]);
+  assert.deepEqual(kindsFor([member(1, leaderless), member(2, leaderless), unreachable(3)]), ["saveSnapshot"]);
+});
+
+test("a waiting server is shown once with its command and its loss, also if it is the only endpoint", () => {
+  const waiting = doctorpb.Problem.create({ message: "it is a copy", command: "etcdutl rejoin", loses: "its data" });
+  const endpoint = { endpoint: "m3:2379", error: "closed", waiting };
+  const peer = resultAt(1, [member(1), member(2), { ...unreachable(3), waiting }]);
+
+  for (const results of [[endpoint], [peer], [peer, endpoint]]) {
+    const { findings } = diagnoseEndpoints(results);
+    assert.equal(findings.length, 1);
+    assert.match(findings[0]!.message, /^m3.* waits for an operator: it is a copy/);
+    assert.match(findings[0]!.commands[0]!, /^etcdutl rejoin {2}# on m3.*, only if you accept the loss/);
+  }
+});
+
+test("a member's name cannot leave the comment of a command", () => {
+  const { commands } = examine(member(1), member(2), { ...unreachable(3), name: "x\n$(id);" }).findings[0]!;
+  assert.match(commands[1]!, /member remove 3 {2}# [\w ]+$/);
 });

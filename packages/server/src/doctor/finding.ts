@@ -1,11 +1,14 @@
 /** The result of a diagnosis, as `etcdctl doctor -w json` prints it, and the vocabulary of the checks. */
 import type { doctorpb } from "@etcd-ts/proto";
+import type { Advice, Step } from "./advice.ts";
 
 /** The names of the checks, which `--skip` accepts. */
 export const checkNames = [
   "quorum",
+  "endpoints",
   "members",
   "learners",
+  "joining",
   "witness",
   "alarms",
   "space",
@@ -22,7 +25,9 @@ export type CheckName = (typeof checkNames)[number];
 /** A member that needs longer than this to catch up is lagging. */
 export const catchUpMsMax = 3_000;
 /** A member that needs longer than this to send its report is unreachable. */
-export const examinationMsMax = catchUpMsMax + 1_500;
+export const reportMsMax = catchUpMsMax + 1_500;
+/** The longest duration of an examination: a commit, then the reports. */
+export const examinationMsMax = catchUpMsMax + reportMsMax;
 
 /** A problem, and what to do about it. */
 export interface Finding {
@@ -30,8 +35,27 @@ export interface Finding {
   /** `critical`: requests fail, or data is at risk now. */
   readonly severity: "critical" | "warning";
   readonly message: string;
-  /** Shell commands, in order. Words in capitals are placeholders. */
+  /** The recommended steps, in order. */
+  readonly advice: readonly Advice[];
+  /** The shell commands of `advice`. */
   readonly commands: readonly string[];
+}
+
+/** A finding as a check returns it, before its steps are turned into commands. */
+export interface Fault extends Pick<Finding, "check" | "severity" | "message"> {
+  readonly steps: readonly Step[];
+}
+
+/** A member's line in a diagnosis. Values that it did not report are empty. */
+export interface MemberSummary {
+  readonly id: string;
+  readonly name: string;
+  readonly role: "leader" | "voter" | "learner";
+  /** The etcd version that it reports. */
+  readonly version: string;
+  /** Its etcd-ts version. */
+  readonly ownVersion: string;
+  readonly generation: string;
 }
 
 /** A check that lacks the data of some members. */
@@ -46,6 +70,7 @@ export interface Diagnosis {
   readonly summary: string;
   /** The number of further members that can fail, whichever they are, without making the cluster unavailable. */
   readonly failuresTolerated: number;
+  readonly members: readonly MemberSummary[];
   /** The critical findings come first. */
   readonly findings: readonly Finding[];
   readonly unchecked: readonly Unchecked[];
@@ -69,14 +94,4 @@ export function nameOf({ name, id }: doctorpb.ExaminedMember): string {
 /** Returns the names of members, separated by commas. */
 export function namesOf(members: readonly doctorpb.ExaminedMember[]): string {
   return members.map(nameOf).join(", ");
-}
-
-/** Returns a word as a shell must see it. Members choose their own URLs and paths, and operators paste the commands. */
-export function shellWord(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
-}
-
-/** Returns the start of an `etcdctl` command that goes to this member. */
-export function etcdctlAt({ clientUrls: [url] }: doctorpb.ExaminedMember): string {
-  return url === undefined ? "etcdctl" : `etcdctl --endpoints ${shellWord(url)}`;
 }

@@ -1,5 +1,8 @@
-export { certificateWarningMsDefault, diagnose } from "./diagnose.ts";
-export { Doctor } from "./doctor.ts";
+export { type Access, type Action, type Advice, plainAccess, shellWord } from "./advice.ts";
+export type { EndpointResult } from "./cluster-view.ts";
+export { bareDiagnosis, certificateWarningMsDefault, diagnose, diagnoseEndpoints } from "./diagnose.ts";
+export { Doctor, diagnosticLogin } from "./doctor.ts";
+export { findSplit } from "./endpoint-checks.ts";
 export {
   type CheckName,
   catchUpMsMax,
@@ -8,3 +11,4 @@ export {
   examinationMsMax,
   type Finding,
 } from "./finding.ts";
+export { RejoinCheck } from "./rejoin-check.ts";

@@ -3,7 +3,7 @@
 import type { Extension } from "../apply/index.ts";
 import { Autopilot } from "../autopilot/index.ts";
 import { Backup, type BackupOptions, type BackupStatus } from "../backup/index.ts";
-import { Doctor } from "../doctor/index.ts";
+import { Doctor, RejoinCheck } from "../doctor/index.ts";
 import type { PeerAuth } from "../joining/index.ts";
 import { type JournalStart, startJournalServer } from "../journal/index.ts";
 import {
@@ -57,12 +57,16 @@ export class FullMember extends Member {
   readonly replica: Replica;
   /** The leader's automatic actions; undefined on a journal, which has no membership to manage. */
   readonly autopilot: Autopilot | undefined;
-  readonly doctor = new Doctor(this);
+  readonly doctor: Doctor;
   readonly witness: Witness;
   readonly #backup: Backup | undefined;
 
   /** Admission checks run in the order in which the features are created here. */
-  constructor(start: MemberStart, replication: CreateReplication, ports: FeaturePorts) {
+  constructor(
+    start: MemberStart,
+    replication: CreateReplication,
+    ports: FeaturePorts & Partial<Pick<MemberPorts, "peerClient">>,
+  ) {
     super(start, replication);
     this.extensions = statesOf(this.state.extensions);
     this.overload = createOverload(this);
@@ -74,8 +78,13 @@ export class FullMember extends Member {
     this.autopilot =
       this.cluster instanceof MemberCluster ? new Autopilot(this, this.cluster, ports.peerAuth) : undefined;
     this.witness = new Witness(this, ports.witness);
-    this.doctor.addFacts(() => ({ witness: this.witness.report() }));
-    this.addServices([this.witness, this.autopilot, memory, this.replica, this.#backup, this.doctor]);
+
+    const rejoin = ports.peerClient && new RejoinCheck(this, ports.peerClient);
+    this.doctor = new Doctor(this, ports.peerClient);
+    this.doctor.addCheck("witness", async () => ({ witness: await this.witness.checkedReport() }));
+    this.doctor.addCheck("joining", async () => ({ rejoinObstacles: (await rejoin?.obstacles()) ?? [] }));
+
+    this.addServices([this.witness, this.autopilot, memory, this.replica, this.#backup, this.doctor, rejoin]);
   }
 
   override get isReadOnly(): boolean {

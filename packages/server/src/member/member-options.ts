@@ -139,6 +139,8 @@ export interface MemberOptions {
   readonly unknownDeadlines?: boolean;
   /** The version that this member reports, such as `3.7.1`. */
   readonly version: string;
+  /** The etcd-ts version of this program, if it is known. */
+  readonly ownVersion?: string | undefined;
 }
 
 /** Returns the election timeout in Raft ticks. One tick is one heartbeat interval. */

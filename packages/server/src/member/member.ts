@@ -16,6 +16,7 @@ import { electionTicks } from "./member-options.ts";
 import type { LogConsumer } from "./replicated-log.ts";
 import type { ClusterOperations, CreateReplication, Replication } from "./replication.ts";
 import { ApplyMonitor } from "./requests/apply-monitor.ts";
+import { CommitMonitor } from "./requests/commit-monitor.ts";
 import { SpaceAlarm } from "./requests/space-alarm.ts";
 import { SpaceManager } from "./space/space-manager.ts";
 
@@ -47,6 +48,7 @@ export class Member extends MemberCore {
   /** The quota warning and the automatic maintenance of the store. */
   readonly space: SpaceManager;
   readonly applyMonitor: ApplyMonitor;
+  readonly commitMonitor: CommitMonitor;
   readonly #start: MemberStart;
   readonly #replication: Replication;
   readonly #spaceAlarm = new SpaceAlarm(this);
@@ -65,6 +67,7 @@ export class Member extends MemberCore {
     this.space = new SpaceManager(this);
     this.#replication = opened!.connect(this.space);
     this.cluster = this.#replication.cluster;
+    this.commitMonitor = new CommitMonitor(this, this.cluster);
     this.cluster.serve((request) => this.#servePeer(request));
     this.replicatedLog.attach(this.#createConsumer());
     this.addServices([
@@ -72,6 +75,7 @@ export class Member extends MemberCore {
       new CorruptionMonitor(this, this.#replication.peerHashes),
       new LeaderTasks(this, this.cluster),
       this.space,
+      this.commitMonitor,
     ]);
     events.leaderElected.subscribe(() => this.cluster.leaders.elected());
     events.leaderChanged.subscribe(() => proposer.schedule());

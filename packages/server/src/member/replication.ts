@@ -34,7 +34,8 @@ export interface ClusterOperations {
   readonly downgrades: Pick<Downgrades, "validate" | "enable" | "cancel">;
   readonly leadership: Pick<Leadership, "moveTo" | "transferToSuccessor">;
   readonly leaders: LeaderHistory;
-  readonly isolation: Pick<Isolation, "isActive" | "begin" | "end" | "onEnd">;
+  readonly isolation: Pick<Isolation, "isActive" | "begin" | "end" | "onEnd"> &
+    Partial<Pick<Isolation, "hasAuthChange">>;
   /** Controls the witness of a Raft cluster; absent on a journal. */
   readonly witness?: WitnessLink;
   /** Absent if members reach each other at their peer URLs. */
@@ -43,6 +44,8 @@ export interface ClusterOperations {
   serve(handler: (request: PeerRequest) => Promise<PeerResponse> | undefined): void;
   /** Returns the median latency of this member's last WAL fsyncs, if there were enough. Absent if it has no WAL. */
   fsyncMs?(): number | undefined;
+  /** Returns whether a WAL write is in progress. Absent if this member has no WAL. */
+  isWritingLog?(): boolean;
   /** Called when this member becomes the leader. */
   lead(): void;
   /** Returns the locally known state of another member, without sending a request. */

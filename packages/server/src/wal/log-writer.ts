@@ -130,6 +130,11 @@ export class LogWriter {
     this.#lastIndex = state.lastIndex;
   }
 
+  /** Whether a write, an fsync or a cut is in progress. */
+  get isBusy(): boolean {
+    return this.#busy;
+  }
+
   /**
    * Appends a batch after all earlier ones. `done` is called once, possibly synchronously. Success means that the batch
    * is durable or, without `mustSync`, that it is ordered before all later batches. Do not modify the batch until then.

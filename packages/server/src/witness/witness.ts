@@ -112,7 +112,7 @@ export class Witness implements Service {
   }
 
   /** Checks the witness now, and resolves with this member's view. */
-  async #checkedReport(): Promise<witnesspb.WitnessReport> {
+  async checkedReport(): Promise<witnesspb.WitnessReport> {
     const check = this.#follow()?.check() ?? Promise.resolve();
     const isDone = await within(
       this.#member.ports.clock,
@@ -130,7 +130,7 @@ export class Witness implements Service {
 
   async #serve(route: WitnessRoute, request: PeerRequest): Promise<PeerResponse> {
     if (route === "check" || route === "report") {
-      const report = route === "check" ? await this.#checkedReport() : this.report();
+      const report = route === "check" ? await this.checkedReport() : this.report();
       return responseOf("ok", witnesspb.WitnessReport.encode(report));
     }
 
@@ -223,7 +223,7 @@ export class Witness implements Service {
   }
 
   async #reportOf(id: bigint): Promise<witnesspb.WitnessReport | undefined> {
-    if (id === this.#member.memberId) return await this.#checkedReport();
+    if (id === this.#member.memberId) return await this.checkedReport();
     return reportIn(await askPeer(this.#member, { id, route: "check", timeoutMs: reportMsMax }));
   }
 

@@ -1,12 +1,21 @@
 /** `etcdctl doctor`: checks whether a cluster is safe, and says what to do if it is not. */
 import { formatGoDuration } from "@etcd-ts/proto";
-import { certificateWarningMsDefault, checkNames, type Diagnosis, diagnose } from "@etcd-ts/server";
+import {
+  bareDiagnosis,
+  certificateWarningMsDefault,
+  checkNames,
+  type Diagnosis,
+  diagnoseEndpoints,
+  findSplit,
+} from "@etcd-ts/server";
 import type { Command } from "../../cli/index.ts";
 import { ExitError, exitCodes } from "../../ports/index.ts";
 import { switchFlag } from "../flag.ts";
 import { helpTitles } from "../help-titles.ts";
 import type { Session } from "../session.ts";
-import { examineCluster, NoExaminationError } from "./examine-cluster.ts";
+import { accessOf } from "./access-of.ts";
+import { diagnosisLines } from "./diagnosis-lines.ts";
+import { examineEndpoints, NoExaminationError } from "./examine-cluster.ts";
 
 /** The exit codes of a Nagios plugin. */
 const exitCodeOf = { ok: 0, warning: 1, critical: 2, unknown: 3 } as const;
@@ -15,7 +24,8 @@ const exitCodeOf = { ok: 0, warning: 1, critical: 2, unknown: 3 } as const;
 export const doctorCommand: Command<Session> = {
   use: "doctor",
   short: "Checks whether the cluster is safe, and prints a command for each problem",
-  long: `Checks all members of the cluster, and changes nothing. With authentication enabled, run it as a user with the role root.
+  long: `Checks all members of the cluster, and that a log entry commits through each endpoint. It changes no data, and needs no quorum.
+With authentication enabled, run it as a user with the role root.
 
 The checks are: ${checkNames.join(", ")}.
 
@@ -39,39 +49,26 @@ checks could not run, as on Go etcd.`,
     const unknown = skipped.find((name) => !checkNames.some((known) => known === name));
     if (unknown !== undefined)
       throw new ExitError(exitCodes.badArgs, `unknown check "${unknown}": use ${checkNames.join(", ")}`);
-    let diagnosis: Diagnosis;
-    try {
-      const options = { skipped, certificateWarningMs: flags.durationMs("cert-expiry-warning") };
-      diagnosis = diagnose(await examineCluster(session), options);
-    } catch (error) {
-      if (!(error instanceof NoExaminationError)) throw error;
-      const { status, message: summary } = error;
-      diagnosis = { status, summary, failuresTolerated: 0, findings: [], unchecked: [], notes: [] };
-    }
-    session.show({ simple: () => linesOf(diagnosis).map(printable), json: () => JSON.stringify(diagnosis) });
+
+    const diagnosis = await diagnoseCluster(session, skipped);
+    session.show({ simple: () => diagnosisLines(diagnosis), json: () => JSON.stringify(diagnosis) });
+
     const isAllowed = diagnosis.status === "unknown" && diagnosis.unchecked.length > 0 && flags.isOn("allow-unchecked");
     if (diagnosis.status !== "ok" && !isAllowed) throw new ExitError(exitCodeOf[diagnosis.status]);
   },
 };
 
-function linesOf({ status, summary, findings, unchecked, notes }: Diagnosis): string[] {
-  const remarks = [
-    ...unchecked.map(({ check, members }) => `not fully checked: ${check} of ${members.join(", ")}`),
-    ...(unchecked.length > 0 ? ["A full check needs etcd-ts 1.1 or later on the member, and the role root."] : []),
-    ...notes.map((note) => `note: ${note}`),
-  ];
-  return [
-    `${status.toUpperCase()}: ${summary}`,
-    ...findings.flatMap(({ severity, check, message, commands }) => [
-      "",
-      `${severity} (${check}): ${message}`,
-      ...commands.map((command) => `    ${command}`),
-    ]),
-    ...(remarks.length > 0 ? ["", ...remarks] : []),
-  ];
-}
+async function diagnoseCluster(session: Session, skipped: readonly string[]): Promise<Diagnosis> {
+  const certificateWarningMs = session.flags.durationMs("cert-expiry-warning");
+  const access = await accessOf(session);
 
-/** Names and errors come from the members, and must not move the cursor or forge a line. */
-function printable(line: string): string {
-  return `${line.replace(/\p{Cc}/gu, " ")}\n`;
+  try {
+    const first = await examineEndpoints(session);
+    // A leader change during the examination also shows two leaders, but only once.
+    const results = findSplit(first) === undefined ? first : await examineEndpoints(session);
+    return diagnoseEndpoints(results, { skipped, certificateWarningMs, access });
+  } catch (error) {
+    if (!(error instanceof NoExaminationError)) throw error;
+    return bareDiagnosis(error.status, error.message);
+  }
 }

@@ -1,13 +1,13 @@
 /**
- * Collects the facts for `etcdctl doctor`. One member that has the Doctor service reports on all others over the peer port, so one
- * reachable endpoint is enough. The members that it has no report of are probed at their client URLs.
+ * Collects the facts for `etcdctl doctor` at every given endpoint. A member that has the Doctor service reports on all others over the
+ * peer port, so one endpoint is enough. The members that it has no report of are probed at their client URLs.
  */
 import { EtcdError, services } from "@etcd-ts/client";
-import { doctorpb, grpcCodes, type StatusResponse } from "@etcd-ts/proto";
-import { examinationMsMax } from "@etcd-ts/server";
-import { errorText } from "../error-text.ts";
+import { AlarmAction, doctorpb, grpcCodes } from "@etcd-ts/proto";
+import { catchUpMsMax, decodeWaitingReport, type EndpointResult, examinationMsMax } from "@etcd-ts/server";
 import type { Session } from "../session.ts";
-import { probeMember } from "./probe-member.ts";
+import { type Contact, Contacts, isReached, type Reached, reasonOf } from "./contacts.ts";
+import { probeMember, timedPage } from "./probe-member.ts";
 
 /** The cluster could not be examined at all. */
 export class NoExaminationError extends Error {
@@ -21,11 +21,10 @@ export class NoExaminationError extends Error {
   }
 }
 
-/** An endpoint's response to Status. */
-interface Contact {
-  readonly endpoint: string;
-  readonly status?: StatusResponse;
-  readonly error?: unknown;
+/** An examination, and how far the clock of its author is ahead of the local one. */
+interface Timed {
+  readonly examination: doctorpb.Examination;
+  readonly ahead: doctorpb.ClockOffset;
 }
 
 const callersFaults: readonly number[] = [
@@ -34,117 +33,180 @@ const callersFaults: readonly number[] = [
   grpcCodes.permissionDenied,
 ];
 
-/** Resolves with the facts about every member. Rejects with `NoExaminationError` if the endpoints lead to no cluster, or to several. */
-export async function examineCluster(session: Session): Promise<doctorpb.Examination> {
-  const { shell } = session;
+/** Resolves with one result for each given endpoint. Rejects with `NoExaminationError` if members run, but none accepts the login. */
+export async function examineEndpoints(session: Session): Promise<EndpointResult[]> {
+  // Invalid flags end the command here, and are not taken for an endpoint that is down.
+  await session.client();
+
   const contacts = new Contacts(session);
-  const given = await contacts.of((await session.cluster()).endpoints);
-  const clusterId = clusterIdOf(given);
-  const inCluster = (list: readonly Contact[]) => list.filter(({ status }) => status?.header?.clusterId === clusterId);
-  let examined = await examineAt(session, inCluster(given));
-  if (examined === undefined) {
-    const members = await listMembers(session, inCluster(given));
-    const others = await contacts.of(members.flatMap(({ clientUrls }) => clientUrls));
-    const examination = { members, startedMs: shell.nowMs(), finishedMs: shell.nowMs() };
-    examined = (await examineAt(session, inCluster(others))) ?? { examination, ahead: { minMs: 0, maxMs: 0 } };
-  }
-  const { examination, ahead } = examined;
-  const commitIndex = Math.max(...inCluster(given).map(({ status }) => status?.raftIndex ?? 0));
-  const complete = async (member: doctorpb.ExaminedMember): Promise<doctorpb.ExaminedMember> => {
-    if (member.report !== undefined) return member;
-    const find = (list: readonly Contact[]) =>
-      inCluster(list).find(({ status }) => status?.header?.memberId === member.id);
-    const advertised = find(given) === undefined ? await contacts.of(member.clientUrls) : [];
-    const { endpoint, status } = find([...given, ...advertised]) ?? {};
-    if (endpoint === undefined || status === undefined) {
-      // A member that responds on its peer port is up, even if its client URLs are of no use from here.
-      const isKnown = examination.members.some(({ report }) => report !== undefined);
-      return isKnown ? member : { ...member, error: reasonOf(advertised[0]) };
-    }
-    const { report, clock } = await probeMember(session, { member, endpoint, status, commitIndex });
-    const offset = clock && { minMs: clock.minMs - ahead.maxMs, maxMs: clock.maxMs - ahead.minMs };
-    return { ...member, error: "", report, clock: offset };
-  };
-  return { ...examination, members: await Promise.all(examination.members.map(complete)) };
+  const given = await contacts.of([...new Set((await session.cluster()).endpoints)]);
+  if (!given.some(isReached)) await checkLogin(session, given);
+
+  const examiner = new Examiner(session, { contacts, given });
+  return Promise.all(given.map((contact) => examiner.resultAt(contact)));
 }
 
-/** Calls Status once at each endpoint, so that one that is down costs only one timeout. */
-class Contacts {
+/** Throws if the login is the reason why no endpoint has responded. */
+async function checkLogin(session: Session, given: readonly Contact[]): Promise<void> {
+  const refusal = given.map((contact) => (isReached(contact) ? undefined : contact.error)).find(isCallersFault);
+  if (refusal !== undefined)
+    throw new NoExaminationError("unknown", `The request was refused (${reasonOf(refusal)}). Check --user.`);
+  if ((await session.cluster()).auth === undefined) return;
+
+  const pages = await Promise.all(given.map(({ endpoint }) => timedPage(session, { endpoint, path: "/version" })));
+  const running = given.filter((_, at) => pages[at]?.status === 200).map(({ endpoint }) => endpoint);
+  if (running.length === 0) return;
+
+  const fact = `A member runs at ${running.join(", ")}, but no login commits, so it has probably lost its quorum.`;
+  throw new NoExaminationError(
+    "critical",
+    `${fact} Start or reconnect the other voters, or see docs/disaster-recovery.md.`,
+  );
+}
+
+/** A server that waits for an operator speaks no gRPC, and gives its reason in the body of a failed health check. */
+async function waitingAt(session: Session, endpoint: string): Promise<doctorpb.Problem | undefined> {
+  const page = await timedPage(session, { endpoint, path: "/readyz" });
+  if (page?.status !== 503) return undefined;
+
+  try {
+    const waiting = decodeWaitingReport((JSON.parse(page.text) as { waiting?: unknown }).waiting);
+    return waiting && { message: waiting.reason, command: waiting.command, loses: waiting.loses, isCritical: false };
+  } catch {
+    // A member that is merely not ready responds with text.
+    return undefined;
+  }
+}
+
+function isCallersFault(error: unknown): boolean {
+  return error instanceof EtcdError && callersFaults.includes(error.grpc);
+}
+
+/** Examines the cluster behind each endpoint. */
+class Examiner {
   readonly #session: Session;
-  readonly #contacts = new Map<string, Promise<Contact>>();
+  readonly #contacts: Contacts;
+  readonly #given: readonly Contact[];
 
-  constructor(session: Session) {
+  constructor(session: Session, { contacts, given }: { contacts: Contacts; given: readonly Contact[] }) {
     this.#session = session;
+    this.#contacts = contacts;
+    this.#given = given;
   }
 
-  async of(endpoints: readonly string[]): Promise<Contact[]> {
-    const client = await this.#session.client();
-    const { timeoutMs } = this.#session;
-    const call = async (endpoint: string): Promise<Contact> => {
-      try {
-        return { endpoint, status: await client.call(services.Maintenance.Status, {}, { endpoint, timeoutMs }) };
-      } catch (error) {
-        return { endpoint, error };
-      }
+  /** Resolves with the cluster as it appears from one endpoint. Never rejects because of a member. */
+  async resultAt(contact: Contact): Promise<EndpointResult> {
+    const { endpoint } = contact;
+    if (!isReached(contact))
+      return { endpoint, error: reasonOf(contact.error), waiting: await waitingAt(this.#session, endpoint) };
+
+    const identity = {
+      endpoint,
+      clusterId: contact.status.header?.clusterId,
+      memberId: contact.status.header?.memberId,
     };
-    for (const endpoint of endpoints) if (!this.#contacts.has(endpoint)) this.#contacts.set(endpoint, call(endpoint));
-    return Promise.all(endpoints.map((endpoint) => this.#contacts.get(endpoint)!));
-  }
-}
 
-function clusterIdOf(given: readonly Contact[]): bigint {
-  const found = given.flatMap(({ endpoint, status }) => (status?.header ? [{ endpoint, ...status.header }] : []));
-  if (found[0] === undefined) {
-    const refused = given.find(({ error }) => error instanceof EtcdError && callersFaults.includes(error.grpc));
-    if (refused !== undefined)
-      throw new NoExaminationError("unknown", `The request was refused (${reasonOf(refused)}). Check --user.`);
-    const reasons = given.map((contact) => `${contact.endpoint}: ${reasonOf(contact)}`).join("; ");
-    const advice = "Check that the members run and have a quorum, which a login needs, and check their certificates.";
-    throw new NoExaminationError("critical", `No endpoint responds (${reasons}). ${advice}`);
-  }
-  if (new Set(found.map(({ clusterId }) => clusterId)).size === 1) return found[0].clusterId;
-  const clusters = found.map(({ endpoint, clusterId }) => `${endpoint}: ${clusterId.toString(16)}`).join("; ");
-  const advice = "Stop the members of the wrong cluster, or correct --endpoints.";
-  throw new NoExaminationError("critical", `The endpoints belong to different clusters (${clusters}). ${advice}`);
-}
+    try {
+      const own = await this.#examineAt(contact);
+      const timed = own?.examination.commit === undefined ? await this.#examineOlder(contact) : own;
 
-/** Returns the first examination that a member gives, and how far that member's clock is ahead of the local one. */
-async function examineAt(session: Session, contacts: readonly Contact[]) {
-  const client = await session.client();
-  const timeoutMs = examinationMsMax + session.timeoutMs;
-  // A member that is cut off from the leader knows the least.
-  const rank = ({ status }: Contact) => (status?.leader === status?.header?.memberId ? 0 : status?.leader ? 1 : 2);
-  for (const { endpoint } of contacts.toSorted((a, b) => rank(a) - rank(b))) {
-    const sentMs = session.shell.nowMs();
-    const examination = await client.call(services.Doctor.Examine, {}, { endpoint, timeoutMs }).catch(() => undefined);
-    if (examination === undefined) continue;
-    const ahead = { minMs: examination.finishedMs - session.shell.nowMs(), maxMs: examination.startedMs - sentMs };
+      const members = await Promise.all(
+        timed.examination.members.map((one) => this.#complete(one, { contact, timed })),
+      );
+      return { ...identity, examination: { ...timed.examination, members } };
+    } catch (error) {
+      if (!(error instanceof EtcdError)) throw error;
+      if (error.code === "notSupportedForLearner") return identity;
+      return { ...identity, error: `the members cannot be listed: ${reasonOf(error)}` };
+    }
+  }
+
+  /** Resolves with undefined if the member has no Doctor service, or the user may not call it. */
+  async #examineAt(contact: Reached): Promise<Timed | undefined> {
+    const { shell } = this.#session;
+    const timeoutMs = examinationMsMax + this.#session.timeoutMs;
+
+    const sentMs = shell.nowMs();
+    const examination = await contact.call(services.Doctor.Examine, {}, { timeoutMs }).catch(() => undefined);
+    if (examination === undefined) return undefined;
+
+    const ahead = { minMs: examination.finishedMs - shell.nowMs(), maxMs: examination.startedMs - sentMs };
     return { examination, ahead };
   }
-  return undefined;
-}
 
-async function listMembers(session: Session, contacts: readonly Contact[]): Promise<doctorpb.ExaminedMember[]> {
-  const client = await session.client();
-  let failure: unknown;
-  for (const { endpoint, status } of contacts) {
-    // A follower may not have applied the latest membership change. Without a quorum, only its own list can be had.
-    for (const linearizable of status?.leader === 0n ? [false] : [true, false]) {
-      try {
-        const options = { endpoint, timeoutMs: session.timeoutMs };
-        const { members } = await client.call(services.Cluster.MemberList, { linearizable }, options);
-        return members.map((one) => doctorpb.ExaminedMember.create(one)).sort((a, b) => a.name.localeCompare(b.name));
-      } catch (error) {
-        failure = error;
-      }
+  /** Commits an entry through the standard API, then uses any member's Doctor service, or else only the member list. */
+  async #examineOlder(contact: Reached): Promise<Timed> {
+    const commit = await probeCommit(contact);
+    const withCommit = ({ examination, ahead }: Timed) => ({ examination: { ...examination, commit }, ahead });
+
+    const own = await this.#examineAt(contact);
+    if (own !== undefined) return withCommit(own);
+
+    const members = await listMembers(contact);
+    const advertised = await this.#contacts.of(members.flatMap(({ clientUrls }) => clientUrls));
+    for (const other of new Set(sameCluster(contact, [...this.#given, ...advertised]))) {
+      const isOnSameSide = other !== contact && other.status.leader === contact.status.leader;
+      const timed = isOnSameSide ? await this.#examineAt(other) : undefined;
+      if (timed !== undefined) return withCommit(timed);
     }
+
+    const nowMs = this.#session.shell.nowMs();
+    return { examination: { members, commit, startedMs: nowMs, finishedMs: nowMs }, ahead: { minMs: 0, maxMs: 0 } };
   }
-  throw new NoExaminationError("unknown", `The members cannot be listed (${errorText(failure)}).`);
+
+  /** Probes a member through the standard API, if the examination has no report of it. */
+  async #complete(
+    member: doctorpb.ExaminedMember,
+    { contact, timed }: { readonly contact: Reached; readonly timed: Timed },
+  ): Promise<doctorpb.ExaminedMember> {
+    if (member.report !== undefined) return member;
+
+    const find = (list: readonly Contact[]) =>
+      sameCluster(contact, list).find(({ status }) => status.header?.memberId === member.id);
+    const given = find([contact, ...this.#given]);
+    // A given endpoint has a result of its own. This one must still show that the peer port did not respond.
+    if (given !== undefined && given !== contact && member.error !== "") return member;
+
+    const advertised = given === undefined ? await this.#contacts.of(member.clientUrls) : [];
+    const target = given ?? find(advertised);
+    if (target === undefined) {
+      // A member that responds on its peer port is up, even if its client URLs are of no use from here.
+      const isKnown = timed.examination.members.some(({ report }) => report !== undefined);
+      return isKnown ? member : { ...member, error: absenceAt(advertised[0]) };
+    }
+
+    const commitIndex = contact.status.raftIndex;
+    const { report, clock } = await probeMember(this.#session, { member, contact: target, commitIndex });
+    const offset = clock && { minMs: clock.minMs - timed.ahead.maxMs, maxMs: clock.maxMs - timed.ahead.minMs };
+    return { ...member, error: "", report, clock: offset };
+  }
 }
 
-function reasonOf(contact: Contact | undefined): string {
+function sameCluster({ status }: Reached, contacts: readonly Contact[]): Reached[] {
+  return contacts.filter(isReached).filter((other) => other.status.header?.clusterId === status.header?.clusterId);
+}
+
+/** Listing the alarms goes through the log. Resolves with undefined if this member or user cannot make the call. */
+async function probeCommit(contact: Reached): Promise<doctorpb.CommitProbe | undefined> {
+  if (contact.status.isLearner) return undefined;
+
+  try {
+    await contact.call(services.Maintenance.Alarm, { action: AlarmAction.GET }, { timeoutMs: catchUpMsMax });
+    return { error: "" };
+  } catch (error) {
+    return isCallersFault(error) ? undefined : { error: reasonOf(error) };
+  }
+}
+
+async function listMembers(contact: Reached): Promise<doctorpb.ExaminedMember[]> {
+  const list = (linearizable: boolean) => contact.call(services.Cluster.MemberList, { linearizable });
+
+  // A follower may not have applied the latest membership change. Without a quorum, only its own list can be had.
+  const { members } = await list(contact.status.leader !== 0n).catch(() => list(false));
+  return members.map((one) => doctorpb.ExaminedMember.create(one)).sort((a, b) => a.name.localeCompare(b.name));
+}
+
+function absenceAt(contact: Contact | undefined): string {
   if (contact === undefined) return "it has no client URL";
-  if (contact.status !== undefined) return `another member responds at ${contact.endpoint}`;
-  const { error } = contact;
-  return error instanceof EtcdError && error.cause instanceof EtcdError ? error.cause.message : errorText(error);
+  return isReached(contact) ? `another member responds at ${contact.endpoint}` : reasonOf(contact.error);
 }

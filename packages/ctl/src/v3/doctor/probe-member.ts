@@ -1,16 +1,16 @@
 /** Assembles the report of a member from what every etcd serves: Status, a linearizable read, `/version` and `/metrics`. */
 import { EtcdError, services } from "@etcd-ts/client";
-import { doctorpb, grpcCodes, type StatusResponse } from "@etcd-ts/proto";
+import { doctorpb, grpcCodes } from "@etcd-ts/proto";
 import { type CheckName, catchUpMsMax } from "@etcd-ts/server";
 import { bytesOf } from "../../text/index.ts";
 import { type Sample, samplesOf } from "../member-figures.ts";
 import type { Session } from "../session.ts";
+import type { Reached } from "./contacts.ts";
 
 /** A member that has responded to Status. */
 export interface ProbeTarget {
   readonly member: doctorpb.ExaminedMember;
-  readonly endpoint: string;
-  readonly status: StatusResponse;
+  readonly contact: Reached;
   /** An index that the cluster had committed before the probe. */
   readonly commitIndex: number;
 }
@@ -22,13 +22,15 @@ export async function probeMember(
   session: Session,
   target: ProbeTarget,
 ): Promise<{ report: doctorpb.MemberReport; clock: doctorpb.ClockOffset | undefined }> {
-  const { member, endpoint } = target;
+  const { member, contact } = target;
+  const { endpoint } = contact;
   const [{ status, isCurrent }, backup, version, metrics] = await Promise.all([
     catchUp(session, target),
-    backupOf(session, endpoint),
+    backupOf(contact),
     timedPage(session, { endpoint, path: "/version" }),
     timedPage(session, { endpoint, path: "/metrics" }),
   ]);
+
   const samples = metrics?.status === 200 ? samplesOf(metrics.text) : [];
   const metric = (name: string) => samples.find((sample) => sample.name === name)?.value;
   const quotaBytes = Math.max(0, status.dbSizeQuota || (metric("etcd_server_quota_backend_bytes") ?? 0));
@@ -36,12 +38,17 @@ export async function probeMember(
   const usesTls = [...member.peerUrls, ...member.clientUrls].some((url) => /^(https|unixs):/.test(url));
   const fsyncMs = medianFsyncMs(samples);
   const expiresMs = version?.certificateExpiresMs;
+
   const unchecked: CheckName[] = ["space", "settings"];
   if (usesTls) unchecked.push("certificates");
   if (backup === undefined) unchecked.push("backup");
   if (fsyncMs === undefined) unchecked.push("fsync");
   if (samples.length === 0) unchecked.push("members");
+
   const report = doctorpb.MemberReport.create({
+    version: status.version,
+    ownVersion: ownVersionOf(samples),
+    compactRevision: metric("etcd_debugging_mvcc_compact_revision") ?? 0,
     leaderId: status.leader,
     isCurrent,
     commitIndex: status.raftIndex,
@@ -60,16 +67,16 @@ export async function probeMember(
 }
 
 /** Waits for the member to catch up. A learner rejects linearizable reads, so its applied index is polled. */
-async function catchUp(session: Session, { endpoint, status: first, commitIndex }: ProbeTarget) {
-  const client = await session.client();
+async function catchUp(session: Session, { contact, commitIndex }: ProbeTarget) {
+  const first = contact.status;
   const { shell } = session;
-  const options = { endpoint, timeoutMs: catchUpMsMax };
-  const refresh = () => client.call(services.Maintenance.Status, {}, options).catch(() => first);
+  const options = { timeoutMs: catchUpMsMax };
+  const refresh = () => contact.call(services.Maintenance.Status, {}, options).catch(() => first);
   if (!first.isLearner) {
-    const isCurrent = await client.call(services.KV.Range, { key: bytesOf("health"), countOnly: true }, options).then(
+    const isCurrent = await contact.call(services.KV.Range, { key: bytesOf("health"), countOnly: true }, options).then(
       () => true,
       // Listing the members is linearizable too, and needs no permission for a key.
-      (error) => isCode(error, grpcCodes.permissionDenied) && listsMembers(session, endpoint),
+      (error) => isCode(error, grpcCodes.permissionDenied) && listsMembers(contact),
     );
     return { status: await refresh(), isCurrent };
   }
@@ -80,20 +87,18 @@ async function catchUp(session: Session, { endpoint, status: first, commitIndex 
   }
 }
 
-async function listsMembers(session: Session, endpoint: string): Promise<boolean> {
-  const client = await session.client();
-  return client.call(services.Cluster.MemberList, { linearizable: true }, { endpoint, timeoutMs: catchUpMsMax }).then(
+function listsMembers(contact: Reached): Promise<boolean> {
+  return contact.call(services.Cluster.MemberList, { linearizable: true }, { timeoutMs: catchUpMsMax }).then(
     () => true,
     () => false,
   );
 }
 
 /** Resolves with undefined if the status is unknown. Go etcd has no continuous backup. */
-async function backupOf(session: Session, endpoint: string) {
-  const client = await session.client();
+function backupOf(contact: Reached) {
   const method = services.Backup.Status;
-  return client
-    .call(method, {}, { endpoint, timeoutMs: session.timeoutMs })
+  return contact
+    .call(method, {})
     .catch((error) => (isCode(error, grpcCodes.unimplemented) ? method.response.create({}) : undefined));
 }
 
@@ -102,7 +107,10 @@ function isCode(error: unknown, code: number): boolean {
 }
 
 /** Gets a page, and the clock's offset from its Date header, which has a resolution of one second. */
-async function timedPage(session: Session, { endpoint, path }: { readonly endpoint: string; readonly path: string }) {
+export async function timedPage(
+  session: Session,
+  { endpoint, path }: { readonly endpoint: string; readonly path: string },
+) {
   const { shell, timeoutMs } = session;
   const tls = await session.cluster();
   const isSecure = tls.cert !== "" || tls.cacert !== "" || tls.insecureSkipVerify || !tls.isInsecure;
@@ -122,6 +130,11 @@ function medianFsyncMs(samples: readonly Sample[]): number | undefined {
   if (total === undefined) return undefined;
   const below = buckets.findLast(({ value }) => 2 * value < total);
   return Math.round(1_000 * Number(/le="([^"]+)"/.exec(below?.labels ?? "")?.[1] ?? 0));
+}
+
+function ownVersionOf(samples: readonly Sample[]): string {
+  const build = samples.find(({ name }) => name === "etcd_ts_build_info");
+  return /\bversion="([^"]*)"/.exec(build?.labels ?? "")?.[1] ?? "";
 }
 
 function linksOf(samples: readonly Sample[]): doctorpb.PeerLink[] {

@@ -3,6 +3,7 @@ import type { X509Certificate } from "node:crypto";
 import type { doctorpb } from "@etcd-ts/proto";
 import { readCertificates, readKeyPair } from "@etcd-ts/wire/node";
 import type { TlsConfig } from "../../ports/index.ts";
+import { absolutePath } from "../absolute-path.ts";
 
 /** Returns one entry for each configured file. `prefix` is that of the flags. Self-signed certificates renew themselves, and are left out. */
 export function certificateExpiries(config: TlsConfig, prefix: "" | "peer-"): doctorpb.Certificate[] {
@@ -11,9 +12,9 @@ export function certificateExpiries(config: TlsConfig, prefix: "" | "peer-"): do
   const entry = (flag: string, file: string, read: () => number): doctorpb.Certificate[] => {
     if (file === "") return [];
     try {
-      return [{ flag: prefix + flag, file, expiresMs: read(), error: "" }];
+      return [{ flag: prefix + flag, file: absolutePath(file), expiresMs: read(), error: "" }];
     } catch (error) {
-      return [{ flag: prefix + flag, file, expiresMs: 0, error: (error as Error).message }];
+      return [{ flag: prefix + flag, file: absolutePath(file), expiresMs: 0, error: (error as Error).message }];
     }
   };
   return [

@@ -30,6 +30,10 @@ export function createOpsMember(member: Member, process: OpsProcess): OpsMember 
         // A probe would time out before the read does.
         if (member.cluster.isolation.isActive) return etcdError("noLeader").text;
         if (member.applyMonitor.isStalled) return "this member cannot apply committed entries; check its disk";
+        // A read needs no disk here, whereas in etcd a disk that hangs fails it too.
+        const { stall } = member.commitMonitor;
+        if (stall !== undefined) return stall;
+
         const error = await new Promise<Error | undefined>((resolve) => member.confirmQuorum(resolve));
         if (error !== undefined) return error.message;
       }

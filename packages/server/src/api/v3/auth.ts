@@ -6,10 +6,11 @@
 import { AuthUserAddRequest, AuthUserChangePasswordRequest, etcdError, type ResponseHeader } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
 import type { AppliedResponses, AuthResponses } from "../../apply/index.ts";
+import { diagnosticLogin } from "../../doctor/index.ts";
 import { type Logger, type Passwords, PasswordsBusyError } from "../../ports/index.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
 import type { LocalLogins } from "./local-logins.ts";
-import { caughtUp, logIn } from "./log-in.ts";
+import { caughtUp, logIn, logInToDiagnose } from "./log-in.ts";
 import { completed, type Handlers, type UnaryHandler, unary, type V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
@@ -59,9 +60,10 @@ export function authHandlers(router: V3Router, parts: AuthServiceParts): Handler
       const hashed = AuthUserChangePasswordRequest.encode({ name, password: "", hashedPassword });
       return service.propose(call, "authUserChangePassword", hashed);
     }),
-    Authenticate: service.serve(({ name, password }, call) =>
-      logIn({ ...parts, log: router.log }, { name, password, isWanted: () => !call.cancelled }),
-    ),
+    Authenticate: service.serve(({ name, password }, call) => {
+      const authenticate = call.metadata.get(diagnosticLogin.key) === "true" ? logInToDiagnose : logIn;
+      return authenticate({ ...parts, log: router.log }, { name, password, isWanted: () => !call.cancelled });
+    }),
   };
 }
 

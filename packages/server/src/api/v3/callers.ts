@@ -55,7 +55,7 @@ export class Callers {
     if (!this.#auth.store.isEnabled) return nobody;
     const token = tokenIn(call.metadata);
     if (token === undefined) return this.#certified(call);
-    const requester = this.tokens.requesterOf(token) ?? this.local?.requesterOf(token, call.path);
+    const requester = this.tokens.requesterOf(token) ?? this.local?.requesterOf(token, call);
     if (requester === undefined) throw etcdError("invalidAuthToken");
     return requester;
   }

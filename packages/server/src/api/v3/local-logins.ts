@@ -1,17 +1,29 @@
 /**
- * Logins on an isolated member, which cannot replicate a token through the Raft log. The password is checked against
- * local data that may be stale, so the token can only read that same data: it is valid on this member only, for reads,
- * status and snapshots, and only while there is no leader and the users and roles are unchanged.
+ * Logins on a member that cannot replicate a token through the Raft log. The password is checked against local data that may be stale,
+ * so a token is valid on this member only, while the users and roles are unchanged, and for few calls. Each call still requires its
+ * usual permission.
+ *
+ * - An isolated member's token covers reads, status and snapshots, while there is no leader.
+ * - A diagnostic token, which `etcdctl doctor` requests, covers only the status of members. It reads no key.
  */
-import { etcdError, methodRulesOf } from "@etcd-ts/proto";
+import { etcdError, methodRulesOf, services } from "@etcd-ts/proto";
 import { type Requester, SimpleTokens } from "../../auth/index.ts";
 import type { Clock, Random } from "../../ports/index.ts";
+import type { CallPeer } from "./caller.ts";
 import type { V3Member } from "./v3-member.ts";
 
-const tokenPrefix = "local-";
+/** The kind of a local token, which is also its prefix. */
+export type LocalScope = "local" | "diagnostic";
+
 const ttlSecondsDefault = 300;
 
-/** Issues and checks the read-only tokens of an isolated member. */
+const diagnosticPaths: ReadonlySet<string> = new Set([
+  services.Doctor.Examine.path,
+  services.Maintenance.Status.path,
+  services.Cluster.MemberList.path,
+]);
+
+/** Issues and checks the read-only tokens that need no quorum. */
 export class LocalLogins {
   readonly #member: V3Member;
   readonly #random: Random;
@@ -26,33 +38,48 @@ export class LocalLogins {
     this.#tokens = new SimpleTokens({ nowMs: () => clock.wallMs() }, { ttlMs, countMax: 10_000 });
   }
 
-  /** Whether logins are local at the moment. */
+  /** Whether all logins are local at the moment. */
   get isActive(): boolean {
     return this.#member.cluster.isolation.isActive && this.#member.leaderId === 0n;
   }
 
   /** Returns a token for a user whose password matched at the current auth revision. */
-  issue(username: string): string {
+  issue(username: string, scope: LocalScope): string {
     const { revision } = this.#member.auth.store;
     if (revision !== this.#authRevision) this.#tokens.clear();
     this.#authRevision = revision;
+
     const secret = [this.#random.uint64(), this.#random.uint64()].map((part) => part.toString(16).padStart(16, "0"));
-    const token = `${tokenPrefix}${secret.join("")}`;
+    const token = `${scope}-${secret.join("")}`;
     this.#tokens.assign(token, username);
     return token;
   }
 
   /** Returns the name of the user of a valid local token, or undefined. */
   userOf(token: string): string | undefined {
-    if (!this.isActive || this.#member.auth.store.revision !== this.#authRevision) return undefined;
-    return this.#tokens.use(token);
+    if (this.#member.auth.store.revision !== this.#authRevision) return undefined;
+    return this.isActive || isDiagnostic(token) ? this.#tokens.use(token) : undefined;
   }
 
-  /** Returns the user of a valid local token, or undefined. Throws "no leader" if the token does not cover the method. */
-  requesterOf(token: string, path: string | undefined): Requester | undefined {
+  /** Returns the user of a valid local token, or undefined. Throws "no leader" if the token does not cover the call. */
+  requesterOf(
+    token: string,
+    { path, peer }: { readonly path?: string; readonly peer: CallPeer },
+  ): Requester | undefined {
     const username = this.userOf(token);
     if (username === undefined) return undefined;
-    if (path === undefined || !methodRulesOf(path).allowsLocalLogin) throw etcdError("noLeader");
+
+    // The dashboard admits whoever may call Status through the gateway.
+    if (isDiagnostic(token) && peer.gateway !== undefined) return undefined;
+    if (path === undefined || !covers(token, path)) throw etcdError("noLeader");
     return { username, authRevision: this.#authRevision };
   }
+}
+
+function isDiagnostic(token: string): boolean {
+  return token.startsWith("diagnostic-");
+}
+
+function covers(token: string, path: string): boolean {
+  return isDiagnostic(token) ? diagnosticPaths.has(path) : methodRulesOf(path).allowsLocalLogin === true;
 }

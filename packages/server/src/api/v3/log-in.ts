@@ -5,10 +5,14 @@
 import {
   type AuthenticateRequest,
   type AuthenticateResponse,
+  EtcdError,
   etcdError,
+  grpcCodes,
   InternalAuthenticateRequest,
 } from "@etcd-ts/proto";
+import { diagnosticLogin } from "../../doctor/index.ts";
 import { ended } from "../../lib/ended.ts";
+import { within } from "../../lib/wait.ts";
 import type { Logger, Passwords } from "../../ports/index.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
 import type { LocalLogins } from "./local-logins.ts";
@@ -47,7 +51,7 @@ export async function logIn(parts: LogInParts, request: LogInRequest): Promise<A
       throw error;
     }
     if (local !== undefined) {
-      if (member.auth.store.revision === revision) return { header: undefined, token: local.issue(name) };
+      if (member.auth.store.revision === revision) return { header: undefined, token: local.issue(name, "local") };
       continue;
     }
     const prefix = tokens.prefix();
@@ -58,6 +62,30 @@ export async function logIn(parts: LogInParts, request: LogInRequest): Promise<A
     if (member.auth.store.revision === revision) return { ...response, token: await tokens.issue(name, token) };
   }
   throw etcdError("authOldRevision");
+}
+
+/** Like `logIn`, but falls back to a diagnostic token (`local-logins.ts`) if the login does not commit. */
+export async function logInToDiagnose(parts: LogInParts, request: LogInRequest): Promise<AuthenticateResponse> {
+  const { member, local, log } = parts;
+  if (local === undefined) return logIn(parts, request);
+
+  try {
+    const response = await within(member.ports.clock, diagnosticLogin.waitMs, logIn(parts, request));
+    if (response !== undefined) return response;
+  } catch (error) {
+    if (!(error instanceof EtcdError && error.grpc === grpcCodes.unavailable)) throw error;
+  }
+
+  const { revision } = member.auth.store;
+  await checkPassword(parts, request).catch((error: Error) => {
+    if (member.auth.store.isEnabled) log.warn("invalid authentication was requested", { user: request.name, error });
+    throw error;
+  });
+
+  // The change may be committed, and may revoke this very password.
+  if (member.cluster.isolation.hasAuthChange?.() === true) throw etcdError("noLeader");
+  if (member.auth.store.revision !== revision) throw etcdError("authOldRevision");
+  return { header: undefined, token: local.issue(request.name, "diagnostic") };
 }
 
 /** Resolves when this member has applied everything that was committed before the call (a linearizable read). */

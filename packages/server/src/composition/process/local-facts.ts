@@ -1,8 +1,9 @@
 /** The part of a member's report for `etcdctl doctor` that comes from its configuration and its optional features. */
-import type { doctorpb } from "@etcd-ts/proto";
-import { certificateExpiries } from "../../adapters/index.ts";
+import { doctorpb } from "@etcd-ts/proto";
+import { absolutePath, certificateExpiries } from "../../adapters/index.ts";
 import { backupStatusResponse } from "../../backup/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
+import { shellWord } from "../../doctor/index.ts";
 import type { FullMember } from "../../features/index.ts";
 import { formatGoDuration } from "../../lib/go-duration.ts";
 
@@ -31,7 +32,10 @@ export function localFacts(config: ServerConfig, sources: FactSources): Partial<
     // A replica starts its backup when it is promoted.
     backup: backupStatusResponse(sources.member.isReadOnly ? undefined : backup),
     backupIntervalMs: Math.round(config.backup?.intervalMs ?? 0),
-    problems: [...problemsOf(sources)],
+    problems: [...problemsOf(config, sources)].map((problem) => doctorpb.Problem.create(problem)),
+    dataDir: absolutePath(config.dataDir),
+    walDir: absolutePath(config.walDir),
+    backupKeyFile: absolutePath(config.backup?.keyFile),
   };
 }
 
@@ -61,9 +65,13 @@ function settingsOf(config: ServerConfig): Record<string, string | number | bool
   };
 }
 
-function* problemsOf({ member, auditFailure, accessWarnings }: FactSources): Iterable<doctorpb.Problem> {
+function* problemsOf(
+  config: ServerConfig,
+  { member, auditFailure, accessWarnings }: FactSources,
+): Iterable<Partial<doctorpb.Problem>> {
   const audit = auditFailure?.();
-  if (audit !== undefined) yield { message: audit, command: "df -h AUDIT_LOG_DIR", isCritical: true };
+  if (audit !== undefined)
+    yield { message: audit, command: `df -h ${shellWord(absolutePath(config.audit?.path))}`, isCritical: true };
   if (member.overload.memory.state.pressure > 0) {
     const message = "It is near its memory limit, and sheds load. Find the busiest clients, or raise --memory-limit.";
     yield { message, command: "etcdctl top", isCritical: false };

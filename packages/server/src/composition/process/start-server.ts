@@ -48,6 +48,8 @@ export interface ServerParts {
   readonly place?: ServerPlace;
   /** The runtime version, reported in `etcd_server_go_version`. */
   readonly runtime: string;
+  /** The etcd-ts version of this program, if it is known. */
+  readonly ownVersion?: string;
   /** Called on a fatal error. The caller must stop the server and report the error. */
   onFatal(error: Error): void;
   /** Called when the member is removed from its cluster. The caller must stop the server. */
@@ -110,7 +112,7 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   const peers =
     parts.place?.peers ?? (config.journal === undefined ? await PeerServer.open({ config, ...ports }) : noPeers);
   const passwords = new PasswordChecks(new BcryptPasswords({ cost: config.bcryptCost }));
-  const options = { ...memberOptions(config), walTuning: parts.place?.walTuning ?? {} };
+  const options = { ...memberOptions(config), ownVersion: parts.ownVersion, walTuning: parts.place?.walTuning ?? {} };
   const removal: Removal = new Removal(() =>
     joining?.wantsRestart && parts.onRestart ? parts.onRestart() : parts.onRemoved(),
   );

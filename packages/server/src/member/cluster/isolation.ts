@@ -41,15 +41,24 @@ export class Isolation {
     return this.#isActive;
   }
 
+  /** Returns whether the log may hold a change of users or roles that is not applied yet. */
+  hasAuthChange(): boolean {
+    const { raftLog, appliedIndex } = this.#parts;
+    const first = appliedIndex() + 1;
+    const end = raftLog.lastIndex() + 1;
+
+    const unapplied = first < end ? raftLog.entries(first, end, Number.POSITIVE_INFINITY) : [];
+    return typeof unapplied === "string" || unapplied.some(changesAuth);
+  }
+
   /** Enters isolation and returns true. Returns false if the member has never served, or if its auth state may be stale. */
   begin(): boolean {
     const { memberId, membership, raftLog, log, appliedIndex } = this.#parts;
     const hasServed = (membership.member(memberId)?.clientUrls.length ?? 0) > 0;
     if (!hasServed || membership.clusterVersion === undefined) return false;
-    const [first, end] = [appliedIndex() + 1, raftLog.lastIndex() + 1];
-    const unapplied = first < end ? raftLog.entries(first, end, Number.POSITIVE_INFINITY) : [];
+
     // The entry may have been committed and acknowledged: serving without it could undo `auth enable` or a revocation.
-    if (typeof unapplied === "string" || unapplied.some(changesAuth)) {
+    if (this.hasAuthChange()) {
       log.warn(
         "no leader, and the log ends with an auth change that may be committed: clients are not served until a quorum " +
           "is back. If the other members are lost, restart with --force-new-cluster",
@@ -57,8 +66,8 @@ export class Isolation {
       return false;
     }
     log.warn("no leader: serving only serializable reads, status and snapshots until a quorum is back", {
-      "applied-index": first - 1,
-      "unapplied-entries": unapplied.length,
+      "applied-index": appliedIndex(),
+      "unapplied-entries": Math.max(0, raftLog.lastIndex() - appliedIndex()),
     });
     this.#isActive = true;
     return true;

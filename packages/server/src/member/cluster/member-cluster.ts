@@ -171,6 +171,11 @@ export class MemberCluster {
     return this.#parts.wal.recentSyncs.medianMs;
   }
 
+  /** Returns whether a WAL write is in progress. */
+  isWritingLog(): boolean {
+    return this.#parts.wal.isBusy;
+  }
+
   /** Resets heartbeat monitoring and checks the cluster version. Call it when this member becomes the leader. */
   lead(): void {
     this.#parts.heartbeats.reset();

@@ -1,0 +1,26 @@
+/** Finds the flags with which a pasted command connects as `etcdctl doctor` did. */
+import { type DoctorAccess, shellWord } from "@etcd-ts/server";
+import { overrideEndpointsFlag, variableOf } from "../global-flags.ts";
+import type { Session } from "../session.ts";
+
+const repeatedFlags = ["cacert", "cert", "key", "insecure-transport", "insecure-skip-tls-verify", "dial-timeout"];
+
+/** Returns the session's connection flags. It leaves out secrets, and flags that would conflict with an environment variable. */
+export async function accessOf(session: Session): Promise<DoctorAccess> {
+  const { auth } = await session.cluster();
+  const isInEnvironment = (name: string) => session.shell.env[variableOf(name)] !== undefined;
+  const isTyped = (name: string) => session.flags.isSet(name) && !isInEnvironment(name);
+
+  const flags = repeatedFlags.filter(isTyped).map((name) => shellWord(`--${name}=${session.flags.describe(name)}`));
+
+  // Both prompt for the secret.
+  const usesPassword = auth !== undefined && "password" in auth;
+  if (usesPassword && isTyped("user")) flags.push(shellWord(`--user=${auth.username}`));
+  if (isTyped("auth-jwt-token")) flags.push(`--auth-jwt-token="$(printf 'Token: ' >&2; head -n 1)"`);
+
+  // Omitting the endpoints instead would send the command to another cluster from a shell that lacks the variable.
+  const mustOverride = isInEnvironment("endpoints") || isInEnvironment("discovery-srv");
+  const endpointsFlag = mustOverride ? `--${overrideEndpointsFlag.name}` : "--endpoints";
+
+  return { endpointsFlag, flags, usesPassword, hasTimeout: isInEnvironment("command-timeout") };
+}

@@ -1,0 +1,48 @@
+/** The text that `etcdctl doctor` prints. */
+import type { Diagnosis } from "@etcd-ts/server";
+
+/** Returns the lines of a diagnosis, each with its line feed: the verdict, the findings, the members and the remarks. */
+export function diagnosisLines({ status, summary, findings, members, unchecked, notes }: Diagnosis): string[] {
+  const remarks = [
+    ...members.map(memberLine),
+    ...unchecked.map(({ check, members }) => `not fully checked: ${check} of ${members.join(", ")}`),
+    ...(unchecked.length > 0 ? ["A full check needs etcd-ts 1.1 or later on the member, and the role root."] : []),
+    ...notes.map((note) => `note: ${note}`),
+  ];
+
+  const lines = [`${status.toUpperCase()}: ${summary}`, ...findingLines(findings)];
+  if (remarks.length > 0) lines.push("", ...remarks);
+  return lines.map(printable);
+}
+
+/** Prints each command once, because some fail when they are repeated. */
+function* findingLines(findings: Diagnosis["findings"]): Iterable<string> {
+  const printed = new Set<string>();
+
+  for (const { severity, check, message, advice } of findings) {
+    yield "";
+    yield `${severity} (${check}): ${message}`;
+
+    for (const { command, loses } of advice) {
+      if (printed.has(command)) continue;
+      printed.add(command);
+      yield loses === "" ? "    # Loses no data:" : `    # Can lose ${loses}:`;
+      yield `    ${command}`;
+    }
+  }
+}
+
+function memberLine({ name, id, role, version, ownVersion, generation }: Diagnosis["members"][number]): string {
+  const facts = [
+    role,
+    ownVersion && `etcd-ts ${ownVersion}`,
+    version && `etcd ${version}`,
+    generation && `generation ${generation}`,
+  ];
+  return `member ${name} (${id}): ${facts.filter(Boolean).join(", ")}`;
+}
+
+/** Names and errors come from the members, and must not move the cursor or forge a line. */
+function printable(line: string): string {
+  return `${line.replace(/\p{Cc}/gu, " ")}\n`;
+}

@@ -1,0 +1,7 @@
+/** Makes the paths of the configuration usable from another working directory. */
+import { resolve } from "node:path";
+
+/** Returns a path resolved against this process's working directory; empty if the path is not set. */
+export function absolutePath(path: string | undefined): string {
+  return path ? resolve(path) : "";
+}

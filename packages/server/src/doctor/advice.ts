@@ -1,0 +1,166 @@
+/**
+ * The steps that a diagnosis recommends, as data, and their shell commands. A command has no placeholder, names the endpoints that it is
+ * meant for, and comes with what it can lose.
+ */
+
+/** One step for an operator. Member IDs are hexadecimal. */
+export type Action =
+  /** A read-only `etcdctl` command. */
+  | { readonly kind: "inspect"; readonly words: readonly string[] }
+  /** Another program, which changes no data of the cluster. */
+  | { readonly kind: "shell"; readonly words: readonly string[] }
+  /** A command line that a member has sent with a problem. */
+  | { readonly kind: "reported"; readonly line: string; readonly loses: string }
+  | { readonly kind: "removeMember" | "promoteMember" | "moveLeader"; readonly memberId: string }
+  | { readonly kind: "compact"; readonly revision: number }
+  | { readonly kind: "defragment" | "disarmAlarms" }
+  | { readonly kind: "saveSnapshot"; readonly file: string }
+  | ({ readonly kind: "archiveData" | "planRecovery" | "recoverQuorum" } & MemberFiles);
+
+/** The directories of one member. `walDir` is empty without `--wal-dir`. */
+export interface MemberFiles {
+  readonly memberId: string;
+  readonly dataDir: string;
+  readonly walDir: string;
+}
+
+/** An action, with where and when to take it. */
+export interface Step {
+  readonly action: Action;
+  /** The endpoints of an `etcdctl` command. By default, those at which the cluster works. */
+  readonly endpoints?: readonly string[];
+  /** The name of the member on whose machine the command runs. By default, it runs where `doctor` did. */
+  readonly host?: string;
+  /** A fact that only the operator can establish, without which the step must not be taken. */
+  readonly condition?: string;
+}
+
+/** A step as it is shown to the operator. */
+export interface Advice extends Step {
+  /** The shell command. A trailing comment repeats the host and the condition. */
+  readonly command: string;
+  /** The data that the command can lose; empty if there is none. */
+  readonly loses: string;
+}
+
+/** How the operator's `etcdctl` connects, apart from the endpoints. */
+export interface Access {
+  /** The flag that names the endpoints. */
+  readonly endpointsFlag: string;
+  /** The TLS and login flags, quoted for the shell and without secrets. */
+  readonly flags: readonly string[];
+  /** Whether the operator logs in with a password. Without a quorum, such a login gives no access to data. */
+  readonly usesPassword: boolean;
+  /** Whether the environment sets the command timeout, so that no flag may. */
+  readonly hasTimeout: boolean;
+}
+
+/** The access to a cluster without TLS and authentication. */
+export const plainAccess: Access = { endpointsFlag: "--endpoints", flags: [], usesPassword: false, hasTimeout: false };
+
+/** The cluster that commands are addressed to. */
+export interface Destination {
+  readonly access: Access;
+  readonly endpoints: readonly string[];
+  /** Whether the endpoints lead to every member. */
+  readonly isComplete: boolean;
+}
+
+/** Returns the step that runs a read-only `etcdctl` command, whose words are separated by spaces. */
+export function inspect(words: string): Step {
+  return { action: { kind: "inspect", words: words.split(" ") } };
+}
+
+/** Returns the step that runs a program on a member's machine. */
+export function runOn(host: string, words: readonly string[]): Step {
+  return { action: { kind: "shell", words }, host };
+}
+
+/** Adds its command and its possible loss to a step. */
+export function renderStep(step: Step, destination: Destination): Advice {
+  const { action, host, condition } = step;
+  const endpoints = step.endpoints?.length ? step.endpoints : destination.endpoints;
+
+  const remarks = [host && `on ${host}`, condition && `only if ${condition}`].filter(Boolean);
+  const comment = remarks.length === 0 ? "" : `  # ${commentText(remarks.join(", "))}`;
+  const command = commandOf(action, { ...destination, endpoints }) + comment;
+
+  return { ...step, command, loses: lossOf(action) };
+}
+
+/** Returns a word as a shell must see it. Members choose their own URLs and paths, and operators paste the commands. */
+export function shellWord(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+}
+
+/** Members choose their own names too, and an interactive zsh evaluates comments. */
+function commentText(text: string): string {
+  return text.replace(/[^\p{L}\p{N} ,.:/@-]/gu, "_");
+}
+
+function commandOf(action: Action, { access, endpoints, isComplete }: Destination): string {
+  const etcdctl = ["etcdctl", access.endpointsFlag, shellWord(endpoints.join(",")), ...access.flags].join(" ");
+  const quoted = (words: readonly string[]) => words.map(shellWord).join(" ");
+
+  switch (action.kind) {
+    case "inspect":
+      return `${etcdctl} ${quoted(action.words)}`;
+    case "shell":
+      return quoted(action.words);
+    case "reported":
+      return action.line.replace(/^etcdctl(?= )(?!.* --endpoints)/, () => etcdctl);
+    case "removeMember":
+      return `${etcdctl} member remove ${action.memberId}`;
+    case "promoteMember":
+      return `${etcdctl} member promote ${action.memberId}`;
+    case "moveLeader":
+      return `${etcdctl} move-leader ${action.memberId}`;
+    case "compact":
+      return `${etcdctl} compact ${action.revision} --physical${longTimeout(access)}`;
+    case "defragment":
+      // `--cluster` uses the advertised URLs, which may lead elsewhere from the operator's machine.
+      return `${etcdctl} defrag${isComplete ? "" : " --cluster"}${longTimeout(access)}`;
+    case "disarmAlarms":
+      return `${etcdctl} alarm disarm`;
+    case "saveSnapshot":
+      return `${etcdctl} snapshot save ${shellWord(action.file)}`;
+    case "archiveData":
+      return quoted(["tar", "-czf", "last-data.tar.gz", "--", action.dataDir, action.walDir].filter(Boolean));
+    case "planRecovery":
+      return quoted([...recoveryWords(action), "--dry-run"]);
+    case "recoverQuorum":
+      return quoted(recoveryWords(action));
+  }
+}
+
+function recoveryWords({ dataDir, walDir }: MemberFiles): string[] {
+  return ["etcdutl", "recover-quorum", "--data-dir", dataDir, ...(walDir ? ["--wal-dir", walDir] : [])];
+}
+
+/** A large store takes longer than the default of five seconds. */
+function longTimeout({ hasTimeout }: Access): string {
+  return hasTimeout ? "" : " --command-timeout 10m";
+}
+
+function lossOf(action: Action): string {
+  switch (action.kind) {
+    case "compact":
+      return `the history before revision ${action.revision}, but no current value`;
+    case "removeMember":
+      return "this member and its copy of the data, but no committed write";
+    case "recoverQuorum":
+      return "every write that only the other members have";
+    case "reported":
+      return action.loses;
+    case "inspect":
+    case "shell":
+    case "promoteMember":
+    case "moveLeader":
+    case "defragment":
+    case "disarmAlarms":
+    case "saveSnapshot":
+    case "archiveData":
+    case "planRecovery":
+      return "";
+  }
+}

@@ -1,0 +1,51 @@
+/**
+ * Detects that this member has log entries and none of them commits, for example because the disks of a majority hang. Heartbeats and
+ * linearizable reads need no disk, so they still succeed.
+ *
+ * Like `ApplyMonitor`, which covers entries that are committed, it counts ticks: a pause of the process is no stall.
+ */
+import type { MemberCore } from "../member-core.ts";
+import { electionTicks } from "../member-options.ts";
+import type { ClusterOperations } from "../replication.ts";
+
+const stallElections = 3;
+
+/** Reports a member whose entries have waited for a commit for three election timeouts. */
+export class CommitMonitor {
+  readonly #member: MemberCore;
+  readonly #cluster: ClusterOperations;
+  readonly #ticksMax: number;
+  #appliedIndex = 0;
+  #stalledTicks = 0;
+
+  constructor(member: MemberCore, cluster: ClusterOperations) {
+    this.#member = member;
+    this.#cluster = cluster;
+    this.#ticksMax = stallElections * electionTicks(member.options);
+  }
+
+  /** Why no entry commits; undefined unless the member is stalled. The next applied entry ends a stall at once. */
+  get stall(): string | undefined {
+    if (this.#stalledTicks < this.#ticksMax || this.#member.appliedIndex !== this.#appliedIndex) return undefined;
+
+    return this.#cluster.isWritingLog?.() === true
+      ? "writes do not commit: a WAL write of this member hangs; check its disk"
+      : "writes do not commit: no quorum stores them; check the disks of the other members";
+  }
+
+  tick(): void {
+    const { appliedIndex, replicatedLog, leaderId, ports } = this.#member;
+    const hasEntries = replicatedLog.hasUnapplied === true || this.#cluster.isWritingLog?.() === true;
+    const isWaiting = hasEntries && replicatedLog.applyLag <= 0;
+
+    if (!isWaiting || appliedIndex !== this.#appliedIndex) {
+      this.#appliedIndex = appliedIndex;
+      this.#stalledTicks = 0;
+      return;
+    }
+
+    // The health checks report a missing leader themselves.
+    if (leaderId === 0n) return;
+    if (++this.#stalledTicks === this.#ticksMax) ports.log.warn("commits have stalled", { reason: this.stall ?? "" });
+  }
+}
