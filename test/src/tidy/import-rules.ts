@@ -41,8 +41,9 @@ const serverLevels: readonly (readonly string[])[] = [
   ["apply", "discovery"],
   ["member"],
   // Optional features, which the core of a member must not import.
-  ["witness"],
-  ["backup", "journal", "limits", "joining"],
+  ["witness", "backup"],
+  ["recovery"],
+  ["journal", "limits", "joining"],
   ["autopilot", "doctor", "replica"],
   ["features"],
   ["peer"],

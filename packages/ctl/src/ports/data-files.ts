@@ -76,11 +76,15 @@ export interface DataFiles {
   defragment(dataDir: string, timeoutMs: number): Promise<void>;
   /** Makes a member rebuild its store at its next start. Rejects when the member runs for longer than `timeoutMs`. */
   rebuild(dataDir: string, timeoutMs: number): Promise<void>;
-  /** Makes a member force a new cluster at its next start. Rejects when the member runs for longer than `timeoutMs`. */
+  /** Makes a member force a new cluster at its next start. Rejects if that is refused, or the member runs for longer than `timeoutMs`. */
   recoverQuorum(
     dataDir: string,
-    options: { readonly once: string | undefined; readonly timeoutMs: number },
-  ): Promise<"scheduled" | "tokenUsed" | "noData">;
+    options: { readonly once: string | undefined; readonly timeoutMs: number; readonly walDir?: string | undefined; readonly backupUrl?: string | undefined; readonly acceptsLoss?: boolean; readonly isDryRun?: boolean;
+ /** Receives the report of what the recovery can lose. */
+ readonly onReport?: (lines: readonly string[]) => void },
+  ): Promise<"scheduled" | "planned" | "tokenUsed" | "noData">;
+  /** Withdraws a stopped member's recovery request, and returns whether it had one. */
+  cancelRecovery?(dataDir: string, timeoutMs: number): Promise<boolean>;
   /** Makes Go's etcd start on the directory of a member. Rejects when the member runs for longer than `timeoutMs`. */
   exportStore(from: Exporting, timeoutMs: number): Promise<Exported>;
   /** Copies what a stopped member has of API 2. */

@@ -5,10 +5,13 @@ import type { UtlSession } from "./utl-session.ts";
 
 /** Describes `etcdutl recover-quorum` and runs it. */
 export const recoverQuorumCommand: Command<UtlSession> = {
-  use: "recover-quorum --data-dir {dir} [--once {token}]",
+  use: "recover-quorum --data-dir {dir} [options]",
   short: "Makes a stopped member the only member of its cluster, after quorum loss",
-  long: `Run it on one surviving member. Its next start, with the same flags, removes all other members; later starts do not.
-Writes that the survivor had not received are lost. Members with --join then set their old data aside and join again.`,
+  long: `Run it on one surviving member. It reports which writes can be lost, and whether the backup has more. The member's next start,
+with the same flags, removes all other members, unless its data has changed since. Members with --join then join again; those
+with writes that the survivor lacks keep them and wait for "etcdutl rejoin".
+
+It is refused while another member is running and holds the witness. Finding that out takes up to 15 s.`,
   flags: [
     { name: "data-dir", kind: "string", preset: "", usage: "Path to the data directory", isRequired: true },
     {
@@ -17,21 +20,67 @@ Writes that the survivor had not received are lost. Members with --join then set
       preset: "",
       usage: "Do nothing if this token was used before or there is no data, for a command that runs before every start",
     },
+    { name: "dry-run", kind: "bool", preset: "false", usage: "Only report what the recovery would lose" },
+    { name: "cancel", kind: "bool", preset: "false", usage: "Withdraw a recovery before the member's next start" },
+    {
+      name: "accept-data-loss",
+      kind: "bool",
+      preset: "false",
+      usage: "Stop a running holder of the witness, and let members set aside the writes that the survivor lacks",
+    },
+    {
+      name: "wal-dir",
+      kind: "string",
+      preset: "",
+      usage: "Path to the WAL directory (default: that of the last start)",
+    },
+    {
+      name: "backup-url",
+      kind: "string",
+      preset: "",
+      usage: "Continuous backup to compare with (default: that of the last start)",
+    },
   ],
-  async run({ flags, files, shell }) {
-    const dataDir = flags.text("data-dir");
-    const once = flags.text("once") || undefined;
-    const timeoutMs = flags.durationMs("timeout");
-    const outcome = await files.recoverQuorum(dataDir, { once, timeoutMs }).catch((error: Error) => {
+  async run(session) {
+    const { flags, shell } = session;
+    if (flags.isOn("cancel") && flags.isOn("dry-run"))
+      throw new ExitError(exitCodes.error, "--cancel and --dry-run cannot be combined");
+
+    const report = await (flags.isOn("cancel") ? cancel(session) : request(session)).catch((error: Error) => {
       throw new ExitError(exitCodes.error, error.message);
     });
-    if (outcome === "noData" && once === undefined)
-      throw new ExitError(exitCodes.error, `${dataDir} holds no member's data`);
-    const reports = {
-      scheduled: "Start this member with its usual flags. It becomes the only member; then restart the others.",
-      tokenUsed: `Nothing to do: token ${once} has been used.`,
-      noData: `Nothing to do: ${dataDir} holds no member's data.`,
-    };
-    shell.out(`${reports[outcome]}\n`);
+    shell.out(`${report}\n`);
   },
 };
+
+async function request({ flags, files, shell }: UtlSession): Promise<string> {
+  const dataDir = flags.text("data-dir");
+  const once = flags.text("once") || undefined;
+
+  const outcome = await files.recoverQuorum(dataDir, {
+    once,
+    timeoutMs: flags.durationMs("timeout"),
+    walDir: flags.text("wal-dir") || undefined,
+    backupUrl: flags.text("backup-url") || undefined,
+    acceptsLoss: flags.isOn("accept-data-loss"),
+    isDryRun: flags.isOn("dry-run"),
+    onReport: (lines) => shell.out(lines.map((line) => `${line}\n`).join("")),
+  });
+  if (outcome === "noData" && once === undefined) throw new Error(`${dataDir} holds no member's data`);
+
+  const reports = {
+    scheduled:
+      "Start this member with its usual flags. It becomes the only member; then start the others. Until then, --cancel undoes this.",
+    planned: "Nothing was changed. To recover, repeat the command without --dry-run.",
+    tokenUsed: `Nothing to do: token ${once} has been used.`,
+    noData: `Nothing to do: ${dataDir} holds no member's data.`,
+  };
+  return reports[outcome];
+}
+
+async function cancel({ flags, files }: UtlSession): Promise<string> {
+  if (files.cancelRecovery === undefined) throw new Error("this program does not support --cancel");
+
+  const wasRequested = await files.cancelRecovery(flags.text("data-dir"), flags.durationMs("timeout"));
+  return wasRequested ? "Canceled the recovery." : "Nothing to do: no recovery is requested.";
+}

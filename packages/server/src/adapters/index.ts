@@ -56,3 +56,4 @@ export { commonNameOf } from "./tls/tls-identity.ts";
 export type { TlsMaterialOptions } from "./tls/tls-material.ts";
 export { openTlsMaterial, TlsMaterial } from "./tls/tls-material.ts";
 export { openWitnessStore } from "./witness/open-witness-store.ts";
+export { modifiedMs } from "./modified-ms.ts";

@@ -33,6 +33,7 @@ export {
   exportDirectory,
   type RestoredMember,
   rebuildDirectory,
+  cancelDirectoryRecovery,
   recoverDirectory,
   rejoinDirectory,
   restoreDirectory,

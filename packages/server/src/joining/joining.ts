@@ -14,9 +14,8 @@ import {
   RemovedMemberError,
   recordAction,
   type StartPlan,
-  whenFree,
 } from "../member/index.ts";
-import { formatId, parseId } from "../membership/index.ts";
+import { formatId, formatLineage, parseId } from "../membership/index.ts";
 import type {
   LinkHeaders,
   PeerClient,
@@ -29,6 +28,7 @@ import type {
 import { Callers } from "./callers.ts";
 import { clusterNameOf } from "./cluster-name.ts";
 import { FirstStart, type JoinConfig, pauseMsAfter } from "./first-start.ts";
+import { GenerationGuard } from "./generation-guard.ts";
 import { type JoinIntent, readIntent, writeIntent } from "./join-intent.ts";
 import { isCopyOf, watchMembership } from "./membership-watch.ts";
 import { finishSettingAside, setAside } from "./old-data.ts";
@@ -48,7 +48,8 @@ import {
   surveyPeers,
 } from "./protocol.ts";
 import { awaitDecision, endQuarantine, type Quarantine, QuarantineError, writeQuarantine } from "./quarantine.ts";
-import { endRecovery, isRecoveryScheduled } from "./quorum-recovery.ts";
+import { QuorumRecovery } from "./quorum-recovery.ts";
+import { recoveryPath } from "./recovery-peers.ts";
 import { Registrar } from "./registrar.ts";
 import { Waiting } from "./waiting.ts";
 
@@ -82,7 +83,9 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   readonly waiting: Waiting;
   /** Whether the server must start again, with a new `Joining`, after `onRemoved` has stopped it. Otherwise it exits with 0. */
   wantsRestart = false;
-  readonly #guards: PeerGuard[] = [];
+  readonly #generation = new GenerationGuard((quarantine) => this.restart(quarantine));
+  readonly #guards: PeerGuard[] = [this.#generation];
+  readonly #recovery: QuorumRecovery;
   readonly #ports: Ports;
   readonly #start: StartMember<Ports, Started>;
   readonly #options: JoiningOptions;
@@ -95,15 +98,21 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   #network: PeerNetwork | undefined;
   #running: { readonly member: Member; readonly registrar: Registrar } | undefined;
   #callbacks: MemberCallbacks | undefined;
-  #isRecovering = false;
 
   constructor(start: StartMember<Ports, Started>, { ports, options }: { ports: Ports; options: JoiningOptions }) {
     this.waiting = new Waiting(ports.log);
     this.#callers = new Callers(ports.clock);
-    this.#start = start;
+    this.#start = (memberPorts, memberOptions, callbacks) =>
+      this.#generation.follow((onLogOpened) => start(memberPorts, memberOptions, { ...callbacks, onLogOpened }));
     this.#ports = ports;
     this.#options = options;
     this.#auth = new PeerAuth(ports.disk, options.peerAuth);
+    this.#recovery = new QuorumRecovery({
+      ports,
+      options,
+      survey: (urls) => this.#survey({}, [...new Set([...(options.join?.urls ?? []), ...urls])]),
+      record: (action) => void this.#earlyActions.push(action),
+    });
   }
 
   /** Notes the sender of a stream request. Call it for each one, also before the member runs. */
@@ -116,6 +125,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const starting = () => jsonResponse(joinStatuses.retry, { error: "the member is starting" });
     if (path === joinPaths.status)
       return this.#status(body).then((status) => (status ? jsonResponse(200, status) : starting()));
+    if (path === recoveryPath) return Promise.resolve(this.#generation.respond(body));
     if (path === joinPaths.join) return this.#running?.registrar.respond(body) ?? Promise.resolve(starting());
     return undefined;
   }
@@ -128,10 +138,10 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     // Report an unusable token file now, and not at the first join.
     await this.#auth.token();
     if (options.join !== undefined) await finishSettingAside(disk, options);
-    await this.#checkRecovery();
+    await this.#recovery.decide();
     const member = await this.#startWhenAllowed(callbacks).finally(() => this.waiting.clear());
     if (member.options.forceNewCluster === true) await endQuarantine(disk, options.dataDir);
-    await this.#finishRecovery().catch((error) => member.stop().then(() => Promise.reject(error)));
+    await this.#recovery.finish(member).catch((error) => member.stop().then(() => Promise.reject(error)));
     return member;
   }
 
@@ -142,13 +152,19 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     this.#running = { member, registrar: new Registrar(member, { client, auth: this.#auth, clusterName }) };
     for (const action of this.#earlyActions) recordAction(member, { ...action, memberId: member.memberId });
     const endRecovering = () => {
-      if (member.leaderId !== 0n) this.#isRecovering = false;
+      if (member.leaderId !== 0n) this.#recovery.isRecovering = false;
     };
     endRecovering();
     member.events.leaderChanged.subscribe(endRecovering);
     const { join } = this.#options;
     if (join !== undefined)
-      void watchMembership(member, { urls: join.urls, client, network: this.#network!, onRemoved });
+      void watchMembership(member, {
+        urls: join.urls,
+        client,
+        network: this.#network!,
+        generation: this.#generation,
+        onRemoved,
+      });
   }
 
   /** Stops the running member, so that the server starts it again and repeats the checks of a start. With a quarantine, it then waits. */
@@ -168,10 +184,10 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   /** Tries to start until the data is usable. Each further attempt follows an operator's decision, or has an empty directory. */
   async #startWhenAllowed(callbacks: MemberCallbacks): Promise<Started> {
     const { disk } = this.#ports;
-    const { dataDir, forceNewCluster } = this.#options;
+    const { dataDir } = this.#options;
 
     // Forcing a new cluster is an operator's decision too.
-    if (forceNewCluster !== true && !this.#isRecovering) await this.#leaveQuarantine();
+    if (!this.#recovery.startOptions.forceNewCluster) await this.#leaveQuarantine();
 
     for (;;) {
       try {
@@ -208,17 +224,18 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     try {
       return await this.#startMember(callbacks);
     } catch (error) {
-      if (!(this.#isRecovering && error instanceof RemovedMemberError)) throw error;
-      await this.#cancelRecovery("this member was removed from its cluster: recover from another one");
+      if (!(this.#recovery.isRecovering && error instanceof RemovedMemberError)) throw error;
+      await this.#recovery.cancel("this member was removed from its cluster: recover from another one");
+      await this.#leaveQuarantine();
       return this.#startMember(callbacks);
     }
   }
 
   #startMember(callbacks: MemberCallbacks): Promise<Started> {
-    const { join, forceNewCluster } = this.#options;
+    const { join } = this.#options;
     const options = {
       ...this.#options,
-      forceNewCluster: forceNewCluster === true || this.#isRecovering,
+      ...this.#recovery.startOptions,
       expectedVoters: join?.replicas ?? join?.bootstrapExpect,
       wantsPromotion: join !== undefined,
     };
@@ -256,7 +273,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     if (stored !== undefined && !stored.hasWal) await writeIntent(disk, this.#options, { ...stored, hasWal: true });
     if (isFresh && intent === undefined)
       throw new ObsoleteDataError(requester.id, `the first start of member ${requester.id} was interrupted`);
-    if (this.#firstStart === undefined && !this.#isRecovering) await this.#checkRestart(requester);
+    if (this.#firstStart === undefined && !this.#recovery.isRecovering) await this.#checkRestart(requester);
     return isFresh ? planOf(intent!) : undefined;
   }
 
@@ -270,7 +287,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       responses = await this.#survey(requester);
     }
     const own = responses.filter(({ status }) => status?.clusterId === requester.clusterId);
-    const remover = own.find(({ status }) => status!.isRequesterRemoved);
+    const remover = await this.#generation.findRemover(own, { ports: this.#ports, options: this.#options });
     if (remover !== undefined)
       throw new ObsoleteDataError(requester.id, `${remover.url} reports that member ${requester.id} was removed`);
     const recorded = [...new Set(own.flatMap(({ status }) => status!.requesterUrls))];
@@ -278,49 +295,6 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const copy = (await this.#survey({}, recorded)).find(({ status }) => status && isCopyOf(status, self));
     if (copy !== undefined)
       throw new Error(`member ${self.id} is running at ${copy.url}: this data directory is a copy, so empty it`);
-  }
-
-  /** Takes up a scheduled recovery, unless the listed peers show that it would split the cluster. */
-  async #checkRecovery(): Promise<void> {
-    const { disk } = this.#ports;
-    const { dataDir } = this.#options;
-    if (!(await isRecoveryScheduled(disk, dataDir))) return;
-    // Another process on this directory may be carrying the recovery out.
-    const lock = await whenFree(this.#ports, dataDir, () => disk.lockDirectory(dataDir));
-    try {
-      // Set before asking: of two members that recover at once, at least one then sees the other.
-      this.#isRecovering = await isRecoveryScheduled(disk, dataDir);
-      const rival = (this.#isRecovering ? await this.#survey({}) : []).find(
-        ({ status }) => status?.isLeader || (status?.state === "recovering" && !this.#isOwn(status)),
-      );
-      if (rival === undefined) return;
-      const what = rival.status!.isLeader ? "is a leader with a quorum" : "is recovering too";
-      await this.#cancelRecovery(`${rival.url} ${what}`);
-    } finally {
-      await lock.release();
-    }
-  }
-
-  /** Leaves no recovery request behind a member that has started, where it would surprise a later start. */
-  async #finishRecovery(): Promise<void> {
-    const { disk } = this.#ports;
-    const { dataDir } = this.#options;
-    if (!(await isRecoveryScheduled(disk, dataDir))) return;
-    if (!this.#isRecovering) return this.#cancelRecovery("it was requested during this start: stop the member first");
-    await endRecovery(disk, dataDir);
-    this.#earlyActions.push({ action: "recover-quorum", reason: "etcdutl recover-quorum was run on its data" });
-  }
-
-  async #cancelRecovery(reason: string): Promise<void> {
-    this.#ports.log.error("canceled the quorum recovery", { reason });
-    this.#earlyActions.push({ action: "cancel-quorum-recovery", reason });
-    await endRecovery(this.#ports.disk, this.#options.dataDir);
-    this.#isRecovering = false;
-  }
-
-  /** Returns whether a `recovering` status is this process's own, reached under another URL. */
-  #isOwn({ self }: PeerStatus): boolean {
-    return self?.peerUrls.some((url) => this.#options.advertisePeerUrls.includes(url)) === true;
   }
 
   #survey(requester: Requester, all = this.#options.join?.urls ?? []): Promise<StatusResponse[]> {
@@ -341,7 +315,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const { name, advertisePeerUrls: peerUrls } = this.#options;
     const member = this.#running?.member;
     // The ID is not known before the WAL is open, and no peer needs it.
-    if (this.#isRecovering) return statusOf({ state: "recovering", self: { id: "1", name, peerUrls } });
+    if (this.#recovery.isRecovering) return statusOf({ state: "recovering", self: { id: "1", name, peerUrls } });
     const waiting = this.waiting.report;
     const empty = this.#firstStart?.status;
     if (empty !== undefined) return { ...empty, waiting };
@@ -371,6 +345,7 @@ async function memberStatus(
     clusterName: placement?.clusterName ?? clusterNameOf(options),
     initialMembers: placement?.isBootstrap ? placement.members : [],
     removalCause: membership.removalCause(id),
+    generation: formatLineage(membership.generations),
     isLeader,
     leaderUrls: membership.member(member.leaderId)?.peerUrls ?? [],
     requesterUrls: requester?.peerUrls ?? [],

@@ -6,6 +6,7 @@ import { waitMs } from "../lib/wait.ts";
 import { catchUp, type Member, recordAction } from "../member/index.ts";
 import { formatId, type ReadonlyMember } from "../membership/index.ts";
 import type { PeerClient, PeerNetwork } from "../ports/index.ts";
+import type { GenerationGuard } from "./generation-guard.ts";
 import { hasSameItems, memberOf, type PeerStatus, requestStatus, surveyPeers } from "./protocol.ts";
 
 const intervalMs = 1_000;
@@ -15,6 +16,7 @@ export interface WatchOptions {
   readonly urls: readonly string[];
   readonly client: PeerClient;
   readonly network: PeerNetwork;
+  readonly generation: Pick<GenerationGuard, "acceptsRemoval">;
   onRemoved(): void;
 }
 
@@ -32,7 +34,7 @@ export async function watchMembership(member: Member, options: WatchOptions): Pr
     const isAdrift = !update.isSettled || !isFollowing(member) || hasMoved(member);
     const peers = isAdrift ? await consultPeers(member, options) : [];
     if (member.lifetime.isOver) return;
-    if (peers.some(({ isRequesterRemoved }) => isRequesterRemoved)) {
+    if (peers.some((peer) => peer.isRequesterRemoved && options.generation.acceptsRemoval(peer.generation))) {
       log.warn("a peer reports that this member is not in the cluster", { advice: "restart it to join again" });
       return options.onRemoved();
     }

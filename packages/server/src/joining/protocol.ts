@@ -52,6 +52,8 @@ export interface PeerStatus {
   readonly incarnation: string;
   /** The members that it bootstrapped the cluster with, if it did. */
   readonly initialMembers: readonly Participant[];
+  /** Its generations (`formatLineage`); undefined if its release has none. */
+  readonly generation?: string | undefined;
   /** Whether it is the leader, as a quorum has confirmed for this request. */
   readonly isLeader: boolean;
   readonly leaderUrls: readonly string[];
@@ -168,6 +170,7 @@ function decodeStatus(fields: Record<string, unknown>): PeerStatus | undefined {
     incarnation: textOf(fields["incarnation"]),
     removalCause: removalCauses.find((cause) => cause === fields["removalCause"]),
     initialMembers: decodeParticipants(fields["initialMembers"]) ?? [],
+    generation: typeof fields["generation"] === "string" ? fields["generation"] : undefined,
     isLeader: fields["isLeader"] === true,
     leaderUrls: decodeUrls(fields["leaderUrls"]) ?? [],
     requesterUrls: decodeUrls(fields["requesterUrls"]) ?? [],

@@ -1,42 +1,204 @@
 /**
- * The files behind `etcdutl recover-quorum`. `member/RECOVER_QUORUM` makes the next start force a new cluster, and is removed before
- * that member serves anyone. `recovery-tokens` lists the `--once` tokens that were used; it is outside `member`, so that it also
- * covers a later member on the same volume.
+ * Decides whether a start forces a new cluster, on a recovery request or `--force-new-cluster` (ADR 0033).
+ *
+ * Invariants: a request takes effect only on the state that it names, and no request outlives a start. A canceled recovery has not
+ * changed the log, and the member starts as usual.
  */
-import { memberPaths } from "../member/index.ts";
-import { type Disk, readTextFile, replaceTextFile } from "../ports/index.ts";
+import { assert } from "../lib/assert.ts";
+import {
+  type AutomaticAction,
+  type Member,
+  type MemberOptions,
+  type MemberPorts,
+  memberPaths,
+  type RecoveryTerms,
+  whenFree,
+} from "../member/index.ts";
+import { formatId, parseId } from "../membership/index.ts";
+import { readTextFile, replaceTextFile } from "../ports/index.ts";
+import {
+  beginRecovery,
+  type ForcedRecovery,
+  type ForcedStartPorts,
+  fenceLater,
+  type RecoveryRequest,
+  readRequest,
+  readSurvivor,
+  recordLocations,
+  removeRequest,
+  type Survivor,
+  stateOf,
+  writeRequest,
+} from "../recovery/index.ts";
+import type { StatusResponse } from "./protocol.ts";
+import { findRecoveryPeers } from "./recovery-peers.ts";
 
-/** The result of a recovery request. Only `scheduled` has an effect. */
-export type RecoveryOutcome = "scheduled" | "tokenUsed" | "noData";
+/** The time for which a survivor looks for peers that make its recovery needless or harmful. */
+const peerSearchMs = 3_000;
 
-/** Makes the next start of a stopped member force a new cluster. The caller holds the lock of the data directory. */
-export async function scheduleRecovery(
-  disk: Disk,
-  { dataDir, once }: { readonly dataDir: string; readonly once: string | undefined },
-): Promise<RecoveryOutcome> {
-  const path = `${dataDir}/recovery-tokens`;
-  const used = (await readTextFile(disk, path)) ?? "";
-  const line = JSON.stringify(once ?? "");
-  if (once !== undefined && used.split("\n").includes(line)) return "tokenUsed";
-  const { store } = memberPaths({ dataDir, walDir: undefined });
-  const hasData = (await disk.stat(store)) !== undefined;
-  // The request comes first: after a crash in between, a repeated command must still have its effect.
-  if (hasData) await replaceTextFile(disk, { path: requestPath(dataDir), text: "" });
-  if (once !== undefined) await replaceTextFile(disk, { path, text: `${used}${line}\n` });
-  return hasData ? "scheduled" : "noData";
+/** The surroundings of a member's start. */
+export interface RecoveryParts {
+  readonly ports: MemberPorts & ForcedStartPorts;
+  readonly options: MemberOptions;
+  /** Requests the status of the listed peers, and of these URLs. */
+  survey(urls: readonly string[]): Promise<StatusResponse[]>;
+  record(action: Pick<AutomaticAction, "action" | "reason">): void;
 }
 
-/** Returns whether the next start is to force a new cluster. */
-export async function isRecoveryScheduled(disk: Disk, dataDir: string): Promise<boolean> {
-  return (await disk.stat(requestPath(dataDir))) !== undefined;
+/** The recovery in one start of a server. Call `decide` before the member starts, and `finish` after. */
+export class QuorumRecovery {
+  /** Whether a request is being carried out. Peers are told so, until the member has a leader. */
+  isRecovering = false;
+  readonly #parts: RecoveryParts;
+  #obeysFlag: boolean;
+  #terms: RecoveryTerms | undefined;
+  /** The survivor, if its witness could not be fenced. */
+  #unfenced: Survivor | undefined;
+
+  constructor(parts: RecoveryParts) {
+    this.#parts = parts;
+    this.#obeysFlag = parts.options.forceNewCluster === true;
+  }
+
+  /** The settings with which the member must start. */
+  get startOptions(): { readonly forceNewCluster: boolean; readonly recovery: RecoveryTerms | undefined } {
+    return { forceNewCluster: this.#obeysFlag || this.isRecovering, recovery: this.#terms };
+  }
+
+  /** Checks the request or the flag, if there is one, and cancels the recovery unless it is safe. */
+  async decide(): Promise<void> {
+    const { ports, options } = this.#parts;
+    const { disk } = ports;
+    const { dataDir } = options;
+    const hasFlag = this.#obeysFlag && (await disk.stat(dataDir)) !== undefined;
+    if (!hasFlag && (await readRequest(disk, dataDir)) === undefined) return;
+
+    // Another process on this directory may be carrying the recovery out.
+    const lock = await whenFree(ports, dataDir, () => disk.lockDirectory(dataDir));
+    try {
+      const request = await readRequest(disk, dataDir);
+      // Set before asking: of two members that recover at once, at least one then sees the other.
+      this.isRecovering = request !== undefined;
+
+      const refusal = request === undefined ? await this.#checkFlag() : await this.#checkRequest(request);
+      if (refusal !== undefined) await this.cancel(refusal);
+    } finally {
+      await lock.release();
+    }
+    assert(!this.isRecovering || this.#terms !== undefined, "a requested recovery has passed its checks");
+  }
+
+  /** Leaves no request behind a member that has started, and records what a later recovery must know. */
+  async finish(member: Member): Promise<void> {
+    const { ports, options, record } = this.#parts;
+    const { disk, backup } = ports;
+    const { dataDir, walDir } = options;
+
+    if (await removeRequest(disk, dataDir)) {
+      if (this.isRecovering) record({ action: "recover-quorum", reason: "etcdutl recover-quorum was run on its data" });
+      else await this.cancel("it was requested during this start: stop the member first");
+    }
+    if (this.#unfenced !== undefined) void fenceLater(ports, { survivor: this.#unfenced, lifetime: member.lifetime });
+
+    const path = flagMarkPath(options);
+    if (options.forceNewCluster === true) await replaceTextFile(disk, { path, text: dataDir });
+    else if ((await disk.stat(path)) !== undefined) await disk.remove(path);
+    await recordLocations(disk, dataDir, { walDir, backupUrl: backup?.url ?? backup?.store.url });
+  }
+
+  /** Makes this an ordinary start, and removes the request. */
+  async cancel(reason: string): Promise<void> {
+    const { ports, options, record } = this.#parts;
+    ports.log.error("canceled the quorum recovery", { reason });
+    record({ action: "cancel-quorum-recovery", reason });
+
+    await removeRequest(ports.disk, options.dataDir);
+    this.isRecovering = false;
+    this.#obeysFlag = false;
+    this.#terms = undefined;
+    this.#unfenced = undefined;
+  }
+
+  /** Returns why the request must not be carried out, or undefined after it has set the terms. */
+  async #checkRequest(request: RecoveryRequest): Promise<string | undefined> {
+    const { ports, options } = this.#parts;
+    const survivor = await readSurvivor(ports, options);
+    if (survivor === undefined || survivor.index === 0) return "the data directory has no store or no log";
+
+    const id = parseId(request.generation ?? "") ?? ports.random.uint64() | 1n;
+    if (isInterrupted(survivor, id)) {
+      this.#terms = { id, loss: "unknown", keepsWholeLog: true };
+      return undefined;
+    }
+
+    const state = stateOf(survivor);
+    if (request.state === undefined)
+      await writeRequest(ports.disk, options.dataDir, { ...request, state, generation: formatId(id) });
+    else if (request.state !== state) return `it was requested for ${request.state}, but this is ${state}`;
+
+    const recovery = { survivor, request, hasMoved: this.#hasMoved(survivor) };
+    return (await this.#checkPeers(recovery)) ?? (await this.#begin(recovery, id));
+  }
+
+  /** Returns why the flag must be ignored. Data that this release has not run on yet has no witness, and is not checked. */
+  async #checkFlag(): Promise<string | undefined> {
+    const { ports, options } = this.#parts;
+    const survivor = this.#obeysFlag ? await readSurvivor(ports, options) : undefined;
+    // The start of a removed member fails with the flag's own error.
+    if (survivor === undefined || survivor.membership.isRemoved(survivor.memberId)) return undefined;
+
+    const hasMoved = this.#hasMoved(survivor);
+    const isRepeated = !hasMoved && (await readTextFile(ports.disk, flagMarkPath(options))) === options.dataDir;
+    const peers = isRepeated ? await findRecoveryPeers(ports, { survivor, timeoutMs: peerSearchMs }) : [];
+    if (peers.length > 0)
+      return "--force-new-cluster is left over from the last start, and other members are running: remove the flag, or use etcdutl recover-quorum";
+
+    return this.#begin({ survivor, request: undefined, hasMoved }, ports.random.uint64() | 1n);
+  }
+
+  /** Returns the reason if a peer shows that the recovery would split the cluster, or lose writes needlessly. */
+  async #checkPeers({ survivor, request, hasMoved }: ForcedRecovery): Promise<string | undefined> {
+    const { ports, options, survey } = this.#parts;
+
+    const skipsPeers = hasMoved || request?.acceptsLoss === true;
+    const peers = skipsPeers ? [] : await findRecoveryPeers(ports, { survivor, timeoutMs: peerSearchMs });
+
+    // A copy at another address becomes a cluster of its own, whatever the original's members do.
+    const urls = hasMoved ? [] : survivor.membership.members.flatMap(({ peerUrls }) => peerUrls);
+    for (const { url, status } of await survey(urls)) {
+      const isOwn = status?.self?.peerUrls.some((one) => options.advertisePeerUrls.includes(one)) === true;
+      if (status?.isLeader === true && status.clusterId === formatId(survivor.clusterId))
+        return `${url} is a leader with a quorum`;
+      if (status?.state === "recovering" && !isOwn) return `${url} is recovering too`;
+    }
+
+    const ahead = peers.find(({ hasMore }) => hasMore)?.member;
+    return ahead && `member ${ahead.name} has writes that this one lacks: recover from it, or use --accept-data-loss`;
+  }
+
+  async #begin(recovery: ForcedRecovery, id: bigint): Promise<string | undefined> {
+    const clearance = await beginRecovery(this.#parts.ports, recovery);
+    if ("refusal" in clearance) return clearance.refusal;
+
+    const { loss, isFenceDue } = clearance;
+    this.#terms = { id, loss, keepsWholeLog: recovery.request !== undefined || loss === "none" };
+    this.#unfenced = isFenceDue ? recovery.survivor : undefined;
+    return undefined;
+  }
+
+  #hasMoved({ membership, memberId }: Survivor): boolean {
+    const recorded = membership.member(memberId)?.peerUrls ?? [];
+    return !recorded.some((url) => this.#parts.options.advertisePeerUrls.includes(url));
+  }
 }
 
-/** Removes the recovery request durably. */
-export async function endRecovery(disk: Disk, dataDir: string): Promise<void> {
-  await disk.remove(requestPath(dataDir));
-  await disk.syncDirectory(memberPaths({ dataDir, walDir: undefined }).member);
+/** Returns whether a crash has interrupted the recovery to this generation after its first write, and before a member has joined. */
+function isInterrupted({ membership, commit }: Survivor, id: bigint): boolean {
+  const current = membership.generations.at(-1);
+  return current?.id === id && (commit <= current.index || membership.members.length === 1);
 }
 
-function requestPath(dataDir: string): string {
-  return `${memberPaths({ dataDir, walDir: undefined }).member}/RECOVER_QUORUM`;
+/** Returns the path of the file that shows that the last start had the flag. It holds the data directory's path, which a copy lacks. */
+function flagMarkPath(options: MemberOptions): string {
+  return `${memberPaths(options).member}/FORCED`;
 }

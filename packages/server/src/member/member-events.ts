@@ -50,6 +50,8 @@ export class MemberEvents {
   readonly membersChanged = new MemberEvent<readonly ReadonlyMember[]>();
   /** This member has taken an automatic action. Only `recordAction` emits it. */
   readonly acted = new MemberEvent<AutomaticAction>();
+  /** The cluster has gone on without this member's data, so it must stop and wait for an operator. `loses` is the cost of a rejoin. */
+  readonly superseded = new MemberEvent<{ code: string; reason: string; loses: string; mayKeepData: boolean }>();
   /** The WAL, the backend or an entry has failed, and the member must stop serving. */
   readonly failed = new MemberEvent<Error>();
 }

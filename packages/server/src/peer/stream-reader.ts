@@ -143,7 +143,8 @@ export class StreamReader {
     if (wasOpen) this.#events.onClosed(reason);
     else if (!this.#stopped) this.#events.onFailed(reason);
     if (this.#stopped) return;
-    if (refusal?.status === 410) this.#events.onRemoved();
+    if (refusal?.status === 410 && !this.#parts.self.guards?.some((guard) => guard.doubtsRemoval?.(refusal.headers)))
+      this.#events.onRemoved();
     this.#dialLater();
   }
 

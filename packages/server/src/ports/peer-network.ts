@@ -79,6 +79,8 @@ export interface PeerGuard {
    * of an incoming request, or of any response to a stream request. A refused peer's "removed member" is ignored.
    */
   refusal(peerId: bigint, headers: PeerResponse["headers"]): string | undefined;
+  /** Returns whether to ignore the "removed member" in a response with these headers, although its sender is not refused. */
+  doubtsRemoval?(headers: PeerResponse["headers"]): boolean;
 }
 
 /**

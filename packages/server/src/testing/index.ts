@@ -18,7 +18,7 @@ export {
 export { detachFromCluster } from "../backup/index.ts";
 export { type FlagRow, flagRows } from "../config/index.ts";
 export { extensionKinds, startJournalMember } from "../features/index.ts";
-export { Joining, type JoiningOptions, requestRejoin, scheduleRecovery, waitingPage } from "../joining/index.ts";
+export { Joining, type JoiningOptions, requestRejoin, waitingPage } from "../joining/index.ts";
 export { type JournalDatabase, JournalError, type JournalOrigin, JournalUnavailableError } from "../journal/index.ts";
 export { type JournalLink, journalDatabaseContract, MemoryJournal } from "../journal/testing/index.ts";
 export { AssertionError } from "../lib/assert.ts";
@@ -33,6 +33,7 @@ export {
   type PeerRelease,
   witnessStoreContract,
 } from "../ports/index.ts";
+export { type RecoveryOptions, type RecoveryResult, requestRecovery } from "../recovery/index.ts";
 export { WalCorruptionError } from "../wal/index.ts";
 export { baseOptions } from "./base-options.ts";
 export { DatagramReceiver } from "./datagram-receiver.ts";

@@ -1,3 +1,4 @@
 export { Witness, type WitnessOptions } from "./witness.ts";
 export { witnessExtension } from "./witness-extension.ts";
 export { assessWitness, degradedRisk } from "./witness-status.ts";
+export { type WitnessEvidence, WitnessFence } from "./witness-fence.ts";

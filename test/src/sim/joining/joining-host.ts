@@ -14,6 +14,9 @@ import {
   MemoryDisk,
   memberPaths,
   RecordedMetrics,
+  type RecoveryOptions,
+  type RecoveryResult,
+  requestRecovery,
   type SeededRandom,
 } from "@etcd-ts/server/testing";
 import { bugReportingLogger, describeError, isBug, logHandlerErrors } from "../bugs.ts";
@@ -135,6 +138,16 @@ export class JoiningHost {
     for (const [id, store] of this.stores) this.stores.set(id, store.copy());
   }
 
+  /** Runs `etcdutl recover-quorum` on the disk. */
+  async recover(options: Omit<RecoveryOptions, "dataDir"> = {}): Promise<RecoveryResult["outcome"]> {
+    const { clock, random, complaints } = this.#world;
+    const log = bugReportingLogger((text) => void complaints.push(text));
+    const openBackend = () => new MemoryBackend({ disk: [...this.stores.values()].at(-1)!.copy() });
+
+    const ports = { disk: this.disk, clock, random, log, openBackend };
+    return (await requestRecovery(ports, { ...options, dataDir: baseOptions.dataDir })).outcome;
+  }
+
   /** Kills the process and replaces the disk with an empty one. */
   wipe(): void {
     this.kill();
@@ -161,7 +174,8 @@ export class JoiningHost {
     };
     const openBackend = (path: string) => {
       if (clock.isOver) return new MemoryBackend({ disk: new MemoryDisk() });
-      const { memberId } = end.self!;
+      // A recovery opens the current store before the member has a network.
+      const memberId = end.self?.memberId ?? [...this.stores.keys()].at(-1)!;
       if (!this.stores.has(memberId)) {
         this.stores.set(memberId, new MemoryDisk());
         disk.place(`${path}/data`, new Uint8Array(0));

@@ -1,7 +1,7 @@
 /** Scripted situations of joining, on the hosts of the operator model. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { baseOptions, scheduleRecovery } from "@etcd-ts/server/testing";
+import { baseOptions } from "@etcd-ts/server/testing";
 import type { JoiningHost } from "./joining-host.ts";
 import { JoiningWorld } from "./joining-world.ts";
 
@@ -211,7 +211,7 @@ test("a token file is required if the leader has one, and any of its lines is ac
 test("quorum recovery takes effect once, and members with old data join the survivor", async () => {
   const { world, hosts, waitFor, converge } = await clusterOf(3);
   const [survivor] = hosts;
-  const recover = () => scheduleRecovery(survivor.disk, { dataDir, once: "first" });
+  const recover = () => survivor.recover({ once: "first" });
   for (const host of hosts) host.kill();
   assert.equal(await recover(), "scheduled");
   survivor.start();
@@ -229,7 +229,7 @@ test("quorum recovery is canceled while the cluster has a leader", async () => {
   const { world, hosts, converge } = await clusterOf(3);
   hosts[0].kill();
   await world.pass(5_000);
-  await scheduleRecovery(hosts[0].disk, { dataDir, once: undefined });
+  await hosts[0].recover();
   await converge();
   assert.deepEqual(world.actions, { bootstrap: 3, "cancel-quorum-recovery": 1 });
 });
@@ -242,7 +242,9 @@ test("quorum recovery on a member that knows of its removal is canceled, so that
   void cluster.changes.remove(memberId);
   await waitFor(() => membership.isRemoved(memberId) && removed.member === undefined);
   for (const host of hosts) host.kill();
-  assert.equal(await scheduleRecovery(removed.disk, { dataDir, once: undefined }), "scheduled");
+  assert.equal(await removed.recover(), "refused");
+  // Release 1.1 wrote its request without reading the data.
+  removed.disk.place(`${dataDir}/member/RECOVER_QUORUM`, new Uint8Array(0));
   removed.start();
   await waitFor(() => world.actions["cancel-quorum-recovery"] === 1 && removed.process === undefined);
   for (const host of hosts) if (host !== removed) host.start();
@@ -256,7 +258,7 @@ test("quorum recovery on all members at once does not split the cluster", async 
   const { world, hosts, converge } = await clusterOf(3);
   for (const host of hosts) {
     host.kill();
-    await scheduleRecovery(host.disk, { dataDir, once: undefined });
+    await host.recover();
   }
   await converge();
   assert.ok((world.actions["recover-quorum"] ?? 0) <= 1);
@@ -268,7 +270,7 @@ test("a recovery that is requested while the member starts does not wait for a l
   const lock = await hosts[0].disk.lockDirectory(dataDir);
   hosts[0].start();
   await logged(/waiting for another process/);
-  await scheduleRecovery(hosts[0].disk, { dataDir, once: undefined });
+  await hosts[0].recover();
   await lock.release();
   await converge();
   for (const host of hosts) host.kill();
@@ -279,7 +281,7 @@ test("a recovery that is requested while the member starts does not wait for a l
 test("a recovery token that met an empty volume is used up", async () => {
   const { hosts, converge } = hostsOf(1);
   await hosts[0].disk.mkdir(dataDir);
-  assert.equal(await scheduleRecovery(hosts[0].disk, { dataDir, once: "t" }), "noData");
+  assert.equal(await hosts[0].recover({ once: "t" }), "noData");
   await converge();
-  assert.equal(await scheduleRecovery(hosts[0].disk, { dataDir, once: "t" }), "tokenUsed");
+  assert.equal(await hosts[0].recover({ once: "t" }), "tokenUsed");
 });

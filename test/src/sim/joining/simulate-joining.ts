@@ -5,7 +5,7 @@
  */
 
 import type { Member } from "@etcd-ts/server";
-import { baseOptions, formatId, scheduleRecovery } from "@etcd-ts/server/testing";
+import { formatId } from "@etcd-ts/server/testing";
 import { describeError } from "../bugs.ts";
 import type { ExcuseCounts } from "../excuses.ts";
 import type { JoiningHost } from "./joining-host.ts";
@@ -187,6 +187,6 @@ async function recover(world: JoiningWorld): Promise<void> {
   // The recovery discards the terms that the survivor has missed.
   world.leaders.clear();
   host.kill();
-  await scheduleRecovery(host.disk, { dataDir: baseOptions.dataDir, once: undefined });
+  await host.recover({ acceptsLoss: true });
   host.disk.cutPowerAt(host.disk.operationCount + 1 + world.random.below(30));
 }

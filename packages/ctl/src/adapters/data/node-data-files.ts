@@ -10,6 +10,7 @@ import {
   defragmentDirectory,
   exportDirectory,
   rebuildDirectory,
+  cancelDirectoryRecovery,
   recoverDirectory,
   rejoinDirectory,
   restoreDirectory,
@@ -54,6 +55,7 @@ export const nodeDataFiles: DataFiles = {
   rebuild: rebuildDirectory,
 
   recoverQuorum: recoverDirectory,
+  cancelRecovery: cancelDirectoryRecovery,
   rejoin: rejoinDirectory,
 
   exportStore: (from, timeoutMs) => exportDirectory(from, timeoutMs),

@@ -2,6 +2,6 @@
 export { backUpDirectory, defragmentDirectory, type RestoredMember, restoreDirectory } from "./data-directory.ts";
 export { exportDirectory } from "./export-directory.ts";
 export { rebuildDirectory } from "./rebuild-directory.ts";
-export { recoverDirectory } from "./recover-directory.ts";
+export { cancelDirectoryRecovery, recoverDirectory } from "./recover-directory.ts";
 export { rejoinDirectory } from "./rejoin-directory.ts";
 export { restoreToJournal } from "./restore-to-journal.ts";

@@ -5,12 +5,13 @@
  * The size comes from the Kubernetes API, because `kubectl scale` changes no flag: with a stale list, a pod that has lost its volume
  * could bootstrap a second cluster. A pod with data starts without the API. A restart, or a size of 0, never changes the membership.
  */
-import { readStatefulSetSize, runProgram } from "../../adapters/index.ts";
+import { modifiedMs, readStatefulSetSize, runProgram } from "../../adapters/index.ts";
 import type { PodConfig, ServerConfig } from "../../config/index.ts";
-import { scheduleRecovery, surveyPeers } from "../../joining/index.ts";
+import { surveyPeers } from "../../joining/index.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { type Member, memberPaths } from "../../member/index.ts";
 import type { Clock, Disk, Logger, Metrics } from "../../ports/index.ts";
+import { RecoveryTrigger } from "../../recovery/index.ts";
 import { PeerServer } from "../peer/peer-server.ts";
 import { leaveCluster } from "./leave-cluster.ts";
 
@@ -35,6 +36,7 @@ export class StatefulSetPod {
   readonly #pod: PodConfig;
   readonly #config: ServerConfig;
   readonly #ports: PodPorts;
+  readonly #trigger: RecoveryTrigger;
   #member: Member | undefined;
   #loggedReason = "";
 
@@ -42,6 +44,7 @@ export class StatefulSetPod {
     this.#pod = pod;
     this.#config = config;
     this.#ports = ports;
+    this.#trigger = new RecoveryTrigger({ ...ports, modifiedMs }, config);
   }
 
   /**
@@ -49,8 +52,8 @@ export class StatefulSetPod {
    * is called if the size changes while the volume is still empty, which makes that configuration obsolete.
    */
   async prepare(onResized: () => void): Promise<ServerConfig> {
+    await this.#trigger.consume();
     if (await this.#hasData()) {
-      await this.#recoverIfRequested();
       const size = await this.#size();
       return this.#joining(Math.max(size ?? fallbackSize, this.#pod.ordinal + 1));
     }
@@ -69,6 +72,7 @@ export class StatefulSetPod {
   /** While the member leads, removes the members whose pods were down during a scale-down. Resolves when it stops. */
   async watch(member: Member): Promise<void> {
     this.#member = member;
+    void this.#trigger.watch(member);
     for (; !member.stopping; await waitMs(this.#ports.clock, watchMs)) {
       if (!member.isLeader) continue;
       // Members are listed before the size is read, so one that a scale-up adds meanwhile is never taken for surplus.
@@ -79,6 +83,9 @@ export class StatefulSetPod {
 
   /** In a scale-down, resolves once this member and the other surplus ones have left: until then, the quorum may need it. */
   async leaveIfSurplus(): Promise<void> {
+    // The shutdown may follow a recovery request at once, before the watch has seen it.
+    if (this.#member !== undefined) await this.#trigger.discardIfQuorate(this.#member);
+
     const { ordinal } = this.#pod;
     const members = new Map([[ordinal, this.#config.name], ...this.#members()]);
     let size: number | undefined;
@@ -137,18 +144,6 @@ export class StatefulSetPod {
   async #survey(urls: readonly string[]) {
     const peers = await PeerServer.open({ ...this.#ports, config: { ...this.#config, listenPeerUrls: [] } });
     return surveyPeers(peers.client, { urls, requester: {} }).finally(() => peers.close());
-  }
-
-  /** The operator cannot run `etcdutl recover-quorum` while the container's first process holds the data, and leaves a file instead. */
-  async #recoverIfRequested(): Promise<void> {
-    const { disk } = this.#ports;
-    const { dataDir } = this.#config;
-    const request = `${dataDir}/recover-quorum`;
-    if ((await disk.stat(request)) === undefined) return;
-    // Removed first: a request that is lost can be repeated, but one that takes effect twice splits the cluster.
-    await disk.remove(request);
-    await disk.syncDirectory(dataDir);
-    await scheduleRecovery(disk, { dataDir, once: undefined });
   }
 
   /** An interrupted restore leaves no data: the next one discards it. */
