@@ -1,5 +1,5 @@
 // `node scripts/bundle-commands.mjs FOLDER NAME=FILE…`: bundles each command into one CommonJS file, which `bin/launch.cjs`
-// loads. Pure JavaScript libraries that every server loads are bundled unchanged, with their licenses beside the bundle. The others
+// loads. Pure JavaScript libraries that any server may load are bundled unchanged, with their licenses beside the bundle. The others
 // are loaded from their installed packages.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const bundledLibraries = ["pino", "prom-client"];
+const bundledLibraries = ["pino", "prom-client", "ws"];
 
 const banner = `"use strict";
 const importMetaUrl = require("node:url").pathToFileURL(__filename).href;`;

@@ -16,6 +16,7 @@ import { operationsScenario } from "./operations-scenario.ts";
 import { takeShots } from "./take-shots.ts";
 import { troubleScenario } from "./trouble-scenario.ts";
 import { usersScenario } from "./users-scenario.ts";
+import { webSocketScenario } from "./websocket-scenario.ts";
 
 const scenarios = [
   clusterScenario,
@@ -23,6 +24,7 @@ const scenarios = [
   usersScenario,
   liveScenario,
   foreignSiteScenario,
+  webSocketScenario,
   troubleScenario,
   incidentScenario,
   operationsScenario,

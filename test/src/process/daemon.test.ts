@@ -5,6 +5,7 @@ import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } f
 import { connect } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { WebSocket } from "ws";
 import { bin, binFolder, EtcdProcess, Program, runProgram } from "../harness/index.ts";
 import { freshDirectory, memberFlags, startMember } from "./start-member.ts";
 
@@ -82,7 +83,7 @@ function install(t: TestContext, paths: readonly string[]): string {
   return folder;
 }
 
-test("a member whose installation was removed hashes passwords and serves its dashboard", async (t) => {
+test("a member whose installation was removed hashes passwords and serves its dashboard and WebSockets", async (t) => {
   const folder = install(t, ["bin", "dist/etcd.cjs", "dist/io-thread.cjs", "dist/dashboard"]);
   const flags = memberFlags(freshDirectory(t), ["--bcrypt-cost=4"]);
   const etcd = new Program([process.execPath, "--preserve-symlinks", join(folder, "bin/etcd"), ...flags]);
@@ -95,6 +96,10 @@ test("a member whose installation was removed hashes passwords and serves its da
   const added = await runProgram(bin("etcdctl"), ["--endpoints", endpoint, "user", "add", "alice:long-secret"]);
   assert.equal(added.stdout, "User alice created\n", added.stderr);
   assert.match(await (await fetch(`http://${endpoint}/dashboard/`)).text(), /<script/);
+
+  const socket = new WebSocket(`ws://${endpoint}/v3/watch`);
+  await once(socket, "open");
+  socket.terminate();
 });
 
 test("retained native libraries work after the installation was removed", async (t) => {

@@ -27,6 +27,11 @@ export interface HttpRequest {
    * `signal`.
    */
   readonly connectionSignal?: ClientSignal | undefined;
+  /**
+   * Set for a WebSocket handshake: the client's messages. Status 101 with a streamed body accepts it. A piece of that body
+   * that ends with a newline completes a text message, and the end of the body closes the WebSocket.
+   */
+  readonly webSocket?: AsyncIterable<Uint8Array> | undefined;
 }
 
 /** The subset of `AbortSignal` that handlers use. Creating a real one costs more than the rest of a request. */

@@ -4,7 +4,7 @@ import type { UploadPool, UploadReservation } from "@etcd-ts/wire";
 
 const noBytes = new Uint8Array(0);
 /** This much of a body is read without a reservation in the pool. */
-const unreservedBytesMax = 64 * 1024;
+export const unreservedBytesMax: number = 64 * 1024;
 
 /**
  * Resolves to the whole body, to `"too large"` if it exceeds `bytesMax` (the rest is not read), or to `undefined` if

@@ -18,6 +18,7 @@ export interface Http1RequestParts {
   readonly query: string;
   readonly headers: Http1Headers;
   readonly body: Uint8Array;
+  readonly webSocket?: HttpRequest["webSocket"];
 }
 
 /** An HTTP/1.1 request. The connection must call `leave` when the response can no longer be completed. */
@@ -27,6 +28,7 @@ export class Http1Request implements HttpRequest {
   readonly query: string;
   readonly headers: Http1Headers;
   readonly body: Uint8Array;
+  readonly webSocket: HttpRequest["webSocket"];
   readonly #socket: Socket;
   #signal: LeaveSignal | undefined;
   #connectionSignal: LeaveSignal | undefined;
@@ -39,6 +41,7 @@ export class Http1Request implements HttpRequest {
     this.query = parts.query;
     this.headers = parts.headers;
     this.body = parts.body;
+    this.webSocket = parts.webSocket;
     this.#socket = parts.socket;
   }
 

@@ -14,6 +14,7 @@ import { ConnectionDeadline } from "../net/connection-deadline.ts";
 import { readBody } from "./http1-body.ts";
 import { Http1PlainConnection } from "./http1-plain-connection.ts";
 import { type Http1Headers, Http1Request, splitTarget } from "./http1-request.ts";
+import { requestClassFor, serveWebSocket } from "./websocket-upgrade.ts";
 
 /** Timeouts and size limits of a server. `http1Limits` has the defaults. */
 export interface Http1Limits {
@@ -50,6 +51,8 @@ export interface Http1ServerOptions {
   readonly limits?: Partial<Http1Limits>;
   /** Bounds the large request bodies that are received at one time. */
   readonly uploadPool?: UploadPool | undefined;
+  /** The paths on which a WebSocket handshake is offered to the handler. Elsewhere it is an ordinary request. */
+  readonly webSocketPaths?: RegExp;
 }
 
 interface Connection {
@@ -82,7 +85,7 @@ export class Http1Server {
   #closing = false;
   #onEmpty: (() => void) | undefined;
 
-  constructor({ handler, clock, log, limits, uploadPool }: Http1ServerOptions) {
+  constructor({ handler, clock, log, limits, uploadPool, webSocketPaths }: Http1ServerOptions) {
     this.#handler = handler;
     this.#clock = clock;
     this.#log = log;
@@ -93,11 +96,13 @@ export class Http1Server {
       maxHeaderSize: this.#limits.headersBytesMax,
       requestTimeout: 0,
       keepAliveTimeout: 0,
+      ...(webSocketPaths && { IncomingMessage: requestClassFor(webSocketPaths) }),
     });
     // Without this, Node drops pending responses when a client half-closes.
     Object.assign(this.#server, { httpAllowHalfOpen: true });
     this.#server.on("request", (request, response) => void this.#serve(request, response));
     this.#server.on("clientError", refuseGarbage);
+    if (webSocketPaths) this.#server.on("upgrade", (request, _socket, head) => void this.#upgrade(request, head));
   }
 
   /** Number of connections currently open. */
@@ -199,6 +204,30 @@ export class Http1Server {
     } catch (error) {
       this.#log.error("HTTP handler failed", { path: request.path, method: request.method, error });
       refuse(response, { status: 500, text: "Internal Server Error" });
+    }
+  }
+
+  /** Serves a WebSocket, which counts as an idle connection before its first message and after its response. */
+  async #upgrade(message: IncomingMessage, head: Buffer): Promise<void> {
+    const { socket } = message;
+    const connection = this.#connections.get(socket);
+    // Frames would mix with the response to an earlier pipelined request.
+    if (connection === undefined || connection.inFlight > 0) return void socket.destroy();
+
+    connection.deadline.set(this.#limits.idleTimeoutMs);
+    try {
+      await serveWebSocket(message, {
+        head,
+        handler: this.#handler,
+        clock: this.#clock,
+        limits: this.#limits,
+        uploadPool: this.#uploadPool,
+        onFirstMessage: () => this.#begin(connection),
+      });
+      if (connection.inFlight > 0) this.#finish(connection);
+    } catch (error) {
+      this.#log.error("WebSocket handler failed", { path: splitTarget(message.url ?? "/").path, error });
+      socket.destroy();
     }
   }
 

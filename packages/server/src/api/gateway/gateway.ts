@@ -1,7 +1,7 @@
 /**
  * The JSON gateway: each method of the v3 API as a POST of its request in JSON. Calls run through the handlers of this process
  * (`LocalCalls`), with the token of the `Authorization` header. Streams send a line for each message, `{"result": …}`.
- * Errors have the form of etcd 3.4 (`error`, `message`, `code`), which holds what later releases send too.
+ * Errors have the form of etcd 3.4 (`error`, `message`, `code`), which holds what later releases send too. A WebSocket can replace the POST.
  */
 import { allMethods, EtcdError, grpcCodes, type MethodInfo, methodRulesOf } from "@etcd-ts/proto";
 import { type GrpcStatus, Metadata } from "@etcd-ts/wire";
@@ -13,6 +13,7 @@ import {
   type CallObserver,
   LocalCallError,
   type LocalCalls,
+  type LocalStream,
   ResponsePiece,
   retryDelayOf,
 } from "../v3/index.ts";
@@ -22,6 +23,7 @@ import { JsonTranscoder } from "./json-transcoder.ts";
 import { JsonSyntaxError } from "./json-values.ts";
 import { type BytesForm, jsonPieces } from "./json-writer.ts";
 import { unaryBody } from "./unary-body.ts";
+import { acceptWebSocket, type CallInput } from "./websocket-call.ts";
 
 type Method = MethodInfo<unknown, unknown>;
 
@@ -52,43 +54,81 @@ export function createGateway({ calls, log, observed, dialect = gatewayOf37 }: G
   return (request) => {
     const method = methods.get(request.path.replace(/^\/v3beta\//, "/v3/"));
     if (method === undefined) return undefined;
+
+    const { webSocket } = request;
+    const respond = (input: CallInput): Promise<HttpResponse> => {
+      // A client that half-closes still gets the result of a call that ends by itself.
+      const { isBlocking, kind } = methodRulesOf(method.path);
+      const signal = isBlocking || kind === "watch" ? request.signal : (request.connectionSignal ?? request.signal);
+      const { remoteAddress, tls, path, query } = request;
+      const caller = { ...gatewayCallerOf({ headers: input.headers, remoteAddress, tls }), signal, observed };
+
+      return answer(method, { calls, dialect, query, input, caller }).catch((error: unknown) => {
+        const status = statusOf(error);
+        if (status === unforeseen) log.error("request failed unexpectedly", { path, error: String(error) });
+        return errorResponse(status, dialect);
+      });
+    };
+
+    if (webSocket !== undefined) return acceptWebSocket(request, { messages: webSocket, respond });
     if (request.method !== "POST") return { status: 405, headers: textHeaders, body: "Method Not Allowed\n" };
-    // A client that half-closes still gets the result of a call that ends by itself.
-    const { isBlocking, kind } = methodRulesOf(method.path);
-    const signal = isBlocking || kind === "watch" ? request.signal : (request.connectionSignal ?? request.signal);
-    const caller = { ...gatewayCallerOf(request), signal, observed };
-    return answer(method, { calls, dialect, request, caller }).catch((error: unknown) => {
-      const status = statusOf(error);
-      if (status === unforeseen) log.error("request failed unexpectedly", { path: request.path, error: String(error) });
-      const { code, message } = status;
-      const body = JSON.stringify({ error: message, message, code });
-      const headers = { ...jsonHeaders, ...retryAfterHeader(retryDelayOf(status)) };
-      return { status: dialect.httpStatusOf(code), headers, body };
-    });
+    return respond(request);
   };
+}
+
+function errorResponse(status: GrpcStatus, dialect: GatewayDialect): HttpResponse {
+  const { code, message } = status;
+  const body = JSON.stringify({ error: message, message, code });
+  const headers = { ...jsonHeaders, ...retryAfterHeader(retryDelayOf(status)) };
+  return { status: dialect.httpStatusOf(code), headers, body };
 }
 
 interface Asked {
   readonly calls: LocalCalls;
   readonly dialect: GatewayDialect;
-  readonly request: HttpRequest;
+  readonly query: string;
+  readonly input: CallInput;
   readonly caller: Caller;
 }
 
-async function answer(method: Method, { calls, dialect, request, caller }: Asked): Promise<HttpResponse> {
-  const form: BytesForm = new URLSearchParams(request.query).get("encoding") === "utf8" ? "utf8" : "base64";
-  const requests = requestsOf(method, dialect.readRequests(method, decoder.decode(request.body), form));
+async function answer(method: Method, { calls, dialect, query, input, caller }: Asked): Promise<HttpResponse> {
+  const form: BytesForm = new URLSearchParams(query).get("encoding") === "utf8" ? "utf8" : "base64";
+  const parse = (body: Uint8Array) => requestsOf(method, dialect.readRequests(method, decoder.decode(body), form));
+  const requests = parse(input.body);
+
+  const { laterBodies } = input;
+  if (method.kind !== "bidi") void laterBodies?.return();
   if (method.kind === "unary") {
     const body = await unaryBody(method, { calls, caller, request: requests[0], form });
     return { status: 200, headers: jsonHeaders, body };
   }
+
   const stream = calls.open(method, caller);
   const responses = stream.withPieces();
   for (const one of requests) stream.send(one);
-  stream.halfClose();
+  if (laterBodies === undefined) stream.halfClose();
+  else void sendLater(stream, { laterBodies, parse });
+
   // Only with the first message is it known whether the call went well.
   const first = await responses.next();
   return { status: 200, headers: jsonHeaders, body: lines(first, responses, { method, form, dialect }) };
+}
+
+/** Sends the requests of a WebSocket's later messages with backpressure, and then half-closes the call. */
+async function sendLater(
+  stream: LocalStream<unknown, unknown>,
+  { laterBodies, parse }: { laterBodies: AsyncIterable<Uint8Array>; parse(body: Uint8Array): unknown[] },
+): Promise<void> {
+  try {
+    for await (const body of laterBodies) {
+      await stream.writable();
+      for (const request of parse(body)) stream.send(request);
+    }
+  } catch {
+    // As in etcd, a malformed message ends the requests, and existing watches continue.
+  }
+
+  stream.halfClose();
 }
 
 /**
@@ -141,7 +181,11 @@ async function* lines(
 }
 
 /** Returns the caller of a request. Its metadata is the token, and the headers that start with `Grpc-Metadata-`. */
-export function gatewayCallerOf({ headers, remoteAddress, tls }: HttpRequest): Pick<Caller, "metadata" | "peer"> {
+export function gatewayCallerOf({
+  headers,
+  remoteAddress,
+  tls,
+}: Pick<HttpRequest, "headers" | "remoteAddress" | "tls">): Pick<Caller, "metadata" | "peer"> {
   const metadata = new Metadata();
   for (const [name, value] of Object.entries(headers)) {
     if (value === undefined || !/^[\x20-\x7e]*$/.test(value)) continue;

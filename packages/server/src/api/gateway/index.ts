@@ -1,3 +1,4 @@
 export { createGateway, type GatewayParts, gatewayCallerOf } from "./gateway.ts";
 export { type GatewayDialect, gatewayOf34, gatewayOf37 } from "./gateway-dialect.ts";
 export { readsOnly } from "./reads-only.ts";
+export { webSocketPaths } from "./websocket-call.ts";

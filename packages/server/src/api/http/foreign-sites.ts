@@ -2,6 +2,7 @@
  * Rejects requests that another website makes a visitor's browser send:
  *
  * - Cross-site request forgery (CSRF): a cross-origin POST needs no CORS preflight, although the site cannot read the response.
+ * - Cross-site WebSocket hijacking: browsers do not apply CORS to a WebSocket, so the site could also read.
  * - DNS rebinding: a site points its own hostname at this machine, so that the browser treats both as one origin.
  *
  * Clients other than browsers are not affected: they send no `Origin` header.
@@ -26,9 +27,9 @@ export function withoutForeignSites(handler: HttpHandler, options: ForeignSitesO
   const { cors, takesAllHosts, onRefused } = options;
   const isOpen = cors.includes("*");
   return (request) => {
-    const { headers, method } = request;
+    const { headers } = request;
     const { origin } = headers;
-    if (!isOpen && method === "POST" && origin !== undefined && !cors.includes(origin) && isForeign(request)) {
+    if (!isOpen && origin !== undefined && !cors.includes(origin) && needsListedOrigin(request, cors)) {
       onRefused(origin);
       return plainError(
         403,
@@ -44,6 +45,16 @@ export function withoutForeignSites(handler: HttpHandler, options: ForeignSitesO
     const advice = "use TLS or an advertised hostname, or start etcd with --host-whitelist";
     return plainError(421, `unrecognized Host header ${host} rejected to prevent DNS rebinding; ${advice}`);
   };
+}
+
+/** Returns whether a browser's request is allowed only if `--cors` lists its origin. */
+function needsListedOrigin(request: HttpRequest, cors: readonly string[]): boolean {
+  if (request.webSocket === undefined) return request.method === "POST" && isForeign(request);
+  if (cors.length === 0) return isForeign(request);
+
+  // With a list, CORS lets no other origin read a response, not even one of this machine.
+  const { origin = "", host } = request.headers;
+  return !URL.canParse(origin) || new URL(origin).host !== host;
 }
 
 /** Returns whether a page of another site sent this. A page of this machine, or from another port of the same host, is no stranger. */
@@ -66,7 +77,7 @@ function isRebound(request: HttpRequest, { isKnownHost }: ForeignSitesOptions): 
 const unownedName = /\.(localhost|local|internal|home\.arpa|test|invalid|lan|home|corp)$/;
 
 function isLocalName(host: string): boolean {
-  return host === "localhost" || host.endsWith(".localhost") || host.startsWith("127.") || host === "[::1]";
+  return host === "localhost" || host.endsWith(".localhost") || /^127\.[\d.]+$/.test(host) || host === "[::1]";
 }
 
 function isAddress(host: string): boolean {

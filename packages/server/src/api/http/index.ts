@@ -4,7 +4,7 @@ export { type BasicCredentials, parseBasicCredentials } from "./basic-credential
 export type { CorsForm } from "./cors.ts";
 export { corsForms, withCors } from "./cors.ts";
 export { firstRoute } from "./first-route.ts";
-export { type ForeignSitesOptions, withoutForeignSites } from "./foreign-sites.ts";
+export { type ForeignSitesOptions, isForeign, withoutForeignSites } from "./foreign-sites.ts";
 export type { Form } from "./form.ts";
 export { parseForm, parseMediaType } from "./form.ts";
 export type { RedirectForm } from "./go-url.ts";

@@ -3,6 +3,6 @@ export type { Caller, CallObserver } from "./caller.ts";
 export { retryDelayOf } from "./fail-call.ts";
 export { KvsBuffer, KvsMemory } from "./kvs-buffer.ts";
 export { LocalCallError, LocalCalls } from "./local-calls.ts";
-export { ResponsePiece } from "./local-stream.ts";
+export { type LocalStream, ResponsePiece } from "./local-stream.ts";
 export { createCallers, type LoginParts, registerV3, type V3Parts } from "./register-v3.ts";
 export { RootLogin, type RootLoginParts } from "./root-login.ts";

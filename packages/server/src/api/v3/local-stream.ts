@@ -52,6 +52,11 @@ export class LocalStream<Request, Response> implements AsyncIterable<Response> {
     this.#end.receive(this.#method.request.encode(request));
   }
 
+  /** Resolves when the handler has taken all requests and has room for responses, or the call has ended. Only one caller may wait. */
+  writable(): Promise<void> {
+    return this.#end.writable();
+  }
+
   /** Half-closes the call: no more requests follow. */
   halfClose(): void {
     this.#end.receive(undefined);
@@ -110,6 +115,7 @@ class HandlerEnd implements StreamCall {
   #status: GrpcStatus | undefined;
   #isCancelled = false;
   #reader: (() => void) | undefined;
+  #writer: (() => void) | undefined;
   #onMessage: ((message: Uint8Array) => void) | undefined;
   #onHalfClose: (() => void) | undefined;
   #onWritable: (() => void) | undefined;
@@ -141,6 +147,13 @@ class HandlerEnd implements StreamCall {
     if (message !== undefined) this.#caller.observed?.observer.onMessageReceived(this.path);
     this.#requests.push(message);
     this.#deliver();
+  }
+
+  writable(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#writer = resolve;
+      this.#wakeWriter();
+    });
   }
 
   /** Resolves to the next response, or to the status once all are read. */
@@ -249,6 +262,7 @@ class HandlerEnd implements StreamCall {
     this.#onEnd(status.code);
     this.#caller.signal.removeEventListener("abort", this.#abort);
     this.#wake();
+    this.#wakeWriter();
   }
 
   pauseReading(): void {
@@ -266,10 +280,21 @@ class HandlerEnd implements StreamCall {
     reader?.();
   }
 
+  #wakeWriter(): void {
+    const isBusy = this.#requests.length > 0 || this.#isHeldBack;
+    if (isBusy && this.#status === undefined) return;
+
+    this.#writer?.();
+    this.#writer = undefined;
+  }
+
   #release(): void {
-    if (!this.#isHeldBack || this.#waitingBytes > waitingBytesMax / 2) return;
+    if (this.#waitingBytes > waitingBytesMax / 2) return;
+
+    const wasHeldBack = this.#isHeldBack;
     this.#isHeldBack = false;
-    this.#onWritable?.();
+    this.#wakeWriter();
+    if (wasHeldBack) this.#onWritable?.();
   }
 
   #deliver(): void {
@@ -280,5 +305,6 @@ class HandlerEnd implements StreamCall {
       if (message === undefined) this.#onHalfClose?.();
       else this.#onMessage?.(message);
     }
+    this.#wakeWriter();
   }
 }

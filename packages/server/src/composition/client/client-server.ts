@@ -23,6 +23,7 @@ import {
   gatewayCallerOf,
   gatewayOf34,
   gatewayOf37,
+  webSocketPaths,
 } from "../../api/gateway/index.ts";
 import {
   clientRouteRules,
@@ -136,7 +137,7 @@ export class ClientServer {
       const handler = createClientPages(dialect, { ...shared, ops: opsFor(dialect) });
       this.#pages.set(
         dialect,
-        new PageServer({ handler, clock, log, limits, uploadPool, ...(this.#isSplit ? {} : { grpc }) }),
+        new PageServer({ handler, clock, log, limits, uploadPool, webSocketPaths, ...(this.#isSplit ? {} : { grpc }) }),
       );
     }
     const metricsHandler = firstRoute(createMetricsRoutes(opsFor(config.compat)));

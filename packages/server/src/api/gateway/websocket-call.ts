@@ -1,0 +1,75 @@
+/**
+ * A gateway call over a WebSocket. As in etcd, the client's messages take the place of the POST body, and each line of the response is
+ * one message. Errors are messages too, because the handshake has succeeded by then.
+ */
+import { joined } from "../../lib/bytes.ts";
+import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
+import { isForeign } from "../http/index.ts";
+
+const encoder = new TextEncoder();
+const newline = encoder.encode("\n");
+const whitespace = encoder.encode(" \t\r\n");
+const bearerProtocol = /^Bearer\b[\s,]*/;
+
+/** Matches the paths on which the gateway accepts a WebSocket. */
+export const webSocketPaths: RegExp = /^\/v3(beta)?\//;
+
+/** The input of one gateway call. */
+export interface CallInput {
+  readonly headers: HttpRequest["headers"];
+  readonly body: Uint8Array;
+  /** The later messages of a WebSocket. Read them or call `return`, or a disconnect goes unnoticed. */
+  readonly laterBodies?: AsyncGenerator<Uint8Array, void>;
+}
+
+interface WebSocketCall {
+  readonly messages: AsyncIterable<Uint8Array>;
+  /** Starts the call when the first message has arrived. */
+  respond(input: CallInput): Promise<HttpResponse>;
+}
+
+/** Returns the response that accepts a handshake and then streams the call. */
+export function acceptWebSocket(request: HttpRequest, call: WebSocketCall): HttpResponse {
+  // A browser fails the connection unless one of its subprotocols is selected.
+  const hasBearer = bearerProtocol.test(request.headers["sec-websocket-protocol"] ?? "");
+  const headers = hasBearer ? { "Sec-WebSocket-Protocol": "Bearer" } : {};
+
+  return { status: 101, headers, body: responseLines(request, call) };
+}
+
+async function* responseLines(request: HttpRequest, { messages, respond }: WebSocketCall): AsyncGenerator<Uint8Array> {
+  const bodies = withoutBlanks(messages);
+  const first = await bodies.next();
+  if (first.done === true) return;
+
+  const headers = { ...request.headers, authorization: tokenOf(request) };
+  const { body } = await respond({ headers, body: first.value, laterBodies: bodies });
+
+  if (typeof body === "string") yield encoder.encode(`${body}\n`);
+  else if (body instanceof Uint8Array) yield joined([body, newline]);
+  else yield* withFinalNewline(body);
+}
+
+async function* withoutBlanks(messages: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+  for await (const message of messages) if (message.some((byte) => !whitespace.includes(byte))) yield message;
+}
+
+async function* withFinalNewline(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let isLineOpen = false;
+  for await (const piece of pieces) {
+    isLineOpen = piece.at(-1) !== newline[0];
+    yield piece;
+  }
+
+  if (isLineOpen) yield newline;
+}
+
+/** Returns the token of a handshake. A browser cannot set `Authorization`, so etcd also reads the subprotocols and a cookie. */
+function tokenOf(request: HttpRequest): string | undefined {
+  const { authorization, cookie = "", "sec-websocket-protocol": protocols = "" } = request.headers;
+  if (bearerProtocol.test(protocols)) return protocols.replace(bearerProtocol, "") || undefined;
+
+  // A browser adds cookies by itself, so with `--cors '*'` any website could use the visitor's login.
+  if (authorization !== undefined || isForeign(request)) return authorization;
+  return /(?:^|;\s*)token="?([^";]+)/.exec(cookie)?.[1];
+}
