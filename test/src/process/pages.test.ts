@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { Program, ServerProcess, skipWithout } from "../harness/index.ts";
-import { freshDirectory } from "./start-member.ts";
+import { freshDirectory, startMember } from "./start-member.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 /** Blocks that a page's reader can run on a member that serves, without a name or a file of their own. */
@@ -77,4 +77,19 @@ test("the watches of the README show what was put", {
     waiting.end();
     await waiting.done;
   }
+});
+
+test("/metrics is compressed on request, and a disabled gateway returns the 404 that APISIX recognizes", async (t) => {
+  const { etcd, endpoint } = await startMember(freshDirectory(t), ["--enable-grpc-gateway=false"]);
+  t.after(() => etcd.stop());
+
+  const encodings = { gzip: "gzip", "zstd, GZIP ;q=0.5": "gzip", "gzip;q=0": null, identity: null };
+  for (const [accepted, encoding] of Object.entries(encodings)) {
+    const response = await fetch(`http://${endpoint}/metrics`, { headers: { "Accept-Encoding": accepted } });
+    assert.equal(response.headers.get("Content-Encoding"), encoding, accepted);
+    assert.match(await response.text(), /^etcd_server_has_leader 1$/m);
+  }
+
+  const put = await fetch(`http://${endpoint}/v3/kv/put`, { method: "POST", body: "{}" });
+  assert.equal(await put.text(), "404 page not found\n");
 });

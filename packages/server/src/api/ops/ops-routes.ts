@@ -17,6 +17,8 @@ export interface OpsOptions {
   readonly log: Logger;
   /** Takes the profiles of `/debug/pprof/`; absent: there are none. */
   readonly profiler?: Profiler | undefined;
+  /** False if the JSON gateway is disabled, so that its paths get the server's 404. */
+  readonly hasGateway?: boolean;
 }
 
 /** Returns the routes of `--listen-metrics-urls`: metrics and health, nothing else. */
@@ -33,7 +35,7 @@ export function createOpsRoutes(options: OpsOptions): HttpRoute[] {
     ...createMetricsRoutes(options),
     createVersion(options),
     createDebugVars(options.member),
-    createGatewayRoot(),
+    ...(options.hasGateway === false ? [] : [createGatewayRoot()]),
     ...(profiler === undefined ? [] : [createProfiles(profiler)]),
     ...old,
   ];

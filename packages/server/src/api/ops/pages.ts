@@ -7,6 +7,8 @@ import type { OpsMember } from "./ops-member.ts";
 export interface MetricsText {
   readonly contentType: string;
   text(): Promise<string>;
+  /** Compresses a scrape for clients that accept gzip. Default: no compression. */
+  readonly gzip?: (text: string) => Promise<Uint8Array>;
 }
 
 /** Serves `/version`. What is stored has the form of the cluster's version; 3.4 did not report it. */
@@ -25,7 +27,8 @@ export function createVersion(options: { member: OpsMember; serverVersion: strin
 }
 
 /** Serves `/metrics`, to any method, as Prometheus' Go handler does, and counts the responses under its names. */
-export function createMetricsPage({ metrics, text }: { metrics: Metrics; text: MetricsText }): HttpRoute {
+export function createMetricsPage(options: { metrics: Metrics; text: MetricsText; path?: string }): HttpRoute {
+  const { metrics, text, path = "/metrics" } = options;
   const inFlight = metrics.gauge({
     name: "promhttp_metric_handler_requests_in_flight",
     help: "Current number of scrapes being served.",
@@ -37,12 +40,15 @@ export function createMetricsPage({ metrics, text }: { metrics: Metrics; text: M
       labels: { code },
     }),
   );
-  const scrape = async (): Promise<HttpResponse> => {
+  const scrape = async (request: HttpRequest): Promise<HttpResponse> => {
     inFlight.inc();
     try {
-      const body = await text.text();
+      const page = await text.text();
+      const compressed = acceptsGzip(request) ? await text.gzip?.(page) : undefined;
       answered!.inc();
-      return { status: 200, headers: { "Content-Type": text.contentType }, body };
+
+      const headers = { "Content-Type": text.contentType, ...(compressed && { "Content-Encoding": "gzip" }) };
+      return { status: 200, headers, body: compressed ?? page };
     } catch (error) {
       failed!.inc();
       throw error;
@@ -50,7 +56,15 @@ export function createMetricsPage({ metrics, text }: { metrics: Metrics; text: M
       inFlight.dec();
     }
   };
-  return (request) => (request.path === "/metrics" ? scrape() : undefined);
+  return (request) => (request.path === path ? scrape(request) : undefined);
+}
+
+/** Returns whether `Accept-Encoding` names gzip with a weight above zero. */
+function acceptsGzip({ headers }: HttpRequest): boolean {
+  return (headers["accept-encoding"] ?? "").split(",").some((coding) => {
+    const [name, weight = "q=1"] = coding.split(";").map((part) => part.trim().toLowerCase());
+    return name === "gzip" && Number(weight.slice("q=".length)) > 0;
+  });
 }
 
 /** Serves `/debug/vars` in the form of Go's expvar: one variable a line, sorted by name. */

@@ -158,7 +158,7 @@ function pagesOf3(parts: ClientPagesParts): HttpHandler {
     ...(gateway === undefined ? [] : [gateway]),
     ...(config.enableV2 ? [createV2Routes({ member, dialect: "3.4", auth, meter })] : []),
     ...moduleRoutes(parts),
-    ...createOpsRoutes(ops),
+    ...createOpsRoutes({ ...ops, hasGateway: gateway !== undefined }),
   ];
   const pages = access.protect(firstRoute(routes), { rules: clientRouteRules });
   const guarded = withAccessControl(withCleanPaths(pages, goRedirect), {

@@ -2,7 +2,7 @@
  * Options of the operational endpoints for each emulated release. A listener reports the version and formats of its own
  * release, regardless of what other listeners emulate. Metrics are shared by the whole process.
  */
-import { processVars, V8Profiler } from "../../adapters/index.ts";
+import { gzipText, processVars, V8Profiler } from "../../adapters/index.ts";
 import { createClusterVersionGauge, createOpsMember, type OpsOptions } from "../../api/ops/index.ts";
 import { type Dialect, reportedVersions } from "../../config/index.ts";
 import type { FullMember } from "../../features/index.ts";
@@ -38,6 +38,7 @@ export function createOpsOptions(
   const setVersion = createClusterVersionGauge(metrics);
   const metricsText: OpsOptions["metricsText"] = {
     contentType: metrics.contentType,
+    gzip: gzipText,
     text: () => {
       // Any log entry can change the cluster version, so read it on each scrape. It is omitted until it is set.
       if (membership.clusterVersion !== undefined) setVersion(membership.clusterVersion);

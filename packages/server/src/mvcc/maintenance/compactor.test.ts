@@ -134,6 +134,16 @@ test("who waits for the space of a compaction that is stopped, by a leader's sna
   }
 });
 
+test("a compaction of a single slice reports its pause", async () => {
+  const { clock, metrics, store } = openOn(new MemoryDisk());
+  for (let n = 0; n < 10; n++) put(store, "a", `${n}`);
+
+  store.compact(store.currentRevision);
+  await pass(clock, 1_000);
+
+  assert.equal(metrics.value("etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds"), 1);
+});
+
 test("one key with many versions is compacted in slices too", async () => {
   const { clock, metrics, store } = openOn(new MemoryDisk());
   for (let n = 0; n < 20_000; n++) put(store, "hot", `${n}`);

@@ -201,8 +201,10 @@ export class Compactor {
     const { backend, clock, metrics } = this.#parts;
     const startMs = clock.nowMs();
     const count = Math.min(sliceWork, this.#batchLeft);
-    if (job.dropped.deleteRecords(backend, count)) return this.#finish(job);
+    const isDone = job.dropped.deleteRecords(backend, count);
     metrics.compactionPauseMs.observe(clock.nowMs() - startMs);
+    if (isDone) return this.#finish(job);
+
     this.#batchLeft -= count;
     this.#uncommitted += count;
     const goOn = () => {
