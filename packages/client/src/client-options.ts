@@ -37,6 +37,8 @@ export interface EtcdClientOptions {
   readonly keepaliveIntervalMs?: number;
   /** Timeout of a keepalive ping, after which the connection is closed. Default: 5 s; 0 disables it. */
   readonly keepaliveTimeoutMs?: number;
+  /** Also pings a connection without open calls. Default: false, because a member closes it after a few such pings. */
+  readonly keepaliveWithoutCalls?: boolean;
   /**
    * Called once for each likely mistake, such as an option that has no effect, and for a failed release of a lock. By default,
    * only the mistakes are reported, with `process.emitWarning`.
@@ -118,6 +120,7 @@ const checkFields = optionsCheck(
     retryTimeoutMs: checkDuration,
     keepaliveIntervalMs: checkLimit,
     keepaliveTimeoutMs: checkLimit,
+    keepaliveWithoutCalls: checkBoolean,
     onWarning: (value, name) => {
       checkFunction(value, name);
       return value as (message: string) => void;

@@ -135,6 +135,7 @@ function createCaller(given: EtcdClientOptions): Caller {
     retryTimeoutMs: options.retryTimeoutMs ?? 10_000,
     keepaliveIntervalMs: options.keepaliveIntervalMs ?? 10_000,
     keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? 5_000,
+    keepaliveWithoutCalls: options.keepaliveWithoutCalls ?? false,
   };
   return new Caller(settings, { ...nodePorts(tls), ...ports });
 }

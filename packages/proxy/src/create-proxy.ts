@@ -15,6 +15,7 @@ import { serveLocks } from "./lock-proxy.ts";
 import { Namespace } from "./namespace.ts";
 import { serveQuotas } from "./quota-proxy.ts";
 import { RangeCache } from "./range-cache.ts";
+import { ReadOrder } from "./read-order.ts";
 import { WatchProxy } from "./watch-proxy.ts";
 
 /** Collaborators and settings of a proxy. */
@@ -25,6 +26,8 @@ export interface ProxyParts {
   readonly clock: WireClock;
   readonly namespace: string;
   readonly registration: Registration;
+  /** Whether no read may return an older revision than an earlier response. */
+  readonly ordersReads?: boolean;
 }
 
 /** A proxy whose services are in place, and its figures. */
@@ -35,12 +38,12 @@ export interface GrpcProxy {
 }
 
 /** Puts every service in place. */
-export function createProxy({ server, client, clock, namespace, registration }: ProxyParts): GrpcProxy {
+export function createProxy({ server, client, clock, namespace, registration, ordersReads }: ProxyParts): GrpcProxy {
   const identities = new Identities(client);
   const cache = new RangeCache();
   const counts: SharingCounts = { coalescedWatchers: 0, coalescedEvents: 0 };
   const parts = { server, identities, clock, namespace: new Namespace(namespace), cache, counts };
-  new KvProxy(parts);
+  new KvProxy({ ...parts, order: ordersReads ? new ReadOrder() : undefined });
   new WatchProxy(parts);
   new LeaseProxy(parts);
   serveLocks(parts);

@@ -6,6 +6,7 @@ import {
   type MethodInfo,
   type PutRequest,
   type PutResponse,
+  type RangeRequest,
   type RangeResponse,
   type RequestOp,
   type ResponseHeader,
@@ -26,6 +27,7 @@ import {
 } from "./forward.ts";
 import type { Namespace } from "./namespace.ts";
 import type { RangeCache } from "./range-cache.ts";
+import type { ReadOrder } from "./read-order.ts";
 
 const { KV } = services;
 
@@ -33,6 +35,8 @@ const { KV } = services;
 export interface KvProxyParts extends ForwardParts {
   readonly namespace: Namespace;
   readonly cache: RangeCache;
+  /** Set if the revisions of reads must not decrease. */
+  readonly order: ReadOrder | undefined;
 }
 
 /** Serves the methods of the KV service that name keys. */
@@ -49,11 +53,11 @@ export class KvProxy {
       inward: (response) => this.#ownDelete(response),
     });
     this.#serveWrite(KV.Txn, { outward: (request) => this.#txn(request), inward: (txn) => this.#ownTxn(txn) });
-    if (namespace.isRoot) forwardStream(parts, KV.RangeStream);
+    if (namespace.isRoot && parts.order === undefined) forwardStream(parts, KV.RangeStream);
     else {
       translateStream(parts, {
         method: KV.RangeStream,
-        outward: (request) => namespace.rangeOf(request),
+        outward: (request) => this.#unrepeatableRange(request),
         inward: ({ rangeResponse }) => ({ rangeResponse: rangeResponse && this.#ownRange(rangeResponse) }),
       });
     }
@@ -69,31 +73,46 @@ export class KvProxy {
       outward,
       inward: (response) => {
         this.#parts.cache.observe(response.header);
+        this.#parts.order?.observe(response.header);
         return inward(response);
       },
     });
   }
 
   async #range(call: UnaryCall): Promise<void> {
-    const { identities, clock, cache, namespace } = this.#parts;
+    const { identities, clock, cache, namespace, order } = this.#parts;
     try {
       const request = namespace.rangeOf(KV.Range.request.decode(call.message));
       const { client } = identities.of(call.metadata);
       const options = optionsOf(call, clock);
+      const read = async (range: Partial<RangeRequest>) => {
+        let response = await client.call(KV.Range, range, options);
+        if (range.serializable && order?.allows(response.header) === false)
+          response = await client.call(KV.Range, { ...range, serializable: false }, options);
+        return response;
+      };
+
       const cacheKey = KV.Range.request.encode({ ...request, serializable: true });
       if (request.serializable) {
         const { key, rangeEnd, revision } = request;
         const probe = { key, rangeEnd, revision, countOnly: true, serializable: true };
-        const cached = await cache.get(cacheKey, async () => (await client.call(KV.Range, probe, options)).header);
+        const cached = await cache.get(cacheKey, async () => (await read(probe)).header);
         if (cached !== undefined) return call.reply(cached);
       }
-      const range = await client.call(KV.Range, request, options);
+
+      const range = await read(request);
       const response = KV.Range.response.encode(this.#ownRange(range));
       cache.set(cacheKey, { header: range.header, response });
       call.reply(response);
     } catch (error) {
       call.fail(statusOf(error));
     }
+  }
+
+  /** A transaction or a stream cannot be repeated if its response is too old, so ordering makes its reads linearizable. */
+  #unrepeatableRange(request: RangeRequest): RangeRequest {
+    const { namespace, order } = this.#parts;
+    return namespace.rangeOf(order === undefined ? request : { ...request, serializable: false });
   }
 
   #put(request: PutRequest): PutRequest {
@@ -111,7 +130,7 @@ export class KvProxy {
   #operation({ requestRange, requestPut, requestDeleteRange, requestTxn }: RequestOp): RequestOp {
     const { namespace } = this.#parts;
     return {
-      requestRange: requestRange && namespace.rangeOf(requestRange),
+      requestRange: requestRange && this.#unrepeatableRange(requestRange),
       requestPut: requestPut && this.#put(requestPut),
       requestDeleteRange: requestDeleteRange && namespace.rangeOf(requestDeleteRange),
       requestTxn: requestTxn && this.#txn(requestTxn),
@@ -119,6 +138,7 @@ export class KvProxy {
   }
 
   #ownRange(response: RangeResponse): RangeResponse {
+    this.#parts.order?.observe(response.header);
     return { ...response, kvs: response.kvs.map((kv) => this.#parts.namespace.ownPairOf(kv)) };
   }
 

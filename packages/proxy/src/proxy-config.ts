@@ -1,5 +1,5 @@
 /**
- * The flags of `etcd grpc-proxy start`, with the names and defaults of etcd 3.7.
+ * The flags of `etcd grpc-proxy start`, with the names and defaults of etcd 3.7. Only `--max-send-bytes` has no limit by default.
  */
 
 import { type FlagKind, parseFlagValue, parseSubcommandLine } from "@etcd-ts/server";
@@ -34,7 +34,7 @@ const table = {
   "client-crl-file": ["text", "", "Certificate revocation list (CRL) file for client certificates."],
   "tls-min-version": ["text", "TLS1.2", "Minimum TLS version: TLS1.2 or TLS1.3."],
   "tls-max-version": ["text", "", "Maximum TLS version: TLS1.2 or TLS1.3."],
-  "max-send-bytes": ["signed", "1572864", "Maximum size of a sent message, in bytes."],
+  "max-send-bytes": ["signed", "0", "Maximum size of a forwarded request, in bytes (0: the members' limit)."],
   "max-recv-bytes": ["signed", "2147483647", "Maximum size of a received message, in bytes."],
   "max-concurrent-streams": ["uint32", "4294967295", "Maximum number of concurrent streams per client connection."],
   "grpc-keepalive-min-time": ["duration", "5s", "Minimum interval between a client's keepalive pings."],
@@ -51,7 +51,7 @@ const table = {
   "permit-without-stream": ["switch", "false", "Send keepalive pings to members when no stream is open."],
   "data-dir": ["text", "default.proxy", "Directory for the certificate that --auto-tls generates."],
   "experimental-serializable-ordering": ["switch", "false", "Keep the revisions of serializable reads monotonic."],
-  "experimental-enable-grpc-logging": ["switch", "false", "Log all gRPC requests and responses."],
+  "experimental-enable-grpc-logging": ["switch", "false", "Log the method, status and duration of each gRPC call."],
   "enable-pprof": ["switch", "false", "Serve profiles at /debug/pprof/."],
   "insecure-discovery": ["switch", "false", "Accept discovered endpoints without TLS verification."],
   "discovery-srv": ["text", "", "DNS domain whose SRV records list the endpoints."],
@@ -61,15 +61,6 @@ const table = {
   "self-signed-cert-validity": ["unsigned", "1", "Validity of the --auto-tls certificate, in years."],
   "experimental-leasing-prefix": ["text", "", "Not supported by this proxy."],
 } as const satisfies Record<string, readonly [FlagKind & keyof Values, string, string]>;
-
-/** Flags that are accepted but have no effect in this proxy. */
-const effectless = [
-  "max-send-bytes",
-  "permit-without-stream",
-  "enable-pprof",
-  "experimental-serializable-ordering",
-  "experimental-enable-grpc-logging",
-] as const;
 
 type FlagName = keyof typeof table;
 
@@ -93,17 +84,11 @@ const defaults = Object.fromEntries(
   }),
 ) as ProxyFlags;
 
-/** Returns the names of the flags that were set and have no effect in this proxy. */
-export function effectlessFlags(flags: ProxyFlags): readonly string[] {
-  return effectless.filter((name) => flags[name] !== defaults[name]);
-}
-
 /** Returns the flags with their defaults and descriptions, as `--help` prints them. */
 export function proxyUsage(): string {
   const lines = Object.entries(table).map(([name, [kind, text, help]]) => {
     const preset = kind === "switch" ? "" : ` (default ${JSON.stringify(text)})`;
-    const mark = effectless.some((one) => one === name) ? " [no effect in this proxy]" : "";
-    return `  --${name}${preset}\n    ${help}${mark}`;
+    return `  --${name}${preset}\n    ${help}`;
   });
   return `Usage:\n  etcd grpc-proxy start [flags]\n\nFlags:\n${lines.join("\n")}\n`;
 }

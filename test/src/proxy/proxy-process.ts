@@ -7,6 +7,7 @@ import { bin, freePorts, Program } from "../harness/index.ts";
 export interface ProxyProcess {
   /** Host and port for clients. */
   readonly endpoint: string;
+  readonly program: Program;
   /** Shuts it down gracefully; resolves to its exit code. */
   stop(): Promise<number | null>;
 }
@@ -27,5 +28,5 @@ export async function startProxy(flags: readonly string[]): Promise<ProxyProcess
   ];
   const proxy = new Program([process.execPath, ...args]);
   await proxy.until("started gRPC proxy", () => proxy.stderr.includes("started gRPC proxy") || undefined);
-  return { endpoint, stop: async () => (await proxy.kill("SIGTERM")).code };
+  return { endpoint, program: proxy, stop: async () => (await proxy.kill("SIGTERM")).code };
 }

@@ -19,6 +19,7 @@ export interface ConnectionSettings {
   readonly keepaliveIntervalMs: number;
   /** Timeout of a ping, after which the connection is considered lost. */
   readonly keepaliveTimeoutMs: number;
+  readonly keepaliveWithoutCalls?: boolean;
 }
 
 /** Dependencies and settings of a connection. */
@@ -107,7 +108,12 @@ export class Connection {
         clock: ports.clock,
         authority: authorityOf(this.target),
         scheme: this.target.isSecure ? "https" : "http",
-        limits: { keepaliveIntervalMs, keepaliveTimeoutMs, handshakeDeadlineMs: connectTimeoutMs },
+        limits: {
+          keepaliveIntervalMs,
+          keepaliveTimeoutMs,
+          handshakeDeadlineMs: connectTimeoutMs,
+          allowsPingWithoutStream: settings.keepaliveWithoutCalls ?? false,
+        },
         onConnected: () => {
           this.#client = link;
           resolve(link);

@@ -4,9 +4,8 @@
 import { get as getHttp, type IncomingMessage } from "node:http";
 import { get as getHttps } from "node:https";
 import { type EtcdClient, EtcdError } from "@etcd-ts/client";
-import type { HttpHandler, HttpResponse } from "@etcd-ts/server/node";
+import type { HttpHandler, HttpResponse, HttpRoute } from "@etcd-ts/server/node";
 import type { TlsDialer } from "@etcd-ts/wire/node";
-import type { GrpcProxy } from "../create-proxy.ts";
 
 const healthTimeoutMs = 1_000;
 const metricsTimeoutMs = 30_000;
@@ -14,7 +13,8 @@ const plainText = { "Content-Type": "text/plain; charset=utf-8" };
 
 interface PageParts {
   readonly client: EtcdClient;
-  readonly proxy: GrpcProxy;
+  /** The pages about the proxy process itself. */
+  readonly routes: readonly HttpRoute[];
   readonly dialer: TlsDialer;
   /** Whether endpoints without a scheme use TLS. */
   readonly isSecure: boolean;
@@ -22,11 +22,15 @@ interface PageParts {
 
 /** Returns the handler for requests over HTTP/1.1 and HTTP/2. */
 export function proxyPages(parts: PageParts): HttpHandler {
-  return ({ path }) => {
+  return (request) => {
+    const { path, headers } = request;
     if (path === "/health" || path === "/proxy/health") return serveHealth(parts.client);
-    if (path === "/metrics") return copyMetrics(parts);
-    if (path === "/proxy/metrics")
-      return { status: 200, headers: { "Content-Type": "text/plain; version=0.0.4" }, body: ownMetrics(parts.proxy) };
+    if (path === "/metrics") return copyMetrics(parts, headers["accept-encoding"] ?? "identity");
+
+    for (const route of parts.routes) {
+      const response = route(request);
+      if (response !== undefined) return response;
+    }
     return { status: 404, headers: plainText, body: "404 page not found\n" };
   };
 }
@@ -46,10 +50,11 @@ async function serveHealth(client: EtcdClient): Promise<HttpResponse> {
   return { status: reason === "" ? 200 : 503, headers: { "Content-Type": "application/json" }, body };
 }
 
-async function copyMetrics(parts: PageParts): Promise<HttpResponse> {
+async function copyMetrics(parts: PageParts, encodings: string): Promise<HttpResponse> {
   try {
-    const response = await requestMetrics(parts);
-    const headers = { "Content-Type": response.headers["content-type"] ?? "text/plain" };
+    const response = await requestMetrics(parts, encodings);
+    const { "content-type": type = "text/plain", "content-encoding": encoding } = response.headers;
+    const headers = { "Content-Type": type, ...(encoding !== undefined && { "Content-Encoding": encoding }) };
     return { status: response.statusCode ?? 502, headers, body: response };
   } catch (error) {
     return { status: 500, headers: plainText, body: `${(error as Error).message}\n` };
@@ -57,31 +62,15 @@ async function copyMetrics(parts: PageParts): Promise<HttpResponse> {
 }
 
 /** Requests the metrics of the preferred member. */
-function requestMetrics({ client, dialer, isSecure }: PageParts): Promise<IncomingMessage> {
+function requestMetrics({ client, dialer, isSecure }: PageParts, encodings: string): Promise<IncomingMessage> {
   const [endpoint = ""] = client.endpoints;
   const scheme = isSecure ? "https" : "http";
   const url = new URL("/metrics", endpoint.includes("://") ? endpoint : `${scheme}://${endpoint}`);
-  const signal = AbortSignal.timeout(metricsTimeoutMs);
+  const options = { signal: AbortSignal.timeout(metricsTimeoutMs), headers: { "Accept-Encoding": encodings } };
 
   const request =
     url.protocol === "https:"
-      ? getHttps(url, { ...dialer.requestOptions(), signal })
-      : getHttp(url, { agent: false, signal });
+      ? getHttps(url, { ...dialer.requestOptions(), ...options })
+      : getHttp(url, { agent: false, ...options });
   return new Promise((resolve, reject) => request.on("response", resolve).on("error", reject));
-}
-
-function ownMetrics({ cache, counts }: GrpcProxy): string {
-  const rows = [
-    ["cache_hits_total", "gauge", "Total number of cache hits", cache.hitCount],
-    ["cache_keys_total", "gauge", "Total number of keys/ranges cached", cache.size],
-    ["cache_misses_total", "gauge", "Total number of cache misses", cache.missCount],
-    ["events_coalescing_total", "counter", "Total number of events coalescing", counts.coalescedEvents],
-    ["watchers_coalescing_total", "gauge", "Total number of current watchers coalescing", counts.coalescedWatchers],
-  ] as const;
-  return rows
-    .map(([name, type, help, value]) => {
-      const full = `etcd_grpc_proxy_${name}`;
-      return `# HELP ${full} ${help}\n# TYPE ${full} ${type}\n${full} ${value}\n`;
-    })
-    .join("");
 }

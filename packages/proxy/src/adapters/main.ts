@@ -6,7 +6,9 @@ import type { EventEmitter } from "node:events";
 import { hostname } from "node:os";
 import { EtcdClient } from "@etcd-ts/client";
 import {
+  createProxyMonitoring,
   discoverClients,
+  type HttpRoute,
   handleDaemonSignals,
   type Logger,
   NodeClock,
@@ -19,9 +21,11 @@ import {
 } from "@etcd-ts/server/node";
 import { GrpcServer } from "@etcd-ts/wire";
 import { SocketTransport, TlsDialer } from "@etcd-ts/wire/node";
+import { withCallLog } from "../call-log.ts";
 import { register } from "../cluster-proxy.ts";
 import { createProxy } from "../create-proxy.ts";
-import { effectlessFlags, type ProxyFlags, parseProxyFlags, proxyUsage } from "../proxy-config.ts";
+import { type ProxyFlags, parseProxyFlags, proxyUsage } from "../proxy-config.ts";
+import { declareProxyMetrics } from "../proxy-metrics.ts";
 import { proxyPages } from "./http-pages.ts";
 
 const stopGraceMs = 2_000;
@@ -34,7 +38,6 @@ async function main(words: readonly string[]): Promise<void> {
   if ("help" in parsed) return void process.stdout.write(parsed.help);
   if ("error" in parsed) throw new Error(`${parsed.error}\n${proxyUsage()}`);
   const log = new PinoLogger({ level: parsed.flags.debug ? "debug" : "info", format: "json", outputs: ["stderr"] });
-  for (const name of effectlessFlags(parsed.flags)) log.warn(`--${name} has no effect in this proxy`);
   handleDaemonSignals();
   await serve(parsed.flags, log);
 }
@@ -43,21 +46,32 @@ async function serve(flags: ProxyFlags, log: Logger): Promise<void> {
   const clock = new NodeClock();
   const dialer = openDialer(flags, log);
   const client = openClient(flags, { dialer, endpoints: await endpointsOf(flags, log) });
-  const server = new GrpcServer({ clock, limits: limitsOf(flags) });
+
+  const monitoring = createProxyMonitoring(clock);
+  const logsCalls = flags["experimental-enable-grpc-logging"];
+  const observer = logsCalls ? withCallLog(monitoring.observer, { log, clock }) : monitoring.observer;
+  const server = new GrpcServer({ clock, observer, limits: limitsOf(flags) });
+
   const registration = {
     advertisedUrl: flags["advertise-client-url"],
     resolverPrefix: flags["resolver-prefix"],
     ttlSeconds: flags["resolver-ttl"],
     hostName: hostname(),
   };
-  const proxy = createProxy({ server, client, clock, namespace: flags.namespace, registration });
+  const ordersReads = flags["experimental-serializable-ordering"];
+  const proxy = createProxy({ server, client, clock, namespace: flags.namespace, registration, ordersReads });
+  declareProxyMetrics(monitoring.metrics, proxy);
 
-  const site = { handler: proxyPages({ client, proxy, dialer, isSecure: dialsTls(flags) }), clock, log };
+  const siteWith = (more: readonly HttpRoute[]) => {
+    const routes = [monitoring.metricsPage, ...more];
+    return { handler: proxyPages({ client, routes, dialer, isSecure: dialsTls(flags) }), clock, log };
+  };
+  const site = siteWith(flags["enable-pprof"] ? [monitoring.profiles] : []);
   const open = (where: Place, targets: PageServer) => openProxyListener({ ...where, targets, clock, log });
   const place = { ...placeOf(flags["listen-addr"]), tls: serverTls(flags) };
   const listener = await open(place, new PageServer({ ...site, grpc: server }));
   const metrics = flags["metrics-addr"];
-  const pages = metrics === "" ? undefined : await open(placeOfPages(metrics, flags), new PageServer(site));
+  const pages = metrics === "" ? undefined : await open(placeOfPages(metrics, flags), new PageServer(siteWith([])));
 
   const stopSync = syncEndpoints(client, {
     clock,
@@ -117,8 +131,11 @@ async function endpointsOf(flags: ProxyFlags, log: Logger): Promise<readonly str
 
 function limitsOf(flags: ProxyFlags): ConstructorParameters<typeof GrpcServer>[0]["limits"] & object {
   const orNever = (milliseconds: number): number => (milliseconds <= 0 ? Number.POSITIVE_INFINITY : milliseconds);
+  // A request that is too large to forward is refused before it is received.
+  const sizeLimits = [flags["max-recv-bytes"], flags["max-send-bytes"]].filter((bytes) => bytes > 0);
+
   return {
-    messageSizeMax: flags["max-recv-bytes"] > 0 ? flags["max-recv-bytes"] : int32Max,
+    messageSizeMax: Math.min(int32Max, ...sizeLimits),
     streamCountMax: Math.min(int32Max, flags["max-concurrent-streams"] || int32Max),
     pingIntervalMinMs: flags["grpc-keepalive-min-time"],
     keepaliveIntervalMs: Math.max(1_000, orNever(flags["grpc-keepalive-interval"])),
@@ -135,6 +152,7 @@ function openClient(
   const keepalive = {
     keepaliveIntervalMs: Math.max(10_000, intervalMs),
     keepaliveTimeoutMs: timeoutMs > 0 ? timeoutMs : 20_000,
+    keepaliveWithoutCalls: flags["permit-without-stream"],
   };
   const ports = { transport: new SocketTransport(dialer) };
   return new EtcdClient({ endpoints, ports, ...(dialsTls(flags) && { tls: {} }), ...(intervalMs > 0 && keepalive) });

@@ -16,8 +16,9 @@ export {
 } from "../adapters/index.ts";
 export { isArchiveUrl } from "../backup/archive/index.ts";
 export { parseWithDays } from "../lib/go-duration.ts";
-export type { HttpHandler, HttpResponse, Logger } from "../ports/index.ts";
+export type { HttpHandler, HttpResponse, HttpRoute, Logger, Metrics } from "../ports/index.ts";
 export { openProxyListener, type ProxyListenerOptions, type ProxyTls } from "./client/open-proxy-listener.ts";
+export { createProxyMonitoring } from "./client/proxy-monitoring.ts";
 export {
   type ArchiveSource,
   exportArchive,

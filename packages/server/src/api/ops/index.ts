@@ -6,4 +6,6 @@ export type { OpsMember } from "./ops-member.ts";
 export type { OpsOptions } from "./ops-routes.ts";
 export { createMetricsRoutes, createOpsRoutes } from "./ops-routes.ts";
 export type { MetricsText } from "./pages.ts";
+export { createMetricsPage } from "./pages.ts";
+export { createProfiles } from "./profiles.ts";
 export { createClusterVersionGauge, declareVersionMetrics } from "./version-metrics.ts";
