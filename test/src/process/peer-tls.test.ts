@@ -1,8 +1,20 @@
 /** TLS between members as operators set it up. Certificates are made with openssl for each run. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:https";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { EtcdProcess, endAll, freePorts, skipWithout } from "../harness/index.ts";
+import {
+  bin,
+  EtcdProcess,
+  endAll,
+  freePorts,
+  readTlsFiles,
+  ServerProcess,
+  skipWithout,
+  tlsFilesIn,
+} from "../harness/index.ts";
 import { makeCa, makeCert } from "./make-certificates.ts";
 import { freshDirectory } from "./start-member.ts";
 
@@ -51,4 +63,26 @@ test("--peer-skip-client-san-verification takes a certificate from everywhere", 
   const members = await found(t, ["--peer-skip-client-san-verification"]);
   for (const etcd of members) await etcd.serving();
   for (const etcd of members) await etcd.stop();
+});
+
+test("a member without peer TLS settings verifies an https peer against the system's CAs", {
+  skip: skipWithout("openssl"),
+}, async (t) => {
+  const dir = freshDirectory(t);
+  await makeCa(dir, "ca");
+  await makeCert(dir, "member", "ca");
+  const files = tlsFilesIn(dir, "member");
+
+  const peer = createServer(readTlsFiles(files));
+  await once(peer.listen(0, "127.0.0.1"), "listening");
+  t.after(() => peer.close());
+  const requested = once(peer, "request", { signal: AbortSignal.timeout(30_000) });
+
+  const [client = 0, own = 0] = await freePorts(2);
+  const cluster = `n1=http://127.0.0.1:${own},n2=https://127.0.0.1:${(peer.address() as AddressInfo).port}`;
+  const options = { flags: ["--initial-cluster", cluster], env: { SSL_CERT_FILE: files.ca } };
+  const server = await ServerProcess.spawn({ ...options, binary: bin("etcd"), ports: [client, own] });
+  t.after(() => server.stop());
+
+  await requested;
 });

@@ -4,8 +4,9 @@
  * waiting for a response all have timeouts.
  */
 import { type ClientRequest, Agent as HttpAgent, request as httpRequest, type IncomingMessage } from "node:http";
-import { type AgentOptions, Agent as HttpsAgent, request as httpsRequest, type RequestOptions } from "node:https";
+import { type AgentOptions, type Agent as HttpsAgent, request as httpsRequest, type RequestOptions } from "node:https";
 import type { TcpNetConnectOpts } from "node:net";
+import { TlsDialer } from "@etcd-ts/wire/node";
 import { isSecure, isUnix, type MemberUrl, parseUrl } from "../../membership/index.ts";
 import {
   type LinkHeaders,
@@ -56,9 +57,11 @@ export class HttpPeerConnector implements PeerConnector {
   constructor({ tls, ...connecting }: HttpPeerConnectorOptions) {
     this.#connecting = connecting;
     this.#tls = tls;
-    const agent = (options: AgentOptions) => (tls ? new PeerTlsAgent(tls, options) : new HttpsAgent(options));
-    this.#https = agent(pooled);
-    this.#httpsAlone = agent({});
+
+    // Without peer TLS settings, etcd verifies an https peer against the system's CAs.
+    const dialer = tls ?? new TlsDialer({ caFile: "" });
+    this.#https = new PeerTlsAgent(dialer, pooled);
+    this.#httpsAlone = new PeerTlsAgent(dialer, {});
   }
 
   openStream(url: string, request: StreamRequest, events: StreamEvents): OpenedStream {

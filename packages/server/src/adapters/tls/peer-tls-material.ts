@@ -38,9 +38,9 @@ export class PeerTlsMaterial {
 
 /** An HTTPS agent that connects through `PeerTlsMaterial`. */
 export class PeerTlsAgent extends Agent {
-  readonly #tls: PeerTlsMaterial;
+  readonly #tls: Pick<PeerTlsMaterial, "connect">;
 
-  constructor(tls: PeerTlsMaterial, options: AgentOptions) {
+  constructor(tls: Pick<PeerTlsMaterial, "connect">, options: AgentOptions) {
     super(options);
     this.#tls = tls;
   }
