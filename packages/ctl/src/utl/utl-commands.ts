@@ -180,7 +180,6 @@ export const defragCommand: Command<UtlSession> = {
   async run(session) {
     const dataDir = session.flags.text("data-dir");
     try {
-      await checkDirectory(session, dataDir);
       await session.files.defragment(dataDir, session.flags.durationMs("timeout"));
     } catch (error) {
       throw new ExitError(exitCodes.error, `Failed to defragment etcd data[${dataDir}] (${failed(error).message})`);
@@ -250,7 +249,7 @@ create a new journal when the database is lost.`,
 /** Describes `etcdutl backup`, by which `ETCDCTL_API=2 etcdctl backup` reaches the files. */
 export const backupCommand: Command<UtlSession> = {
   use: "backup",
-  short: "Backs up the v2 data of a stopped member",
+  short: "Backs up the v2 data of a member",
   isHidden: true,
   flags: ["data-dir", "wal-dir", "backup-dir", "backup-wal-dir"].map((name) => {
     return { name, kind: "string", preset: "", usage: "", isRequired: !name.includes("wal") };

@@ -36,6 +36,7 @@ export { openProcessMemory } from "./os/node-memory.ts";
 export { NodeRandom } from "./os/node-random.ts";
 export { openSha256 } from "./os/node-sha256.ts";
 export { parseYaml } from "./os/parse-yaml.ts";
+export { rewriteBoltFile } from "./os/rewrite-bolt-file.ts";
 export { notifyServiceManager, type ServiceState } from "./os/service-manager.ts";
 export { readStatefulSetSize, runProgram } from "./os/statefulset.ts";
 export { PostgresJournal } from "./postgres/postgres-journal.ts";

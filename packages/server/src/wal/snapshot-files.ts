@@ -80,17 +80,21 @@ export class SnapshotFiles {
 
   /**
    * Returns the newest valid snapshot that is listed in `known` (if given), or undefined. Renames corrupt files to
-   * `.broken`, and removes leftovers of an interrupted `save`. The data is omitted; see `readData`.
+   * `.broken`, and removes leftovers of an interrupted `save`, unless `isReadOnly`. The data is omitted; see `readData`.
    */
-  async loadNewest(known?: readonly walpb.Snapshot[]): Promise<raftpb.Snapshot | undefined> {
+  async loadNewest(
+    known?: readonly walpb.Snapshot[],
+    { isReadOnly = false } = {},
+  ): Promise<raftpb.Snapshot | undefined> {
     const { disk, log } = this.#deps;
     for (const name of await disk.readdir(this.#dir)) {
-      if (leftoverPattern.test(name)) await disk.remove(`${this.#dir}/${name}`);
+      if (!isReadOnly && leftoverPattern.test(name)) await disk.remove(`${this.#dir}/${name}`);
     }
     for (const name of (await this.#names()).reverse()) {
       const path = `${this.#dir}/${name}`;
       const read = await reading(disk, path, checkSnapshotFile);
       if (typeof read === "string") {
+        if (isReadOnly) continue;
         log.warn("failed to read a snap file", { path, error: read, "broken-path": `${path}.broken` });
         await disk.rename(path, `${path}.broken`);
         continue;

@@ -158,16 +158,25 @@ export class Wal extends LogWriter {
     const { dir } = options;
     const collector = new SnapshotCollector();
     const reader = new RecordReader((type, data, at) => collector.visit(type, data, at));
-    const names = unbroken(await listSegments(deps.disk, dir));
-    for (const [i, { name }] of names.entries()) {
-      const file = await deps.disk.open(`${dir}/${name}`, "read");
-      try {
-        await reader.readSegment(file, { isLast: i === names.length - 1 });
-      } finally {
-        await file.close();
-      }
-    }
+    await readUnlocked(reader, { disk: deps.disk, dir, names: unbroken(await listSegments(deps.disk, dir)) });
     return collector.valid();
+  }
+
+  /**
+   * Reads the WAL from a snapshot, without a lock or a repair. If another process is writing it, a concurrent append can cause
+   * a `WalCorruptionError`, and the removal of a segment `ENOENT`.
+   */
+  static async read(
+    { disk }: Pick<WalDeps, "disk">,
+    { dir, snapshot }: { dir: string; snapshot: SnapshotPoint },
+  ): Promise<Pick<OpenedWal, "hardState" | "entries">> {
+    const collector = new LogCollector(snapshot);
+    const reader = new RecordReader((type, data, at) => collector.visit(type, data, at));
+    const names = segmentsFrom(await listSegments(disk, dir), dir, snapshot.index);
+
+    await readUnlocked(reader, { disk, dir, names });
+    collector.assertComplete(dir);
+    return { hardState: collector.hardState, entries: collector.entries };
   }
 
   static #writing(
@@ -274,4 +283,18 @@ async function syncParent(disk: Disk, dir: string): Promise<void> {
 function parentOf(path: string): string {
   const slash = path.lastIndexOf("/");
   return slash < 0 ? "." : path.slice(0, slash) || "/";
+}
+
+async function readUnlocked(
+  reader: RecordReader,
+  { disk, dir, names }: { disk: Disk; dir: string; names: readonly SegmentName[] },
+): Promise<void> {
+  for (const [i, { name }] of names.entries()) {
+    const file = await disk.open(`${dir}/${name}`, "read");
+    try {
+      await reader.readSegment(file, { isLast: i === names.length - 1 });
+    } finally {
+      await file.close();
+    }
+  }
 }

@@ -1,7 +1,7 @@
 /** Offline operations on local data directories: snapshot restore, v2 backup and defragmentation. */
 
 import type { BoltFile } from "@etcd-ts/bbolt";
-import { LmdbBackend, NodeClock, NodeDisk, NodeRandom } from "../../adapters/index.ts";
+import { LmdbBackend, NodeClock, NodeDisk, NodeRandom, rewriteBoltFile } from "../../adapters/index.ts";
 import { readDatabase } from "../../bolt/index.ts";
 import { snapshotPrefixes } from "../../features/index.ts";
 import { waitMs } from "../../lib/wait.ts";
@@ -40,7 +40,7 @@ export interface DirectoryPaths {
 }
 
 /**
- * Copies the v2 data of a stopped member into a directory for `--force-new-cluster`. Also writes a database file that
+ * Copies the v2 data of a member into a directory for `--force-new-cluster`. Also writes a database file that
  * records the index of the copy, which the Go etcd requires.
  */
 export async function backUpDirectory(from: DirectoryPaths, to: DirectoryPaths): Promise<void> {
@@ -61,18 +61,24 @@ export async function whileStopped<T>(
   timeoutMs: number,
   use: (disk: NodeDisk) => Promise<T>,
 ): Promise<T> {
-  const clock = new NodeClock();
   const disk = new NodeDisk();
+  return retryWhileLocked(timeoutMs, async () => {
+    const lock = await disk.lockDirectory(dataDir);
+    try {
+      await refuseIncomplete(disk, dataDir);
+      return await use(disk);
+    } finally {
+      await lock.release();
+    }
+  });
+}
+
+async function retryWhileLocked<T>(timeoutMs: number, attempt: () => Promise<T>): Promise<T> {
+  const clock = new NodeClock();
   const endMs = timeoutMs === 0 ? Number.POSITIVE_INFINITY : clock.nowMs() + timeoutMs;
   for (;;) {
     try {
-      const lock = await disk.lockDirectory(dataDir);
-      try {
-        await refuseIncomplete(disk, dataDir);
-        return await use(disk);
-      } finally {
-        await lock.release();
-      }
+      return await attempt();
     } catch (error) {
       const isLocked = error instanceof DiskError && error.code === diskErrorCodes.locked;
       if (!isLocked) throw error;
@@ -83,12 +89,21 @@ export async function whileStopped<T>(
 }
 
 /**
- * Defragments the backend of a stopped member. Rejects if the member is still running after `timeoutMs`; 0 waits
- * forever.
+ * Defragments the backend of a stopped member, which may be Go etcd. Rejects if the member is still running after `timeoutMs`;
+ * 0 waits forever.
  */
 export async function defragmentDirectory(dataDir: string, timeoutMs: number): Promise<void> {
+  const disk = new NodeDisk();
+  const { store, snapshots } = memberPaths({ dataDir, walDir: undefined });
+
+  if ((await disk.stat(store)) === undefined) {
+    const database = `${snapshots}/db`;
+    if ((await disk.stat(database)) === undefined) throw new Error(`stat ${store}: no such file or directory`);
+    return retryWhileLocked(timeoutMs, () => rewriteBoltFile(disk, database));
+  }
+
   await whileStopped(dataDir, timeoutMs, async () => {
-    const backend = LmdbBackend.open(memberPaths({ dataDir, walDir: undefined }).store);
+    const backend = LmdbBackend.open(store);
     await backend.defragment();
     await backend.close();
   });

@@ -1,5 +1,5 @@
 /**
- * Backs up the v2 data of a stopped member, as `etcdctl backup` does: the newest snapshot file and the committed v2 requests
+ * Backs up the v2 data of a member, as `etcdctl backup` does: the newest snapshot file and the committed v2 requests
  * after it. The copy gets new member and cluster IDs and must be started with `--force-new-cluster`, which makes it a
  * single-member cluster.
  */
@@ -8,8 +8,8 @@ import { etcdserverpb } from "@etcd-ts/proto";
 import { type Entry, EntryType } from "@etcd-ts/raft";
 import { isV2Change } from "../../apply/index.ts";
 import { ended } from "../../lib/ended.ts";
-import type { Disk, Random } from "../../ports/index.ts";
-import { SnapshotFiles, Wal } from "../../wal/index.ts";
+import { type DirectoryLock, type Disk, DiskError, diskErrorCodes, type Random } from "../../ports/index.ts";
+import { SnapshotFiles, Wal, WalCorruptionError } from "../../wal/index.ts";
 import { memberPaths } from "../member-options.ts";
 import { buildDirectory, type DirectoryPaths, refuseIncomplete } from "./new-directory.ts";
 import type { StoragePorts } from "./open-storage.ts";
@@ -20,42 +20,82 @@ interface Backup {
 }
 
 type BackupPorts = StoragePorts & { readonly random: Random };
+type SourceLog = Awaited<ReturnType<typeof readLog>>;
 
-/** Writes the backup atomically and returns its last index. Rejects if the member is running or the target already contains a member. */
+const liveReadsMax = 10;
+
+/** Writes the backup atomically and returns its last index. Rejects if the target already contains a member. The source may be running. */
 export async function backUpV2(ports: BackupPorts, { from, to }: Backup): Promise<number> {
   const { disk } = ports;
   const source = memberPaths(from);
   await refuseIncomplete(disk, from.dataDir);
   if (!(await Wal.exists(disk, source.wal))) throw new Error(`no WAL found in ${source.wal}`);
-  const lock = await disk.lockDirectory(from.dataDir);
+  const lock = await lockIfStopped(disk, from.dataDir);
   try {
+    const log = await (lock === undefined ? readLiveLog(ports, from) : readLog(ports, { from, isStopped: true }));
+
     let lastIndex = 0;
     await buildDirectory(disk, { ...to, allowsOtherFiles: true }, async () => {
-      lastIndex = await copyLog(ports, { from, to });
+      lastIndex = await writeLog(ports, { log, to });
       await writeIndex(disk, { path: `${memberPaths(to).snapshots}/db`, lastIndex });
     });
     return lastIndex;
   } finally {
-    await lock.release();
+    await lock?.release();
   }
 }
 
-async function copyLog(ports: BackupPorts, { from, to }: Backup): Promise<number> {
-  const { random } = ports;
-  const [source, copy] = [memberPaths(from), memberPaths(to)];
-  const files = new SnapshotFiles(ports, { dir: source.snapshots });
-  const snapshot = await files.loadNewest(await Wal.validSnapshots(ports, { dir: source.wal }));
-  const start = { index: snapshot?.metadata.index ?? 0, term: snapshot?.metadata.term ?? 0 };
-  const { wal, hardState, entries } = await Wal.open(ports, { dir: source.wal, snapshot: start });
+/** Returns undefined if the member is running, or is Go etcd and so may be. */
+async function lockIfStopped(disk: Disk, dataDir: string): Promise<DirectoryLock | undefined> {
+  // A lock file that root creates in Go etcd's directory would keep the directory's owner from migrating it.
+  if ((await disk.stat(`${dataDir}/LOCK`)) === undefined) return undefined;
+
+  try {
+    return await disk.lockDirectory(dataDir);
+  } catch (error) {
+    if (error instanceof DiskError && error.code === diskErrorCodes.locked) return undefined;
+    throw error;
+  }
+}
+
+/** Starts over if the member may have appended to a file or removed it during the read. */
+async function readLiveLog(ports: BackupPorts, from: DirectoryPaths): Promise<SourceLog> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await readLog(ports, { from, isStopped: false });
+    } catch (error) {
+      const isRemoved = error instanceof DiskError && error.code === diskErrorCodes.notFound;
+      if (attempt === liveReadsMax || !(isRemoved || error instanceof WalCorruptionError)) throw error;
+    }
+  }
+}
+
+async function readLog(ports: BackupPorts, { from, isStopped }: { from: DirectoryPaths; isStopped: boolean }) {
+  const { snapshots, wal: dir } = memberPaths(from);
+  const files = new SnapshotFiles(ports, { dir: snapshots });
+  const newest = await files.loadNewest(await Wal.validSnapshots(ports, { dir }), { isReadOnly: !isStopped });
+  const snapshot = newest && { metadata: newest.metadata, data: await files.readData(newest) };
+
+  const start = { index: newest?.metadata.index ?? 0, term: newest?.metadata.term ?? 0 };
+  if (!isStopped) return { snapshot, start, ...(await Wal.read(ports, { dir, snapshot: start })) };
+
+  // Opening also detects a WAL that has lost its end.
+  const { wal, hardState, entries } = await Wal.open(ports, { dir, snapshot: start });
   await wal.close();
+  return { snapshot, start, hardState, entries };
+}
+
+async function writeLog(ports: BackupPorts, { log, to }: { log: SourceLog; to: DirectoryPaths }): Promise<number> {
+  const { random } = ports;
+  const { snapshot, start, hardState, entries } = log;
+  const copy = memberPaths(to);
   const kept = entries
     .filter(({ index }) => index <= hardState.commit)
     .filter(({ type, data }) => type === EntryType.normal && data.length > 0 && isV2Change(data))
     .map((entry, at): Entry => ({ ...entry, index: start.index + 1 + at }));
-  if (snapshot !== undefined) {
-    const data = await files.readData(snapshot);
-    await new SnapshotFiles(ports, { dir: copy.snapshots }).save({ metadata: snapshot.metadata, data });
-  }
+
+  if (snapshot !== undefined) await new SnapshotFiles(ports, { dir: copy.snapshots }).save(snapshot);
+
   const metadata = etcdserverpb.Metadata.encode({ nodeId: random.uint64(), clusterId: random.uint64() });
   const target = await Wal.create(ports, { dir: copy.wal, metadata });
   const commit = start.index + kept.length;
