@@ -3,7 +3,7 @@
 require("./signals.cjs");
 
 const { existsSync, writeFileSync } = require("node:fs");
-const { join } = require("node:path");
+const { basename, join } = require("node:path");
 const { setFlagsFromString } = require("node:v8");
 
 /** Runs the command `name`. Unless it `endsSoon`, it is a server, and V8 is tuned when it emits `settled` on the process. */
@@ -32,8 +32,12 @@ function tuneForServing() {
   setFlagsFromString("--heap-growing-percent=300");
 }
 
-/** Gives the process the name by which `pgrep`, `killall` and checks of the host look for a server: it would be `node`. */
+/** Gives the process the name and command line by which `pgrep`, `pidof` and kube-bench look for a server: both would start with `node`. */
 function callProcess(name) {
+  const [, script = name, ...args] = process.argv;
+  process.title = [basename(script) === name ? script : name, ...args].join(" ");
+
+  // The title has also replaced the short name, with its first 15 bytes.
   try {
     writeFileSync("/proc/self/comm", name);
   } catch {

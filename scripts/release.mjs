@@ -5,6 +5,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, 
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { dashboardPackages, libatomic, licensesOf, runtimePackages, sbomOf } from "./release-dependencies.mjs";
+import { launcherOf } from "./release-launcher.mjs";
 import { writeTarball } from "./release-tar.mjs";
 import { build, describeBuild, install, root, run } from "./setup.mjs";
 
@@ -59,8 +60,15 @@ function writeArchive(packageFolder) {
     });
   cpSync(process.execPath, join(folder, "runtime/node"));
   if (libatomic !== undefined) cpSync(libatomic, join(folder, "runtime/lib/libatomic.so.1"), { dereference: true });
+
+  const installation = {
+    build: readFileSync(join(folder, "dist/build.json"), "utf8").trim(),
+    places: [`/opt/${name}`, "/opt/etcd-ts"],
+    hasLibraries: libatomic !== undefined,
+  };
   for (const command of ["etcd", "etcdctl", "etcdutl"])
-    writeFileSync(join(folder, command), launcherOf(command), { mode: 0o755 });
+    writeFileSync(join(folder, command), launcherOf(command, installation), { mode: 0o755 });
+
   const shipped = [...packages, ...dashboardPackages];
   for (const [file, text] of [
     ["third-party-licenses.txt", licensesOf(shipped)],
@@ -70,20 +78,6 @@ function writeArchive(packageFolder) {
     writeFileSync(join(out, `${name}.${file}`), text);
   }
   writeTarball(join(out, `${name}.tar.gz`), { parent: work, name });
-}
-
-/** Returns the shell script that replaces itself with the archive's Node, also when it is started through a symlink. */
-function launcherOf(command) {
-  // As in bin/etcd, whose shell line would run the `node` on the PATH.
-  const option = command === "etcd" ? "--max-semi-space-size=32 " : "";
-  // Unlike bin/signals.cjs, this also covers the time in which Node starts.
-  const noInspector = process.allowedNodeEnvironmentFlags.has("--disable-sigusr1") ? "--disable-sigusr1 " : "";
-  const libraryPath = `export LD_LIBRARY_PATH="\${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$home/runtime/lib"\n`;
-  return `#!/bin/sh
-self=$(readlink -f -- "$0") || exit
-home=\${self%/*}
-${libatomic === undefined ? "" : libraryPath}exec "$home/runtime/node" ${noInspector}${option}"$home/bin/${command}" "$@"
-`;
 }
 
 function fail(message) {

@@ -18,6 +18,7 @@ interface Stage {
   cwd: string;
   path: string;
   uid: number;
+  entryPoint: string[];
   command: string[];
 }
 
@@ -31,13 +32,14 @@ export async function checkImage(dir: string, { fromClone }: { readonly fromClon
     await output(["sh", "-c", "tar -xzf release/*.tar.gz -C context --strip-components=1"], { cwd: dir });
   }
   chmodSync(dir, 0o755);
-  const { command, path, uid } = await build(dir, context);
+  const { root, entryPoint, command, path, uid } = await build(dir, context);
+  assert.match(await output([join(root, "usr/local/bin/etcd"), "--version"]), /etcd-ts Version/);
   assert.notEqual(uid, 0);
   const [client, peer] = await freePorts(2);
   const local = command.map((word) => word.replace(/(0\.0\.0\.0|localhost):2379/, `127.0.0.1:${client}`));
   const env = { PATH: path, ...needsLibatomic };
   const server = new Service(
-    [...local, `--listen-peer-urls=http://127.0.0.1:${peer}`],
+    [...entryPoint, ...local, `--listen-peer-urls=http://127.0.0.1:${peer}`],
     isRoot ? { env, uid: arbitraryUid } : { env },
   );
   try {
@@ -59,8 +61,8 @@ async function build(dir: string, context: string): Promise<Stage> {
   for (const line of readFileSync(join(deployDir, "docker/Dockerfile"), "utf8").split("\n")) {
     const [, instruction, rest = ""] = /^([A-Z]+) (.*)/.exec(line) ?? [];
     if (instruction === "FROM") {
-      const name = rest.split(" AS ")[1] ?? "image";
-      stage = { root: join(dir, name), cwd: dir, path: process.env["PATH"] ?? "", uid: 0, command: [] };
+      const [base = "", name = "image"] = rest.split(" AS ");
+      stage = stages.get(base) ?? createStage(join(dir, name));
       stages.set(name, stage);
     } else if (instruction === "COPY") {
       const [, from, source = "", target = ""] = /^(?:--from=(\w+) )?(\S+) (\S+)$/.exec(rest) ?? [];
@@ -68,10 +70,15 @@ async function build(dir: string, context: string): Promise<Stage> {
       mkdirSync(dirname(to), { recursive: true });
       await output(["cp", "-a", `${join(from === undefined ? context : stages.get(from)!.root, source)}/.`, to]);
     } else if (instruction !== undefined) {
-      await execute(stage, instruction, rest.replaceAll(/\/(build|opt|var)\b/g, `${stage.root}/$1`));
+      await execute(stage, instruction, rest.replaceAll(/\/(build|opt|usr|var)\b/g, `${stage.root}/$1`));
     }
   }
   return stage;
+}
+
+function createStage(root: string): Stage {
+  mkdirSync(join(root, "usr/local/bin"), { recursive: true });
+  return { root, cwd: root, path: process.env["PATH"] ?? "", uid: 0, entryPoint: [], command: [] };
 }
 
 async function execute(stage: Stage, instruction: string, rest: string): Promise<void> {
@@ -82,6 +89,7 @@ async function execute(stage: Stage, instruction: string, rest: string): Promise
     stage.cwd = rest;
   } else if (instruction === "ENV") stage.path = /^PATH=(.*)/.exec(rest)![1]!.replace("$PATH", stage.path);
   else if (instruction === "USER") stage.uid = Number.parseInt(rest, 10);
-  else if (instruction === "ENTRYPOINT" || instruction === "CMD") stage.command.push(...JSON.parse(rest));
+  else if (instruction === "ENTRYPOINT") stage.entryPoint = JSON.parse(rest);
+  else if (instruction === "CMD") stage.command = JSON.parse(rest);
   else assert.ok(["VOLUME", "EXPOSE"].includes(instruction), `${instruction} is not implemented`);
 }

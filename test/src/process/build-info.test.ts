@@ -14,6 +14,10 @@ test("--version and a metric report the package's version and the commit, and /v
   const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   const { stdout } = await runProgram(binary, ["--version"]);
   assert.ok(stdout.endsWith(`etcd-ts Version: ${version}\n`), stdout);
+  for (const tool of ["etcdctl", "etcdutl"]) {
+    const printed = await runProgram(join(root, "bin", tool), ["version"]);
+    assert.equal(printed.stdout, `${tool} version: 3.7.1\nAPI version: 3.7\netcd-ts version: ${version}\n`);
+  }
   const commit = /^Git SHA: (.*)$/m.exec(stdout)?.[1] ?? "";
   assert.match(commit, existsSync(join(root, ".git")) ? /^[0-9a-f]{40}(-dirty)?$/ : /^([0-9a-f]{40}|unknown)$/);
   const server = await ServerProcess.start({ binary });

@@ -40,6 +40,22 @@ test("an inspector that SIGUSR1 opened while Node started is closed, and one fro
   assert.match((await run("--inspect=0")).stdout, /^ws:/);
 });
 
+test("an inspector that SIGUSR1 opened while the server's Node started does not serve its secret URL", async (t) => {
+  const launchers = launchersOf(t, "");
+  const early = join(launchers, "early.mjs");
+  writeFileSync(
+    early,
+    `import { url } from "node:inspector";
+    process.kill(process.pid, "SIGUSR1");
+    while (!url());
+    console.log((await fetch("http://" + new URL(url()).host + "/json/list")).status);
+    process.exit();`,
+  );
+
+  const env = { ...process.env, NODE_OPTIONS: `--inspect-port=0 --import=${early}` };
+  assert.equal((await runProgram(join(launchers, "etcd"), [], { env })).stdout, "404\n");
+});
+
 test("a member, a proxy and a gateway ignore stray signals, and SIGQUIT prints diagnostics without secrets", async (t) => {
   const env = { AWS_SECRET_ACCESS_KEY: "hush-hush", NODE_OPTIONS: "--inspect-port=0" };
   const { etcd, endpoint } = await startMember(freshDirectory(t), ["--initial-cluster-token=hush-hush"], env);

@@ -1,9 +1,10 @@
 /** `bin/launch.cjs` around a program of one line. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { bin, runProgram } from "../harness/index.ts";
 import { freshDirectory } from "./start-member.ts";
 
 test("V8 knows every flag that a server sets, and a start writes nothing into the installation", (t) => {
@@ -14,4 +15,38 @@ test("V8 knows every flag that a server sets, and a start writes nothing into th
   const { status, stdout, stderr } = spawnSync(process.execPath, [join(folder, "bin/etcd")], { encoding: "utf8" });
   assert.deepEqual([status, stdout, stderr], [0, "true\n", ""]);
   assert.deepEqual(readdirSync(join(folder, "dist")), ["etcd.cjs"]);
+});
+
+test("a command that was copied alone says to use a link", async (t) => {
+  for (const name of ["etcd", "etcdctl", "etcdutl"]) {
+    const copy = join(freshDirectory(t), name);
+    cpSync(bin(name), copy);
+
+    const { code, stderr } = await runProgram(copy, ["--help"]);
+    assert.equal(code, 1);
+    assert.match(stderr, /Replace the copy with a symbolic link/);
+  }
+});
+
+test("a copy of the archive's launcher runs an installation of its own release, and no other", async (t) => {
+  const { launcherOf } = await import(new URL("../../../scripts/release-launcher.mjs", import.meta.url).href);
+  const home = freshDirectory(t);
+  for (const folder of ["runtime", "dist", "bin"]) mkdirSync(join(home, folder));
+  symlinkSync(process.execPath, join(home, "runtime/node"));
+  writeFileSync(join(home, "dist/build.json"), '{"version":"1"}\n');
+  writeFileSync(join(home, "bin/etcd"), "console.log(process.argv[2]);");
+
+  const runCopyOf = (build: string) => {
+    const copy = join(freshDirectory(t), "etcd");
+    writeFileSync(copy, launcherOf("etcd", { build, places: [join(home, "missing"), home] }), { mode: 0o755 });
+    return runProgram(copy, ["two words"]);
+  };
+
+  assert.equal((await runCopyOf('{"version":"1"}')).stdout, "two words\n");
+  assert.match((await runCopyOf('{"version":"2"}')).stderr, /Unpack the same archive as .* symbolic link/);
+});
+
+test("the image's entry point accepts a command that starts with the program", async () => {
+  assert.match((await runProgram(bin("etcd"), ["etcd", "-version"])).stdout, /^etcd Version/);
+  assert.match((await runProgram(bin("etcd"), ["/usr/local/bin/etcd", "grpc-proxy", "-h"])).stdout, /--resolver-ttl/);
 });

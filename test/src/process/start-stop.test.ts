@@ -42,6 +42,8 @@ test("the process is called etcd, so pgrep and checks of the host find it", {
   const { etcd } = await startMember(freshDirectory(t));
   const name = readFileSync(`/proc/${etcd.pid}/comm`, "utf8");
   assert.equal(name, "etcd\n");
+  // kube-bench reads the first word, and then the flags.
+  assert.match(readFileSync(`/proc/${etcd.pid}/cmdline`, "utf8"), /^\S*\/etcd .*--data-dir/);
   await etcd.stop();
 });
 

@@ -2,7 +2,7 @@
  * The shell of a program that runs in a process of its own. What few commands need is loaded when they use it: `etcdctl put a b`
  * should be quick.
  */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { open, readFile, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Transport } from "@etcd-ts/client";
@@ -61,8 +61,18 @@ export class NodeShell implements Shell {
     return readArchive(reading, use);
   }
 
+  get ownVersion(): string | undefined {
+    // The build writes this file next to the bundle.
+    const file = new URL("build.json", import.meta.url);
+    return existsSync(file) ? JSON.parse(readFileSync(file, "utf8")).version : undefined;
+  }
+
   besides(program: string): string {
-    return join(dirname(process.argv[1] ?? ""), program);
+    const folder = dirname(process.argv[1] ?? "");
+
+    // The commands in `bin/` need Node on the PATH. The launchers of a release archive use the archive's.
+    const isArchive = existsSync(join(folder, "../runtime/node"));
+    return join(folder, isArchive ? ".." : ".", program);
   }
 
   end(exitCode: number): void {

@@ -16,3 +16,4 @@ export { FlagValues } from "./flag-values.ts";
 export { type Arguments, parseFlags } from "./parse-flags.ts";
 export { type Invocation, type Output, type Program, runProgram, showHelp } from "./program.ts";
 export { formatFlags, formatUsage } from "./usage.ts";
+export { versionText } from "./version-text.ts";

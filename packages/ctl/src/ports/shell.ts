@@ -59,6 +59,8 @@ export interface Shell {
    * get SIGTERM and then SIGKILL; it resolves once they are gone.
    */
   run(command: readonly string[], env: Readonly<Record<string, string>>, stop?: AbortSignal): Promise<Ending>;
+  /** The version of etcd-ts, if it is known. */
+  readonly ownVersion?: string | undefined;
   /** Returns the path of another program of ours, which lies beside this one. */
   besides(program: string): string;
   /** Ends the program at once, when everything is written. */

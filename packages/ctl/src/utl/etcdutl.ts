@@ -9,6 +9,7 @@ import {
   type Shell as ShellName,
   shells,
   showHelp,
+  versionText,
 } from "../cli/index.ts";
 import type { Archives, DataFiles, Shell } from "../ports/index.ts";
 import { formats } from "../print/index.ts";
@@ -55,7 +56,7 @@ const rootCommand: Command<UtlSession> = {
     {
       use: "version",
       short: "Prints the version of etcdutl",
-      run: ({ shell }) => shell.out("etcdutl version: 3.7.1\nAPI version: 3.7\n"),
+      run: ({ shell }) => shell.out(versionText("etcdutl", shell)),
     },
     {
       use: "completion [bash|zsh|fish|powershell]",

@@ -6,21 +6,18 @@ import {
   type Shell as ShellName,
   shells,
   showHelp,
+  versionText,
 } from "../cli/index.ts";
 import { globalFlags } from "./global-flags.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
-
-/** The release of etcd whose command line this is. */
-export const releaseVersion = "3.7.1";
-const apiVersion = "3.7";
 
 /** Describes `etcdctl version` and runs it. */
 export const versionCommand: Command<Session> = {
   use: "version",
   short: "Prints the version of etcdctl",
   group: helpTitles.utility,
-  run: ({ shell }) => shell.out(`etcdctl version: ${releaseVersion}\nAPI version: ${apiVersion}\n`),
+  run: ({ shell }) => shell.out(versionText("etcdctl", shell)),
 };
 
 /** Describes `etcdctl options` and runs it. */

@@ -1,0 +1,29 @@
+// The commands at the top of the release archive: shell scripts that replace themselves with the archive's Node.
+
+/**
+ * Returns the launcher of `command`. It works through a symlink. A copy runs the first of `places` whose `dist/build.json` equals `build`,
+ * so that copying the commands of a new release never starts an old one.
+ */
+export function launcherOf(command, { build, places, hasLibraries }) {
+  // Unlike bin/signals.cjs, these also cover the time in which Node starts.
+  const canDisableInspector = process.allowedNodeEnvironmentFlags.has("--disable-sigusr1");
+  const options = [canDisableInspector ? "--disable-sigusr1" : "--inspect-publish-uid=stderr"];
+  // As in bin/etcd, whose shell line would run the `node` on the PATH.
+  if (command === "etcd") options.push("--max-semi-space-size=32");
+
+  const libraryPath = `  export LD_LIBRARY_PATH="\${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$home/runtime/lib"\n`;
+  return `#!/bin/sh
+self=$(readlink -f -- "$0") || exit
+
+for home in "\${self%/*}" ${places.map((place) => `'${place}'`).join(" ")}; do
+  [ -f "$home/runtime/node" ] && read -r build <"$home/dist/build.json" || continue
+  [ "$build" = '${build}' ] || continue
+
+${hasLibraries ? libraryPath : ""}  exec "$home/runtime/node" ${options.join(" ")} "$home/bin/${command}" "$@"
+done
+
+echo "$self was copied out of the etcd-ts archive, and cannot run without the rest of it." >&2
+echo "Unpack the same archive as ${places.join(" or ")}, or replace the copy with a symbolic link." >&2
+exit 1
+`;
+}
