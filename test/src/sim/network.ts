@@ -127,7 +127,7 @@ export class Network {
       request: (id, request) => this.#ask(station, indexes.get(id), request),
       ask: (url, request) => this.#ask(station, Network.indexOf(url), request),
       activeSinceMs: (id) => this.#activeSinceMs(station, indexes.get(id)),
-      releaseOf: () => ({ version: identity.version, isOurs: true, extensions: extensionKinds }),
+      releaseOf: () => ({ version: identity.version, isOurs: true, extensions: extensionKinds, acceptsForwards: true }),
       close: async () => {
         if (this.#stations.get(index) === station) this.#stations.delete(index);
       },
@@ -136,7 +136,7 @@ export class Network {
 
   #send(from: Station, to: number | undefined, message: Message): void {
     if (to === undefined || from.life.clock.dead) return;
-    // A forwarded proposal that came twice would be done twice, in etcd too: its streams do not repeat anything.
+    // Unlike a numbered forward, a duplicate `MsgProp` would be applied twice, in etcd too. Real streams duplicate nothing.
     const mayRepeat = message.type !== MessageType.prop;
     const copies = mayRepeat && this.#happens(this.#weather.duplicateShare) ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) this.#carry(from, to, message);

@@ -2,12 +2,13 @@
  * Appends records to the journal, one batch at a time. Records that arrive meanwhile form the next batch, so the database sees one
  * commit per server and round trip, not one per request.
  *
- * A batch with an unknown outcome is sent again under the same ID, which the database stores at most once. After `giveUpMs` it is
- * abandoned: its requests have timed out by then, and it is applied if the tail finds it.
+ * A batch with an unknown outcome is sent again under the same ID, which the database stores at most once, without the proposals
+ * whose clients have given up. After `giveUpMs` it is abandoned: its requests have timed out by then, and it is applied if the tail finds it.
  *
  * Bound: records are refused while `batchBytesMax` are queued.
  */
 import { waitMs } from "../lib/wait.ts";
+import type { Submission } from "../member/index.ts";
 import type { Clock, OpenDigest } from "../ports/index.ts";
 import { encodeBatch, type JournalRecord, recordKinds, sha256 } from "./batch.ts";
 import {
@@ -49,10 +50,23 @@ export interface AppenderParts {
   onFatal(error: Error): void;
 }
 
+/** Records that were added together. With a `submission` they are its proposals, and share one kind and term. */
+interface Group {
+  readonly records: readonly JournalRecord[];
+  readonly submission?: Submission | undefined;
+}
+
+/** The batch in flight. */
+interface Batch {
+  readonly groups: readonly Group[];
+  /** The version that was sent last. */
+  request: AppendRequest;
+}
+
 /** Batches records and appends each batch at most once. */
 export class Appender {
   readonly #parts: AppenderParts;
-  #queue: JournalRecord[] = [];
+  #queue: Group[] = [];
   #queuedBytes = 0;
   #claim: JournalTerm | undefined;
   #collectors: (() => void)[] = [];
@@ -71,12 +85,10 @@ export class Appender {
   }
 
   /** Queues records for the next batch, all or none. Returns false if the queue is full or the appender has stopped. */
-  add(records: readonly JournalRecord[]): boolean {
+  add(records: readonly JournalRecord[], submission?: Submission): boolean {
     if (this.#isStopped || this.#queuedBytes >= batchBytesMax) return false;
-    for (const record of records) {
-      this.#queue.push(record);
-      this.#queuedBytes += record.data.length + recordOverheadBytes;
-    }
+    this.#queue.push({ records, submission });
+    for (const { data } of records) this.#queuedBytes += data.length + recordOverheadBytes;
     this.#schedule();
     return true;
   }
@@ -105,60 +117,84 @@ export class Appender {
   }
 
   #sendNext(): void {
-    const request = this.#isStopped ? undefined : this.#closeBatch();
+    const batch = this.#isStopped ? undefined : this.#closeBatch();
     this.#isBusy = false;
-    if (request === undefined) {
+    if (batch === undefined) {
       if (this.#collectors.length > 0 && !this.#isStopped) this.#schedule();
       return;
     }
     this.#isBusy = true;
     const { clock, onAppended, onOutcome, onFatal } = this.#parts;
     const startedMs = clock.nowMs();
-    this.#append(request)
+    this.#append(batch)
       .then((result) => {
         if (this.#isStopped) return;
         if (result !== "refused") onOutcome(result !== "unknown");
         // The database works on the next batch while this one is applied.
         this.#sendNext();
-        const { data, digest } = request;
+        const { data, digest } = batch.request;
         onAppended(typeof result === "object" ? { ...result, data, digest } : undefined, clock.nowMs() - startedMs);
       })
       .catch(onFatal);
   }
 
-  #closeBatch(): AppendRequest | undefined {
-    const { clusterId, writer, openDigest, readIndex, sendsHint } = this.#parts;
+  #closeBatch(): Batch | undefined {
+    const { clusterId, writer, readIndex, sendsHint } = this.#parts;
     const claim = this.#claim;
     this.#claim = undefined;
-    const records = claim === undefined ? this.#collect() : [emptyEntry];
+    const groups = claim === undefined ? this.#collect() : [{ records: [emptyEntry] }];
+    const records = groups.flatMap((group) => group.records);
     if (records.length === 0) return undefined;
+
     const sequence = ++this.#sequence;
-    const data = encodeBatch(records, { writer, sequence });
-    const content = { entryCount: records.length, data, digest: sha256(openDigest, data) };
-    return { clusterId, writer, sequence, ...content, afterIndex: readIndex(), claim, notifies: sendsHint() };
+    const content = this.#encode(records, sequence);
+    const request = { clusterId, writer, sequence, ...content, afterIndex: readIndex(), claim, notifies: sendsHint() };
+    return { groups, request };
   }
 
-  #collect(): JournalRecord[] {
+  #collect(): Group[] {
     for (const collect of this.#collectors.splice(0)) collect();
-    const records = this.#queue;
+    const groups = this.#queue;
     this.#queue = [];
     this.#queuedBytes = 0;
-    return records;
+    return groups;
   }
 
-  async #append(request: AppendRequest): Promise<AppendResult | "unknown"> {
+  #encode(records: readonly JournalRecord[], sequence: number): Pick<AppendRequest, "entryCount" | "data" | "digest"> {
+    const { writer, openDigest } = this.#parts;
+    const data = encodeBatch(records, { writer, sequence });
+    return { entryCount: records.length, data, digest: sha256(openDigest, data) };
+  }
+
+  /** Removes the proposals that nobody waits for. The ID stays, so this version excludes an earlier one that is still in transit. */
+  #dropAbandoned(batch: Batch): void {
+    const { groups, request } = batch;
+    const awaited = groups.flatMap(
+      ({ records, submission }) => submission?.takeForResend().map((data) => ({ ...records[0]!, data })) ?? records,
+    );
+    if (awaited.length === request.entryCount) return;
+
+    batch.request = { ...request, ...this.#encode(awaited.length > 0 ? awaited : [emptyEntry], request.sequence) };
+  }
+
+  async #append(batch: Batch): Promise<AppendResult | "unknown"> {
     const { database, clock, giveUpMs, origin, onUnavailable } = this.#parts;
     const deadlineMs = clock.nowMs() + giveUpMs;
-    for (let pauseMs = firstRetryMs; ; pauseMs = Math.min(2 * pauseMs, retryMsMax)) {
+    for (let retries = 0; ; retries++) {
       try {
-        return await database.append({ ...request, origin: origin() });
+        const result = await database.append({ ...batch.request, origin: origin() });
+        // The refusal of a retry proves nothing about the attempts before it.
+        if (result === "refused" && retries === 0)
+          for (const group of batch.groups.toReversed()) group.submission?.repeat();
+        return result;
       } catch (error) {
         if (this.#isStopped) return "unknown";
         if (!(error instanceof JournalUnavailableError)) throw error;
         onUnavailable(error);
       }
-      await waitMs(clock, pauseMs);
+      await waitMs(clock, Math.min(firstRetryMs * 2 ** retries, retryMsMax));
       if (this.#isStopped || clock.nowMs() >= deadlineMs) return "unknown";
+      this.#dropAbandoned(batch);
     }
   }
 }

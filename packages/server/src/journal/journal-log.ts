@@ -9,7 +9,13 @@
 
 import { type Entry, EntryType, emptyConfState, noBytes, noNode, type ProposeResult } from "@etcd-ts/raft";
 import { assert } from "../lib/assert.ts";
-import { type LogConsumer, type MemberCore, type ReplicatedLog, requestTimeoutMs } from "../member/index.ts";
+import {
+  type LogConsumer,
+  type MemberCore,
+  type ReplicatedLog,
+  requestTimeoutMs,
+  type Submission,
+} from "../member/index.ts";
 import type { OpenDigest } from "../ports/index.ts";
 import type { WantedEntries } from "../wal/index.ts";
 import { Appender } from "./appender.ts";
@@ -205,9 +211,10 @@ export class JournalLog implements ReplicatedLog {
     this.#tail.poll();
   }
 
-  propose(batch: readonly Uint8Array[], term?: number): ProposeResult {
+  propose(batch: readonly Uint8Array[], term?: number, submission?: Submission): ProposeResult {
     const kind = term === undefined ? recordKinds.entry : recordKinds.duty;
-    return this.#appender.add(batch.map((data) => ({ kind, term: term ?? 0, data }))) ? "accepted" : "dropped";
+    const records = batch.map((data) => ({ kind, term: term ?? 0, data }));
+    return this.#appender.add(records, submission) ? "accepted" : "dropped";
   }
 
   /** Sends a message to all servers, including this one. Returns false if it was dropped; it can also be lost later. */

@@ -26,7 +26,7 @@ export type { MemoryBudgets } from "./memory-budgets.ts";
 export { memoryBudgets } from "./memory-budgets.ts";
 export type { WitnessLink } from "./raft/witness-link.ts";
 export { recordAction } from "./record-action.ts";
-export type { LeaderView, LogConsumer, ReplicatedLog } from "./replicated-log.ts";
+export type { LeaderView, LogConsumer, ReplicatedLog, Submission } from "./replicated-log.ts";
 export type { ClusterOperations, CreateReplication, PeerRelay, Replication } from "./replication.ts";
 export {
   Admission,
@@ -47,7 +47,7 @@ export { ApplyMonitor } from "./requests/apply-monitor.ts";
 export { catchUp } from "./requests/catch-up.ts";
 export { EntryApplier } from "./requests/entry-applier.ts";
 export { RequestIds } from "./requests/pending-requests.ts";
-export type { RequestDone } from "./requests/proposer.ts";
+export type { IsAwaited, RequestDone } from "./requests/proposer.ts";
 export { leaseGrantCostBytes, putCostBytes, Quota, txnCostBytes } from "./requests/quota.ts";
 export { forgetRefused } from "./requests/refused-changes.ts";
 export { declareResponseTimes, type RequestTimes } from "./requests/request-times.ts";

@@ -29,7 +29,7 @@ import { CommitScheduler, commitSchedule } from "./requests/commit-scheduler.ts"
 import { EntryApplier } from "./requests/entry-applier.ts";
 import { createIndexMarkerSharing } from "./requests/index-marker-sharing.ts";
 import type { ProposalDone, RequestIds } from "./requests/pending-requests.ts";
-import { Proposer, type RequestDone } from "./requests/proposer.ts";
+import { type IsAwaited, Proposer, type RequestDone } from "./requests/proposer.ts";
 import { Quota } from "./requests/quota.ts";
 import { QuotaUsage } from "./requests/quota-usage.ts";
 import type { ReadDone } from "./requests/read-queue.ts";
@@ -87,6 +87,8 @@ export class MemberCore {
   /** The checks and observers that every client request passes, on every API. */
   readonly admission = new Admission();
   readonly ids: RequestIds;
+  /** A random ID of this process, which distinguishes its peer messages from those before a restart. */
+  readonly session: bigint;
   readonly replicatedLog: ReplicatedLog;
   readonly network: OpenedLog["network"];
   readonly readEarlier: OpenedLog["readEarlier"];
@@ -124,6 +126,7 @@ export class MemberCore {
     const snapshotSeconds = counters.snapshotSendSeconds;
     this.stateReader = new StateReader({ ...state, commitScheduler, clock, snapshotSeconds });
     this.ids = ids;
+    this.session = random.uint64();
     const opened = openLog(this);
     const { replicatedLog, network } = opened;
     const { leader } = replicatedLog;
@@ -135,10 +138,10 @@ export class MemberCore {
     const limits = { timeoutMs: requestTimeoutMs(options), countMax: waitingMax };
     const responseTimes = declareResponseTimes(metrics);
     this.proposer = new Proposer(
-      { clock, replicatedLog, lifetime, leader, commitScheduler, responseTimes },
+      { clock, replicatedLog, lifetime, leader, commitScheduler, responseTimes, repeats: counters.proposalsRepeated },
       { ...limits, entryBytesMax: options.maxRequestBytes },
     );
-    this.reads = new ReadRounds({ clock, replicatedLog, lifetime, counters, nonce: random.uint64() }, limits);
+    this.reads = new ReadRounds({ clock, replicatedLog, lifetime, counters, nonce: this.session }, limits);
     this.applier = this.#createApplier(opened, responseTimes);
     this.shareIndexMarker = createIndexMarkerSharing(state.v2, (request, done) => this.#addV2(request, done));
     this.#releases = { memberId: this.memberId, membership: state.membership, network, log };
@@ -237,12 +240,13 @@ export class MemberCore {
     raw: Uint8Array,
     done: RequestDone<Field>,
     { username, authRevision }: Requester = nobody,
+    isAwaited?: IsAwaited,
   ): void {
     const refusal = refusalForFirstRelease(field, this.#releases);
     if (refusal !== undefined) return done(refusal);
     const id = this.ids.next();
     const data = wrapInternalRequest({ headerId: id, username, authRevision, field, raw });
-    this.proposer.add({ id, field, data }, done as ProposalDone);
+    this.proposer.add({ id, field, data, isAwaited }, done as ProposalDone);
   }
 
   /** Returns an error that names a member which cannot apply extension requests of this kind; undefined if all can. */
@@ -277,16 +281,16 @@ export class MemberCore {
    * Proposes a v2 request under a new ID, without the wrapper of v3 requests. Writes may be rejected in a mixed cluster
    * (`v2-refusal.ts`).
    */
-  proposeV2(request: Request, done: RequestDone<"v2">): void {
+  proposeV2(request: Request, done: RequestDone<"v2">, isAwaited?: IsAwaited): void {
     const { membership, memberId, v2 } = this;
     const failure = refusalOfV2(request, { membership, memberId, v2, network: this.network });
     if (failure !== undefined) return done(undefined, { failure });
     // The marker must precede the first write in the log.
     if (!v2.hasKeys) this.shareIndexMarker();
-    this.#addV2(request, done);
+    this.#addV2(request, done, isAwaited);
   }
 
-  #addV2(request: Request, done: RequestDone<"v2">): void {
+  #addV2(request: Request, done: RequestDone<"v2">, isAwaited?: IsAwaited): void {
     const id = this.ids.next();
     const own = { ...request, id };
     const known = isReadAlike(own) ? own : undefined;
@@ -294,7 +298,7 @@ export class MemberCore {
     const term = own.method === v2Methods.sync && this.isLeader ? this.term : undefined;
     // The listener has already limited the body size, as etcd does. The lower limit for v3 entries does not apply.
     this.proposer.add(
-      { id, data: Request.encode(own), request: known, term },
+      { id, data: Request.encode(own), request: known, term, isAwaited },
       done as ProposalDone,
       Number.POSITIVE_INFINITY,
     );

@@ -49,6 +49,10 @@ export function createCounters(metrics: Metrics) {
   return {
     leaderChanges: counter("etcd_server_leader_changes_seen_total", "The number of leader changes seen."),
     proposalsFailed: counter("etcd_server_proposals_failed_total", "The total number of failed proposals seen."),
+    proposalsRepeated: counter(
+      "etcd_ts_proposals_repeated_total",
+      "The number of proposals that this member submitted again after a leader change or a lost connection.",
+    ),
     readIndexesFailed: counter(
       "etcd_server_read_indexes_failed_total",
       "The total number of failed read indexes seen.",

@@ -35,6 +35,16 @@ export interface LogConsumer {
   hasPendingProposals(): boolean;
 }
 
+/** The proposer's side of a batch, through which the log recovers the batch if it is lost. */
+export interface Submission {
+  /** Returns whether any proposal of the batch has neither been applied nor timed out. */
+  isPending(): boolean;
+  /** Returns the entries that are still awaited. The log may send them again only where at most one copy of the batch can commit. */
+  takeForResend(): Uint8Array[];
+  /** Proposes the pending entries again, as a new batch. Call it at most once, and only with proof that they can no longer commit. */
+  repeat(): void;
+}
+
 /** A totally ordered, durable log that all members share. */
 export interface ReplicatedLog {
   readonly leader: LeaderView;
@@ -51,11 +61,11 @@ export interface ReplicatedLog {
   attach(consumer: LogConsumer): void;
   /**
    * Proposes consecutive entries, all or none, and takes ownership of the buffers. An accepted proposal can still be lost, for
-   * example in a leader change: only `LogConsumer.apply` proves a commit.
+   * example in a leader change: only `LogConsumer.apply` proves a commit. With a `submission`, the log recovers it where that is safe.
    *
    * `term` marks entries of a leader's task, proposed by the leader of that term. They never take effect after a later term has begun.
    */
-  propose(batch: readonly Uint8Array[], term?: number): ProposeResult;
+  propose(batch: readonly Uint8Array[], term?: number, submission?: Submission): ProposeResult;
   /** Runs `propose` when the log is ready for its next batch, normally at the end of this event-loop turn. */
   withNextBatch(propose: () => void): void;
   /** Counts a proposal that a callback of `withNextBatch` will make. Absent if the log does not size its batches by that. */

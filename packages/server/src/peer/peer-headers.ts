@@ -20,7 +20,9 @@ const oldestVersion = "2.0.0";
 
 /** Lists the kinds of extension requests that a member can apply. */
 const extensionsHeader = "x-server-extensions";
-const ownExtensions = { [extensionsHeader]: extensionKinds.join(",") };
+/** Present if a member supports numbered forwards. */
+const forwardsHeader = "x-server-forwards";
+const ownExtensions = { [extensionsHeader]: extensionKinds.join(","), [forwardsHeader]: "1" };
 
 /** Texts that Go members compare with. */
 export const refusals = {
@@ -78,7 +80,8 @@ export function guardRefusal(
 export function releaseIn(headers: LinkHeaders): PeerRelease | undefined {
   const ours = headers[releaseHeader];
   const extensions = headers[extensionsHeader]?.split(",");
-  if (ours !== undefined) return { version: ours, isOurs: true, ...(extensions && { extensions }) };
+  const forwards = headers[forwardsHeader] !== undefined && ({ acceptsForwards: true } as const);
+  if (ours !== undefined) return { version: ours, isOurs: true, ...(extensions && { extensions }), ...forwards };
   const version = headers["x-server-version"];
   return version === undefined ? undefined : { version, isOurs: false };
 }

@@ -9,6 +9,7 @@ import { formatGoDuration } from "../lib/go-duration.ts";
 import { formatId } from "../membership/index.ts";
 import {
   type Clock,
+  forwardTypes,
   type LinkHeaders,
   type Logger,
   type Metrics,
@@ -137,7 +138,8 @@ export class Peer {
   /** Sends a message by the best way there is, or drops it and says so. */
   send(message: Message): void {
     this.#parts.stats.sending(message);
-    const carriesLog = message.type === MessageType.app || message.type === MessageType.prop;
+    const { type } = message;
+    const carriesLog = type === MessageType.app || type === MessageType.prop || type === forwardTypes.forward;
     const readable = carriesLog && message.entries.length > 0 ? this.#readable(message) : message;
     if (readable !== undefined) {
       const { msgapp, message: general } = this.#writers;

@@ -102,6 +102,8 @@ export interface PeerRelease {
   readonly isFirstRelease?: true;
   /** The kinds of extension requests that the peer can apply (`apply/extension.ts`); absent if it advertises none. */
   readonly extensions?: readonly string[];
+  /** Set if the peer supports numbered forwards (`forward-types.ts`). */
+  readonly acceptsForwards?: true;
 }
 
 /** Sends requests by URL, including to members that are not peers yet. */

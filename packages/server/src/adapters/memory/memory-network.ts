@@ -136,7 +136,7 @@ export class MemoryNetwork {
   /** Returns the release that this member runs, or last ran. */
   releaseOf(id: bigint): PeerRelease | undefined {
     const end = this.#ends.get(id);
-    return end && { version: end.self.version, isOurs: true, extensions: extensionKinds };
+    return end && { version: end.self.version, isOurs: true, extensions: extensionKinds, acceptsForwards: true };
   }
 
   /** Returns the receiver of this member; undefined unless it is running. */

@@ -181,11 +181,10 @@ async function* lines(
 }
 
 /** Returns the caller of a request. Its metadata is the token, and the headers that start with `Grpc-Metadata-`. */
-export function gatewayCallerOf({
-  headers,
-  remoteAddress,
-  tls,
-}: Pick<HttpRequest, "headers" | "remoteAddress" | "tls">): Pick<Caller, "metadata" | "peer"> {
+export function gatewayCallerOf(
+  request: Pick<HttpRequest, "headers" | "remoteAddress" | "tls"> & Partial<Pick<HttpRequest, "signal">>,
+): Pick<Caller, "metadata" | "peer"> {
+  const { headers, remoteAddress, tls } = request;
   const metadata = new Metadata();
   for (const [name, value] of Object.entries(headers)) {
     if (value === undefined || !/^[\x20-\x7e]*$/.test(value)) continue;
@@ -193,7 +192,7 @@ export function gatewayCallerOf({
     else if (/^grpc-metadata-[0-9a-z_.-]+$/.test(name)) metadata.addWire(name.slice("grpc-metadata-".length), value);
   }
   // As in etcd, a certificate is no login here: only the token counts.
-  const gateway = { commonName: tls?.clientCommonName ?? "" };
+  const gateway = { commonName: tls?.clientCommonName ?? "", hasLeft: () => request.signal?.aborted === true };
   return { metadata: metadata.seal(), peer: { address: remoteAddress, tls: undefined, gateway } };
 }
 

@@ -155,7 +155,8 @@ async function dispatch(request: Request, call: KeysCall & { makesNode: boolean 
   const redirect = redirectToLeader(call.request, call);
   if (redirect !== undefined) return redirect;
   const { member, traits } = call;
-  const { event, failure } = await propose({ ...request, time: nanosOf(member.nowMs()) }, member);
+  const isAwaited = () => !call.request.signal.aborted;
+  const { event, failure } = await propose({ ...request, time: nanosOf(member.nowMs()) }, member, isAwaited);
   if (event !== undefined) {
     // 0.2 took a missing old value for a missing node.
     const hadNoValue = event.action === "set" && (event.prevNode?.value ?? "") === "";

@@ -103,7 +103,8 @@ async function dispatch(request: Request, call: KeysCall & { makesNode: boolean 
   const redirect = redirectToLeader(call.request, call);
   if (redirect !== undefined) return redirect;
   const { member, traits } = call;
-  const { event, failure } = await propose({ ...request, time: nanosOf(member.nowMs()) }, member);
+  const isAwaited = () => !call.request.signal.aborted;
+  const { event, failure } = await propose({ ...request, time: nanosOf(member.nowMs()) }, member, isAwaited);
   if (event !== undefined) return textResponse(v1Event(event, { traits, index: undefined }));
   const problem = failure ?? { code: 300 as const, cause: "Empty result from raft", index: member.index() };
   const isDirectory = problem.code === 102 || problem.code === 107;

@@ -1,7 +1,7 @@
 /** A member as the HTTP APIs before v3 see it. */
 import { EtcdError, type EtcdErrorCode, etcdError, type Request } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
-import type { ChangeOutcome } from "../../member/index.ts";
+import type { ChangeOutcome, IsAwaited, RequestDone } from "../../member/index.ts";
 import type { PeerStats } from "../../peer/index.ts";
 import type { Clock } from "../../ports/index.ts";
 import { type V2Result, v2Methods } from "../../v2/index.ts";
@@ -30,7 +30,7 @@ export function createV2Member(member: FullMember, { clock, stats }: V2MemberPar
     raftIndex: () => member.raftStatus().commit,
     raftTerm: () => member.term,
     nowMs: () => clock.wallMs(),
-    propose: (request) => propose(member, request),
+    propose: (request, isAwaited) => propose(member, request, isAwaited),
     read: (options) => v2.read(options),
     listings: { ...member.overload, isLarge: (options) => v2.isLargeRead(options) },
     peek: (path) => v2.peek(path),
@@ -59,18 +59,19 @@ export function createV2Member(member: FullMember, { clock, stats }: V2MemberPar
 export const v2MemberOf = createV2Member;
 
 /** Puts a request into the log, unless the store is full; removals are the way out of that, and always go through. */
-function propose(member: FullMember, request: Request): Promise<V2Result> {
+function propose(member: FullMember, request: Request, isAwaited: IsAwaited | undefined): Promise<V2Result> {
   const { method, path, val } = request;
   const grows = method === v2Methods.put || method === v2Methods.post || method === v2Methods.compareAndSwap;
   const costBytes = grows ? nodeOverheadBytes + path.length + val.length : 0;
   if (!member.admits(costBytes)) return Promise.reject(etcdError("noSpace"));
   return new Promise((resolve, reject) => {
-    member.proposeV2(request, (error, result) => {
+    const done: RequestDone<"v2"> = (error, result) => {
       if (error === undefined) return resolve(result ?? {});
       // A request that found no leader in time is a timeout like any other; only v3 tells the two apart.
       const isTimeout = error instanceof EtcdError && error.code === "contextDeadlineExceeded";
       reject(isTimeout ? etcdError("timeout") : error);
-    });
+    };
+    member.proposeV2(request, done, isAwaited);
   });
 }
 

@@ -95,8 +95,9 @@ function serve(http: HttpRequest, call: KeysCall): HttpResponse | Promise<HttpRe
       (error: unknown) => respondWithResult(asFailure(error), asked),
     );
   }
+  const isAwaited = () => !http.signal.aborted;
   // `asFailure` makes a response of a rejection here and not in `propose`: on the path of every write, a promise less.
-  return member.propose(isRead ? { ...request, method: v2Methods.quorumGet } : request).then(
+  return member.propose(isRead ? { ...request, method: v2Methods.quorumGet } : request, isAwaited).then(
     (one) => respondWithResult(one, asked),
     (error: unknown) => respondWithResult(asFailure(error), asked),
   );

@@ -4,8 +4,8 @@ import type { V2Result } from "../../v2/index.ts";
 import type { V2Member } from "./v2-member.ts";
 
 /** Proposes; what the member cannot do now is an internal error with its text for a cause. */
-export function propose(request: Request, member: V2Member): Promise<V2Result> {
-  return member.propose(request).catch(asFailure);
+export function propose(request: Request, member: V2Member, isAwaited?: () => boolean): Promise<V2Result> {
+  return member.propose(request, isAwaited).catch(asFailure);
 }
 
 /** Returns the failure that clients see for an error; throws one that is no concern of theirs. */

@@ -36,8 +36,8 @@ export interface V2Member {
   raftTerm(): number;
   /** Returns the milliseconds since 1970. */
   nowMs(): number;
-  /** Puts a request into the log; resolves with the result of applying it. */
-  propose(request: Request): Promise<V2Result>;
+  /** Puts a request into the log; resolves with the result of applying it. `isAwaited` returns false once the client has left. */
+  propose(request: Request, isAwaited?: () => boolean): Promise<V2Result>;
   read(options: ReadOptions): V2Result;
   /** Schedules large listings. If absent, they are served at once. */
   readonly listings?: Overload & { isLarge(options: Pick<ReadOptions, "path" | "recursive">): boolean };

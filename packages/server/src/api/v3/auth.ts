@@ -9,6 +9,7 @@ import type { AppliedResponses, AuthResponses } from "../../apply/index.ts";
 import { diagnosticLogin } from "../../doctor/index.ts";
 import { type Logger, type Passwords, PasswordsBusyError } from "../../ports/index.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
+import { clientWaitOf } from "./client-wait.ts";
 import type { LocalLogins } from "./local-logins.ts";
 import { caughtUp, logIn, logInToDiagnose } from "./log-in.ts";
 import { completed, type Handlers, type UnaryHandler, unary, type V3Router } from "./unary.ts";
@@ -105,7 +106,13 @@ class AuthService {
   ): Promise<AppliedResponses[Field]> {
     const by = this.#router.callers.of(call);
     return new Promise((resolve, reject) => {
-      this.#member.propose(field, raw, (error, response) => (response ? resolve(response) : reject(error)), by);
+      this.#member.propose(
+        field,
+        raw,
+        (error, response) => (response ? resolve(response) : reject(error)),
+        by,
+        clientWaitOf(call),
+      );
     });
   }
 

@@ -19,7 +19,7 @@ function fixture() {
     missing.push(run);
     return () => {};
   };
-  const leaders = { onMissing, isMissing: false };
+  const leaders = { onMissing, isMissing: false, awaitLeader: (_resume: () => void): boolean => false };
   const member = {
     isLearner: false,
     leaderId: 1n,
@@ -45,7 +45,7 @@ function fixture() {
     const seen: string[] = [];
     gate.unary(path, () => void seen.push("handled"));
     const fail = (status: { message: string }) => void seen.push(status.message);
-    unary.get(path)!({ path, metadata, message, fail } as unknown as UnaryCall);
+    unary.get(path)!({ path, metadata, message, fail, peer: {} } as unknown as UnaryCall);
     return seen.join();
   };
   /** Opens a stream, and returns its recorded events and functions that cancel or end it. */
@@ -98,6 +98,22 @@ test("a call that needs a leader is refused while there is none, others are not"
   member.cluster.leaders.isMissing = true;
   assert.deepEqual(open(Watch.Watch.path, required).seen, ["etcdserver: no leader"]);
   assert.deepEqual(open(Watch.Watch.path).seen, ["handled"]);
+});
+
+test("a call that needs a leader is judged after the election in progress", () => {
+  const { member, ask } = fixture();
+  const askWhileElecting = (winner: bigint) => {
+    member.leaderId = 0n;
+    member.cluster.leaders.awaitLeader = (resume) => {
+      member.leaderId = winner;
+      resume();
+      return true;
+    };
+    return ask(KV.Put.path, { metadata: required });
+  };
+
+  assert.equal(askWhileElecting(2n), "handled");
+  assert.equal(askWhileElecting(0n), "etcdserver: no leader");
 });
 
 test("streams that need a leader end when it is missing, the others go on", () => {

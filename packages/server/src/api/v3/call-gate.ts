@@ -2,13 +2,13 @@
  * The interceptor in front of every v3 handler. It rejects calls that this member cannot serve or the caller may not
  * make:
  * - A learner serves only serializable Range, Status and Snapshot.
- * - With `hasleader: true` metadata, a unary call is rejected while there is no leader, and a stream is ended after
- *   three election timeouts without one.
+ * - With `hasleader: true` metadata, a unary call is rejected after one election timeout without a leader, and a stream
+ *   is ended after three.
  * - While the member cannot apply committed entries, watches are ended and new ones are rejected.
  * - The method table of `@etcd-ts/proto` defines the authorization that each method requires.
  * - The checks of `Admission` (rate limits, load shedding) run last and may delay a call. Its observers see the result of every call.
  *
- * There are two differences from etcd. A stream that is opened during an election waits, where etcd rejects it:
+ * There are two differences from etcd. A call that arrives during an election waits, where etcd rejects it:
  * rejected clients stop watching permanently, and a graceful shutdown makes them reconnect exactly during an election.
  * And watches that are open when authentication is enabled are ended, because they were never authorized.
  *
@@ -32,6 +32,7 @@ import { isReadOnly } from "../../mvcc/index.ts";
 import type { Logger } from "../../ports/index.ts";
 import { type AdmittedCallParts, AdmittedStream, AdmittedUnary } from "./admitted-call.ts";
 import type { Callers } from "./callers.ts";
+import { clientWaitOf } from "./client-wait.ts";
 import { EndableStream } from "./endable-stream.ts";
 import { failCall, statusOf, statusOfRefusal } from "./fail-call.ts";
 import type { V3Member } from "./v3-member.ts";
@@ -53,7 +54,9 @@ export interface GateMember {
   readonly admission: Pick<Admission, "admit" | "finish" | "reportLateBytes">;
   readonly auth: { readonly store: Pick<V3Member["auth"]["store"], "onEnabled" | "user"> };
   linearizableRead(done: (error?: Error) => void): void;
-  readonly cluster: { readonly leaders: Pick<V3Member["cluster"]["leaders"], "onMissing" | "isMissing"> };
+  readonly cluster: {
+    readonly leaders: Pick<V3Member["cluster"]["leaders"], "onMissing" | "isMissing" | "awaitLeader">;
+  };
 }
 
 /** The part of `Callers` that authorizes a call before its handler runs. */
@@ -120,14 +123,18 @@ export class CallGate implements V3Methods {
     const { permission, kind, isProposedWithoutUser: isUnnamed } = methodRulesOf(path);
     const route = this.#withAdmission<AdmittedUnary>({ rule: permission, handler: serve, refuse });
     const isTxn = path === services.KV.Txn.path;
-    const checked = (received: UnaryCall) => {
-      const call = new AdmittedUnary(received, isTxn ? kindOfTxn(received.message) : kind, this.#reporting);
+    const check = (call: AdmittedUnary) => {
       const isLeaderless = this.#member.leaderId === 0n;
       const refusal = this.#refusalOf(call, { isLeaderless, isForLearner: () => isForLearners(call) });
       if (refusal !== undefined) call.fail(statusOf(refusal));
       else if (this.#callers.isEnabled) this.#authorize(call, route);
       else if (isUnnamed && this.#member.auth.store.user("root") !== undefined) this.#authorizeCaughtUp(call, route);
       else route.handler(call);
+    };
+    const checked = (received: UnaryCall) => {
+      const call = new AdmittedUnary(received, isTxn ? kindOfTxn(received.message) : kind, this.#reporting);
+      if (this.#member.leaderId === 0n && needsLeader(call)) this.#afterElection(call, check);
+      else check(call);
     };
     this.#unary.set(path, checked);
     this.#server.unary(path, checked);
@@ -164,6 +171,13 @@ export class CallGate implements V3Methods {
   /** Number of open streams that the gate tracks. */
   get trackedCount(): number {
     return this.#streams.size;
+  }
+
+  /** Calls `proceed` when the election in progress has ended, or at once if no leader is expected. */
+  #afterElection(call: AdmittedUnary, proceed: (call: AdmittedUnary) => void): void {
+    const isAwaited = clientWaitOf(call);
+    const resume = () => (isAwaited() ? proceed(call) : call.fail(statusOf(etcdError("canceled"))));
+    if (!this.#member.cluster.leaders.awaitLeader(resume)) proceed(call);
   }
 
   /** Returns a route that passes the checks of `Admission` before the handler of `route`. */

@@ -11,7 +11,11 @@ export interface CallObserver {
 /** The connection of a call, and how an in-process call came about. */
 export interface CallPeer extends PeerInfo {
   /** Set for a call of the JSON gateway. There a certificate is no login, so it is given here and not in `tls`. */
-  readonly gateway?: { readonly commonName: string };
+  readonly gateway?: {
+    readonly commonName: string;
+    /** Returns whether the client has closed at least its half of the connection, which by itself does not cancel the call. */
+    hasLeft?(): boolean;
+  };
   /** Set for a call that is a step of another call. */
   readonly isNested?: true;
   /** The path of that other call. */

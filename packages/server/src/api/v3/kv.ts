@@ -4,8 +4,10 @@
  */
 import { type CompactionResponse, DeleteRangeRequest, etcdError, PutRequest, raw, TxnRequest } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
+import { nobody } from "../../auth/index.ts";
 import { putCostBytes, type RequestDone, txnCostBytes } from "../../member/index.ts";
 import { type CheckOptions, checkDeleteRange, checkPut, checkTxn, isReadOnly } from "../../mvcc/index.ts";
+import { clientWaitOf } from "./client-wait.ts";
 import { respondToDelete } from "./delete-response.ts";
 import { failCall } from "./fail-call.ts";
 import type { LongReads } from "./long-reads.ts";
@@ -30,12 +32,13 @@ export function kvHandlers(
     DeleteRange: undecoded((call) => deleteRange({ router, member, reads, call })),
     Txn: undecoded((call) => txn({ router, member, reads, call }, checks)),
     Compact: unary((request, reply, call) => {
-      member.propose("compaction", call.message, (error, applied) => {
+      const done: RequestDone<"compaction"> = (error, applied) => {
         if (error !== undefined || applied === undefined) return reply(error);
         const response: CompactionResponse = { header: member.header(applied.revision) };
         if (!request.physical) return reply(undefined, response);
         applied.done.then(() => reply(undefined, response), reply);
-      });
+      };
+      member.propose("compaction", call.message, done, nobody, clientWaitOf(call));
     }),
   };
 }
@@ -50,7 +53,7 @@ function put(router: V3Router, member: V3Member, call: UnaryCall): void {
     response.header = member.header(response.header?.revision ?? 0);
     call.reply(raw.PutResponseRaw.encode(response));
   };
-  member.propose("put", call.message, done, router.callers.of(call));
+  member.propose("put", call.message, done, router.callers.of(call), clientWaitOf(call));
 }
 
 function deleteRange({ router, member, reads, call }: ReadTxnParts): void {
@@ -61,7 +64,7 @@ function deleteRange({ router, member, reads, call }: ReadTxnParts): void {
     response.header = member.header(response.header?.revision ?? 0);
     respondToDelete({ router, reads, call }, response);
   };
-  member.propose("deleteRange", call.message, done, router.callers.of(call));
+  member.propose("deleteRange", call.message, done, router.callers.of(call), clientWaitOf(call));
 }
 
 function txn({ router, member, reads, call }: ReadTxnParts, checks: CheckOptions): void {
@@ -74,5 +77,5 @@ function txn({ router, member, reads, call }: ReadTxnParts, checks: CheckOptions
     if (response === undefined) return failCall(router, call, error);
     respondToWriteTxn({ router, member, reads, call }, response);
   };
-  member.propose("txn", call.message, done, router.callers.of(call));
+  member.propose("txn", call.message, done, router.callers.of(call), clientWaitOf(call));
 }

@@ -13,8 +13,11 @@ import {
   type LeaseTimeToLiveRequest,
   type LeaseTimeToLiveResponse,
 } from "@etcd-ts/proto";
+import { nobody } from "../../auth/index.ts";
+import type { IsAwaited } from "../../member/index.ts";
 import { type LeaseTimeToLive, leaseGrantCostBytes } from "../../member/index.ts";
 import { refusalIn } from "./callers.ts";
+import { clientWaitOf } from "./client-wait.ts";
 import { RenewalStream } from "./renewal-stream.ts";
 import { streaming } from "./stream.ts";
 import { completed, type Handlers, type Reply, unary, type V3Router } from "./unary.ts";
@@ -25,9 +28,9 @@ export function leaseHandlers(router: V3Router, member: V3Member): Handlers<"Lea
   const { callers } = router;
   const header = () => member.header(member.store.currentRevision);
   return {
-    LeaseGrant: unary((request, reply) => grant(member, request, reply)),
+    LeaseGrant: unary((request, reply, call) => grant(member, { request, isAwaited: clientWaitOf(call) }, reply)),
     LeaseRevoke: unary((_request, reply, call) => {
-      member.propose("leaseRevoke", call.message, completed(member, reply), callers.of(call));
+      member.propose("leaseRevoke", call.message, completed(member, reply), callers.of(call), clientWaitOf(call));
     }),
     LeaseTimeToLive: unary((request, reply, call) => {
       const judged = judging<LeaseTimeToLiveResponse>(reply, ({ keys }) => {
@@ -60,10 +63,15 @@ function judging<Response>(reply: Reply<Response>, judge: (response: Response) =
   };
 }
 
-function grant(member: V3Member, request: LeaseGrantRequest, reply: Reply<LeaseGrantResponse>): void {
+function grant(
+  member: V3Member,
+  { request, isAwaited }: { request: LeaseGrantRequest; isAwaited: IsAwaited },
+  reply: Reply<LeaseGrantResponse>,
+): void {
   if (!member.admits(leaseGrantCostBytes(request))) return reply(etcdError("noSpace"));
   const id = request.id === 0n ? member.chooseLeaseId() : request.id;
-  member.propose("leaseGrant", LeaseGrantRequestCodec.encode({ ...request, id }), completed(member, reply));
+  const raw = LeaseGrantRequestCodec.encode({ ...request, id });
+  member.propose("leaseGrant", raw, completed(member, reply), nobody, isAwaited);
 }
 
 function timeToLive(member: V3Member, request: LeaseTimeToLiveRequest, reply: Reply<LeaseTimeToLiveResponse>): void {

@@ -5,6 +5,7 @@ import { encodeExtension } from "../../apply/index.ts";
 import { keysBelow } from "../../lib/prefix.ts";
 import { canonicalLimitName, checkQuotaChange, entryKindOf, newLimitName } from "../../quota/index.ts";
 import { refusalIn } from "./callers.ts";
+import { clientWaitOf } from "./client-wait.ts";
 import { guard } from "./fail-call.ts";
 import { type Handlers, type Reply, unary, type V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
@@ -86,7 +87,7 @@ function propose(
   const refusal = isDeletion && !member.quotas.isEmpty ? undefined : member.refusalOfExtension(kind);
   if (refusal !== undefined) throw refusal;
   const raw = encodeExtension(kind, quotapb.QuotaChange.encode(change));
-  member.propose("extension", raw, (error) => done(error), router.callers.of(call));
+  member.propose("extension", raw, (error) => done(error), router.callers.of(call), clientWaitOf(call));
 }
 
 function reportUsage(

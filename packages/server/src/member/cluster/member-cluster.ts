@@ -106,7 +106,7 @@ export class MemberCluster {
       store: member.store,
       confirmLeadership: () => confirmLeadership(member),
       confirmQuorum: () => confirmLeadership(member, "confirmQuorum"),
-      proposeCheckpoint: (request, done) => member.propose("leaseCheckpoint", request, done),
+      proposeCheckpoint: (request, done) => member.proposeWhileLeading("leaseCheckpoint", request, done),
     });
     this.downgrades = new Downgrades(member);
     this.leadership = new Leadership({ ...shared, transfer: (target) => raft.transferLeader(target) });

@@ -115,3 +115,30 @@ test("a leader that comes and goes within three election timeouts is not missing
   }
   assert.equal(clock.nowMs(), 100_000);
 });
+
+test("a call waits for the next leader, until one election timeout after the last was lost", () => {
+  const { clock, state, history } = fixture();
+  const seen: bigint[] = [];
+  const wait = () => history.awaitLeader(() => void seen.push(state.leader));
+  state.leader = 0n;
+  assert.equal(wait(), false, "there has never been a leader");
+
+  history.elected();
+  assert.equal(wait(), true);
+  history.elected();
+  state.leader = 3n;
+  clock.runTurn();
+  assert.deepEqual(seen, [3n]);
+
+  state.leader = 0n;
+  history.tick();
+  clock.advance(999);
+  assert.equal(wait(), true);
+  history.tick();
+  assert.deepEqual(seen, [3n]);
+
+  clock.advance(1);
+  history.tick();
+  assert.deepEqual(seen, [3n, 0n]);
+  assert.equal(wait(), false);
+});

@@ -1,6 +1,6 @@
 /**
  * Tracks when a leader was last elected or lost. This determines the cause reported for a timed-out request (with etcd's errors
- * and conditions, which clients and operators rely on), and when to close streams that require a leader.
+ * and conditions, which clients and operators rely on), and how long calls that require a leader wait for one.
  */
 import { type EtcdError, etcdError, grpcCodes } from "@etcd-ts/proto";
 import type { Membership } from "../../membership/index.ts";
@@ -8,6 +8,7 @@ import type { Clock, PeerNetwork } from "../../ports/index.ts";
 
 /** Number of election timeouts without a leader after which streams that require one are closed, as in etcd. */
 const missingElections = 3;
+const waitingMax = 100_000;
 
 /** Dependencies of `LeaderHistory`: the current leader and peer connection times. */
 export interface LeaderHistoryParts {
@@ -37,6 +38,7 @@ export class LeaderHistory {
   /** When the leader was lost; undefined while there is one. */
   #lostMs: number | undefined;
   #isMissing = false;
+  readonly #waiting: (() => void)[] = [];
 
   constructor(parts: LeaderHistoryParts) {
     this.#parts = parts;
@@ -45,6 +47,30 @@ export class LeaderHistory {
   /** Records the election time. Call it when a new leader becomes known. */
   elected(): void {
     this.#electedMs = this.#parts.clock.nowMs();
+    this.#lostMs = undefined;
+    // The member reports the new leader only after this call.
+    if (this.#waiting.length > 0) this.#parts.clock.endOfTurn(() => this.#resumeWaiting());
+  }
+
+  /**
+   * Waits through a leadership transfer or an election. Call it while there is no leader. Calls `resume` once there is one, or one
+   * election timeout after the last was lost. Returns false instead if that time has passed, or this member has never had a leader.
+   */
+  awaitLeader(resume: () => void): boolean {
+    if (!this.#expectsLeader || this.#waiting.length >= waitingMax) return false;
+    this.#waiting.push(resume);
+    return true;
+  }
+
+  get #expectsLeader(): boolean {
+    const { clock, electionMs } = this.#parts;
+    if (this.#electedMs === Number.NEGATIVE_INFINITY) return false;
+    return this.#lostMs === undefined || clock.nowMs() - this.#lostMs < electionMs;
+  }
+
+  #resumeWaiting(): void {
+    if (this.#parts.leaderId() === 0n && this.#expectsLeader) return;
+    for (const resume of this.#waiting.splice(0)) resume();
   }
 
   /** Whether there has been no leader for three election timeouts. */
@@ -64,6 +90,8 @@ export class LeaderHistory {
   /** Checks for a missing leader and notifies the listeners. Call it on every tick. */
   tick(): void {
     const { clock, electionMs, leaderId } = this.#parts;
+    this.#resumeWaiting();
+
     if (leaderId() !== 0n) {
       this.#lostMs = undefined;
       this.#isMissing = false;

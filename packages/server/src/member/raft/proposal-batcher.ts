@@ -7,8 +7,8 @@
  * cluster. Bound: the delay is at most `heldMsMax`, so distant or unreachable members cannot stall proposals. Each member's
  * proposals stay in order.
  *
- * The Raft core drops proposals during a leadership transfer or an election, and the peer that forwarded them cannot know. They are
- * parked here and submitted again once there is a leader. They were never in a log, so none is applied twice.
+ * The Raft core drops proposals during a leadership transfer or an election, and a peer that forwarded them with `MsgProp` cannot know.
+ * They are parked here and submitted again once there is a leader. They were never in a log, so none is applied twice.
  */
 import { type Message, MessageType, newMessage, noNode, payloadsSize, type RawNode } from "@etcd-ts/raft";
 import type { Clock, Timer } from "../../ports/index.ts";
@@ -16,7 +16,7 @@ import { ReturningWriters } from "./returning-writers.ts";
 
 const heldMsMax = 5;
 /** Size limit for merging forwarded proposals into one message. Above it, the per-message overhead is negligible. */
-const joinedBytesMax = 64 * 1024;
+export const joinedBytesMax = 64 * 1024;
 /** Bounds of parked proposals. Beyond them, proposals are lost like any message, and their requests time out. */
 const parkedMsMax = 2_000;
 const parkedBytesMax = 32 * 1024 * 1024;
@@ -60,7 +60,12 @@ export class ProposalBatcher {
     if (wereMissing && !this.#writers.areMissing) this.#parts.onDue();
   }
 
-  /** Queues proposals forwarded by a peer. They are merged, because the Raft core sends every follower an append for each message. */
+  /** Counts the proposals of a numbered forward for the next batch. */
+  countForwarded(count: number): void {
+    this.#writers.arrived(count);
+  }
+
+  /** Queues the proposals of a `MsgProp`. They are merged, because the Raft core sends every follower an append for each message. */
   forwarded(message: Message): void {
     const { entries } = message;
     const sizeBytes = payloadsSize(entries);

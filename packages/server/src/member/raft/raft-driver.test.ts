@@ -64,6 +64,7 @@ function leader(others: readonly bigint[] = [], stalls = noStalls()) {
   const driver = new RaftDriver({
     node,
     memberId: 1n,
+    session: 1n,
     raftLog: storage,
     wal: {
       hold: () => {
@@ -79,7 +80,11 @@ function leader(others: readonly bigint[] = [], stalls = noStalls()) {
       },
     },
     clock,
-    network: { send: (message) => void sent.push(message), flush: () => void member.steps.push("flush") },
+    network: {
+      releaseOf: () => undefined,
+      send: (message) => void sent.push(message),
+      flush: () => void member.steps.push("flush"),
+    },
     heartbeats: { sending() {} },
     leader: { update() {}, updateTerm() {} },
     stalls,

@@ -6,7 +6,7 @@
  *
  * For each proposal the core asks the driver to write the entries (`#append`), to send them to the followers (`outbox.ts`) and, once
  * a quorum has persisted them, to apply them (`consumer`). A follower first forwards the proposal to the leader, which replicates
- * it back.
+ * it back (`proposal-tracker.ts`, `forward-receiver.ts`).
  *
  * Invariants: the Ready loop is not reentrant (`#pumping`); entries reach the consumer exactly once, in index order; a membership
  * change takes effect only when its commit index is durable (`change-commits.ts`).
@@ -19,29 +19,34 @@ import {
   type MemoryStorage,
   type Message,
   MessageType,
+  type ProposeResult,
   type RawNode,
   type Snapshot,
   type WitnessRequest,
 } from "@etcd-ts/raft";
-import type { Clock, PeerNetwork } from "../../ports/index.ts";
+import { type Clock, forwardTypes, type PeerNetwork } from "../../ports/index.ts";
 import type { LogWriter, WalBatch } from "../../wal/index.ts";
 import type { CurrentLeader } from "../election/current-leader.ts";
 import type { HeartbeatMonitor } from "../election/heartbeat-monitor.ts";
 import type { StallGuard } from "../election/stall-guard.ts";
-import type { LogConsumer } from "../replicated-log.ts";
+import type { LogConsumer, Submission } from "../replicated-log.ts";
 import { ChangeCommits } from "./change-commits.ts";
+import { ForwardReceiver } from "./forward-receiver.ts";
 import { isSuperseded, Outbox } from "./outbox.ts";
 import { ProposalBatcher } from "./proposal-batcher.ts";
+import { ProposalTracker } from "./proposal-tracker.ts";
 
 /** Dependencies of `RaftDriver`: the Raft core, the WAL, the peer network and the consumer of the log. */
 export interface RaftDriverParts {
   readonly node: RawNode;
   readonly memberId: bigint;
+  /** A random ID of this process. */
+  readonly session: bigint;
   /** The in-memory log that the Raft core reads. It mirrors `wal`. */
   readonly raftLog: MemoryStorage;
   readonly wal: Pick<LogWriter, "append" | "hold">;
   /** The peer transport. It may drop messages, and never blocks. */
-  readonly network: Pick<PeerNetwork, "send" | "flush">;
+  readonly network: Pick<PeerNetwork, "send" | "flush" | "releaseOf">;
   readonly heartbeats: Pick<HeartbeatMonitor, "sending">;
   readonly clock: Clock;
   readonly leader: Pick<CurrentLeader, "update" | "updateTerm">;
@@ -63,6 +68,8 @@ export class RaftDriver {
   readonly #outbox: Outbox;
   readonly #batches: ProposalBatcher;
   readonly #changes: ChangeCommits;
+  readonly #proposals: ProposalTracker;
+  readonly #forwards: ForwardReceiver;
   #pumping = false;
   /** Inputs to run against the Raft core together at the end of this event-loop turn. */
   #inputs: (() => void)[] = [];
@@ -89,6 +96,9 @@ export class RaftDriver {
       node: parts.node,
       onDue: () => this.atEndOfTurn(() => {}),
     });
+    const send = (message: Message) => this.#outbox.send(message);
+    this.#proposals = new ProposalTracker({ ...parts, send });
+    this.#forwards = new ForwardReceiver({ node: parts.node, batches: this.#batches, send });
     this.#changes = new ChangeCommits(parts);
     this.#committedIndex = parts.raftLog.initialState().hardState.commit;
   }
@@ -104,6 +114,13 @@ export class RaftDriver {
     const result = input(this.#parts.node);
     this.#pump();
     return result;
+  }
+
+  /** Proposes a batch, and tracks it if it has a `submission`. */
+  propose(batch: readonly Uint8Array[], submission: Submission | undefined): ProposeResult {
+    const propose = (node: RawNode) =>
+      submission === undefined ? node.proposeBatch(batch) : this.#proposals.propose(batch, submission);
+    return this.run(propose) ?? "dropped";
   }
 
   /**
@@ -147,7 +164,10 @@ export class RaftDriver {
       for (let i = 0; i < messages.length; i++) {
         const message = messages[i]!;
         this.#outbox.received(message);
-        if (message.type === MessageType.prop) this.#batches.forwarded(message);
+        const { type } = message;
+        if (type === forwardTypes.forward || type === forwardTypes.query) this.#forwards.receive(message);
+        else if (type === forwardTypes.missing) this.#proposals.resend(message);
+        else if (type === MessageType.prop) this.#batches.forwarded(message);
         else node.step(message);
       }
     });
@@ -161,7 +181,10 @@ export class RaftDriver {
   tick(): void {
     if (this.#parts.stalls.arePeersBusy) this.#parts.node.resetElectionTimer();
     this.run((node) => node.tick());
-    if (!this.#isCommitUnwritten || this.#stopped) return;
+    if (this.#stopped) return;
+    this.#proposals.tick();
+
+    if (!this.#isCommitUnwritten) return;
     this.#isCommitUnwritten = false;
     this.#write({ entries: [], mustSync: false, mustWrite: true }, (error) => {
       if (error !== undefined) this.#fail(error);
@@ -244,10 +267,17 @@ export class RaftDriver {
       this.#parts.consumer().apply(message.entries);
       this.#parts.stalls.applyEnded();
       const paused = this.#parts.consumer().paused?.();
-      if (paused === undefined) this.#deliver(message.responses);
+      if (paused === undefined) this.#finishApply(message);
       else this.#resumeAfter(paused, message);
     } else if (message.snapshot === undefined) this.#append(message);
     else this.#install(message, message.snapshot);
+  }
+
+  #finishApply({ entries, responses }: Message): void {
+    const last = entries.at(-1);
+    // A member that is stopping may leave entries unapplied, and its own proposals may be among them.
+    if (last?.index === this.#parts.consumer().appliedIndex()) this.#proposals.applied(last.term);
+    this.#deliver(responses);
   }
 
   /** Defers all other appends and applies until the consumer has finished applying the entries of `message`. */
@@ -258,7 +288,7 @@ export class RaftDriver {
     const resume = () => {
       if (this.#stopped) return;
       this.#deferred = undefined;
-      this.#deliver(message.responses);
+      this.#finishApply(message);
       for (const waiting of deferred) this.#dispatch(waiting);
     };
     paused.then(
@@ -278,6 +308,7 @@ export class RaftDriver {
       .then(
         () => {
           if (this.#stopped) return;
+          this.#proposals.snapshotInstalled();
           raftLog.applySnapshot(snapshot);
           raftLog.setHardState(hardState);
           this.#deferred = undefined;

@@ -14,7 +14,7 @@ import {
   type WitnessRole,
 } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
-import type { LeaderView, LogConsumer, ReplicatedLog } from "../replicated-log.ts";
+import type { LeaderView, LogConsumer, ReplicatedLog, Submission } from "../replicated-log.ts";
 import type { RaftControl } from "./raft-control.ts";
 import { RaftDriver, type RaftDriverParts } from "./raft-driver.ts";
 
@@ -59,8 +59,8 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
     this.#consumer = consumer;
   }
 
-  propose(batch: readonly Uint8Array[]): ProposeResult {
-    return this.#driver.run((node) => node.proposeBatch(batch)) ?? "dropped";
+  propose(batch: readonly Uint8Array[], _term?: number, submission?: Submission): ProposeResult {
+    return this.#driver.propose(batch, submission);
   }
 
   withNextBatch(propose: () => void): void {

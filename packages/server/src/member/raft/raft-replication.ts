@@ -176,6 +176,7 @@ function createCore(member: MemberCore, { storage, network }: RaftResources): Ra
   const raft = new RaftReplica(
     {
       memberId,
+      session: member.session,
       raftLog,
       wal,
       network,

@@ -1,6 +1,7 @@
 /**
  * Collects the proposals of one event-loop turn and submits them to the replicated log together, so that they share one WAL append and
- * one fsync. Proposals stay queued while there is no leader or backend commits are lagging.
+ * one fsync. Proposals stay queued while there is no leader or backend commits are lagging. A batch that the log proves lost returns
+ * to the queue, with its original request IDs and deadlines (ADR 0035).
  *
  * Bounds: at most `countMax` pending proposals, and `queuedBytesMax` not yet submitted; timed-out proposals leave the queue. A
  * follower forwards each batch to the leader as one message, so a batch has at most `batchCountMax` entries and `batchBytesMax`
@@ -8,10 +9,10 @@
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { AppliedResponses, RequestField } from "../../apply/index.ts";
-import type { Clock } from "../../ports/index.ts";
+import type { Clock, Counter } from "../../ports/index.ts";
 import type { TimedOutRequest } from "../election/leader-history.ts";
 import type { Lifetime } from "../lifetime.ts";
-import type { LeaderView, ReplicatedLog } from "../replicated-log.ts";
+import type { LeaderView, ReplicatedLog, Submission } from "../replicated-log.ts";
 import type { CommitScheduler } from "./commit-scheduler.ts";
 import { PendingRequests, type ProposalDone, type ProposedV2 } from "./pending-requests.ts";
 import type { RequestTimes } from "./request-times.ts";
@@ -36,6 +37,14 @@ const ownFields: ReadonlySet<RequestField | undefined> = new Set<RequestField>([
   "alarm",
 ]);
 const ownBytesMax = 64 * 1024;
+/**
+ * A proposal that is submitted within this time is written even if its client has left. Some HTTP clients half-close the connection
+ * after their request, which looks the same as giving up.
+ */
+const promptMs = 100;
+
+/** Returns whether a client still waits for its write. If not, the write is neither submitted late nor repeated. */
+export type IsAwaited = () => boolean;
 
 /** Called once with the outcome of a request: an error or the response. The response is undefined for request types that have none. */
 export type RequestDone<Field extends RequestField> = (
@@ -55,6 +64,8 @@ export interface ProposerParts {
   readonly commitScheduler: Pick<CommitScheduler, "overloaded">;
   /** Records the latency of v3 requests that time out. */
   readonly responseTimes: Pick<RequestTimes, "observe">;
+  /** Counts the proposals that are submitted again. */
+  readonly repeats: Pick<Counter, "inc">;
 }
 
 /** Limits on pending proposals and on the size of an entry. */
@@ -72,6 +83,7 @@ export interface Proposal {
   readonly data: Uint8Array;
   /** Checked just before submission to Raft: if false, the proposal fails with "leader changed". Default: always submit. */
   readonly isWanted?: (() => boolean) | undefined;
+  readonly isAwaited?: IsAwaited | undefined;
   /** The leader's term, if a leader-only task made this proposal: see `ReplicatedLog.propose`. */
   readonly term?: number | undefined;
   /** The decoded v2 request; set only if decoding `data` would yield an equal value. */
@@ -86,6 +98,8 @@ export class Proposer {
   readonly #entryBytesMax: number;
   #queue: Proposal[] = [];
   #queuedBytes = 0;
+  /** When the oldest queued proposal arrived, or earlier. */
+  #queuedSinceMs = 0;
   #scheduled = false;
 
   constructor(parts: ProposerParts, options: ProposerOptions) {
@@ -110,8 +124,9 @@ export class Proposer {
       return done(etcdError("requestTooManyRequests"), undefined);
     }
     const v2 = request === undefined ? undefined : { data, request };
-    this.pending.add(id, { done, nowMs: clock.nowMs(), field, v2 });
-    this.#queue.push(proposal);
+    const nowMs = clock.nowMs();
+    this.pending.add(id, { done, nowMs, field, v2 });
+    if (this.#queue.push(proposal) === 1) this.#queuedSinceMs = nowMs;
     this.#queuedBytes += data.length;
     replicatedLog.countProposal?.();
     this.schedule();
@@ -146,28 +161,71 @@ export class Proposer {
 
   #flush(): void {
     this.#scheduled = false;
-    const { replicatedLog, leader, commitScheduler } = this.#parts;
+    const { clock, replicatedLog, leader, commitScheduler } = this.#parts;
     if (this.#queue.length === 0 || leader.id === 0n || commitScheduler.overloaded) return;
+
     const queue = this.#queue;
+    const isLate = clock.nowMs() - this.#queuedSinceMs > promptMs;
     // Clear the queue first: the callback of a failed proposal may propose again synchronously.
     this.#keep([]);
-    const wanted = queue.filter((proposal) => this.#isWanted(proposal));
+    const wanted = queue.filter((proposal) => this.#isWanted(proposal, isLate));
+
     for (let from = 0; from < wanted.length; ) {
       const to = endOfBatch(wanted, from);
-      const batch: Uint8Array[] = [];
-      for (let i = from; i < to; i++) batch.push(wanted[i]!.data);
-      const result = replicatedLog.propose(batch, wanted[from]!.term);
+      const batch = wanted.slice(from, to);
+      const result = replicatedLog.propose(batch.map(dataOf), wanted[from]!.term, this.#submissionOf(batch));
       if (result !== "accepted") return this.#keep(wanted.slice(from).concat(this.#queue));
       from = to;
     }
   }
 
-  #isWanted({ id, isWanted }: Proposal): boolean {
+  #submissionOf(batch: readonly Proposal[]): Submission {
+    return {
+      isPending: () => batch.some(({ id }) => this.pending.has(id)),
+      takeForResend: () => this.#takeForResend(batch),
+      repeat: () => this.#repeat(batch),
+    };
+  }
+
+  /** Abandoned proposals are left out but stay pending, because their first copy may still commit. */
+  #takeForResend(batch: readonly Proposal[]): Uint8Array[] {
+    const awaited = batch.filter(({ id, isAwaited }) => this.pending.has(id) && isAwaited?.() !== false);
+    this.#parts.repeats.inc(awaited.length);
+    return awaited.map(dataOf);
+  }
+
+  /** Puts the proposals of a lost batch at the front of the queue. */
+  #repeat(batch: readonly Proposal[]): void {
+    // A leader's task is valid only in its own term.
+    for (const { id, term } of batch) if (term !== undefined) this.#fail(id, "leaderChanged");
+
+    const wanted = batch.filter((proposal) => this.#isWanted(proposal, true));
+    if (wanted.length === 0) return;
+
+    this.#parts.repeats.inc(wanted.length);
+    this.#queue = wanted.concat(this.#queue);
+    for (const { data } of wanted) this.#queuedBytes += data.length;
+    this.#queuedSinceMs = Number.NEGATIVE_INFINITY;
+    this.schedule();
+  }
+
+  /** Returns whether a proposal that is in no log should be submitted, and fails it if not. */
+  #isWanted({ id, isWanted, isAwaited }: Proposal, isLate: boolean): boolean {
     if (!this.pending.has(id)) return false;
-    if (isWanted === undefined || isWanted()) return true;
-    this.pending.settle(id, { error: etcdError("leaderChanged"), response: undefined });
+
+    if (isWanted?.() === false) this.#fail(id, "leaderChanged");
+    else if (isLate && isAwaited?.() === false) this.#fail(id, "canceled");
+    else return true;
     return false;
   }
+
+  #fail(id: bigint, code: "leaderChanged" | "canceled"): void {
+    this.pending.settle(id, { error: etcdError(code), response: undefined });
+  }
+}
+
+function dataOf({ data }: Proposal): Uint8Array {
+  return data;
 }
 
 /** Returns the exclusive end index of the batch that starts at `from`. */

@@ -1,0 +1,14 @@
+/** Connects a call to its proposal, so that a write is not delayed or repeated for a client that has given up. */
+import type { IsAwaited } from "../../member/index.ts";
+import type { CallPeer } from "./caller.ts";
+
+/** Returns a test of whether the client of a call still waits for the response. */
+export function clientWaitOf(call: { readonly cancelled: boolean; readonly peer: CallPeer }): IsAwaited {
+  return () => {
+    if (call.cancelled) return false;
+
+    // The outer call decides whether a nested one is cancelled: its cleanup must outlive the client.
+    const { isNested, gateway } = call.peer;
+    return isNested === true || gateway?.hasLeft?.() !== true;
+  };
+}

@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { ForwardLedger } from "./forward-ledger.ts";
+
+/** Deliveries of few distinct forwards, so that most are duplicates. */
+const deliveries = fc.array(
+  fc
+    .record({ vote: fc.bigInt(1n, 4n), index: fc.nat(12), window: fc.nat(12) })
+    .map(({ vote, index, window }) => ({ vote, index, rejectHint: Math.max(0, index - window), commit: index })),
+  { maxLength: 100, size: "max" },
+);
+
+test("the first copy of every wanted forward is accepted, and no other", () => {
+  fc.assert(
+    fc.property(deliveries, (forwards) => {
+      const ledger = new ForwardLedger(1);
+      for (const [at, forward] of forwards.entries()) {
+        const earlier = forwards.slice(0, at).filter(({ vote }) => vote === forward.vote);
+        const isNew = earlier.every(({ index, rejectHint }) => index !== forward.index && rejectHint <= forward.index);
+
+        assert.equal(ledger.isMissing(forward.vote, forward.index), isNew);
+        assert.equal(ledger.accept(forward), isNew);
+      }
+    }),
+  );
+});
+
+test("evicting sessions admits no duplicate, and blocks no recent forward", () => {
+  fc.assert(
+    fc.property(deliveries, (forwards) => {
+      const ledger = new ForwardLedger(1, { sessionsMax: 2 });
+      const accepted = forwards.filter((one) => ledger.accept(one)).map(({ vote, index }) => `${vote}/${index}`);
+
+      assert.equal(new Set(accepted).size, accepted.length);
+      assert.ok(ledger.accept({ vote: 1n, index: 13, rejectHint: 0, commit: 13 }));
+    }),
+  );
+});

@@ -1,0 +1,83 @@
+/**
+ * A leader's record of the numbered forwards that it has accepted in one term. It is kept in memory only, because a member that restarts
+ * never leads the same term again.
+ *
+ * Invariant: `accept` returns true at most once for a forward, however it is delayed, duplicated or reordered. The bounds only ever make
+ * it reject more.
+ */
+import type { Message } from "@etcd-ts/raft";
+
+/** Each restart of a follower adds a session. */
+const defaultSessionsMax = 1_024;
+const outOfOrderMax = 1_000_000;
+
+/** The fields that identify a forward: see `forwardTypes`. */
+type Forward = Pick<Message, "vote" | "index" | "rejectHint" | "commit">;
+
+/** The accepted forwards of one follower process. */
+interface Session {
+  /** Every lower sequence number was accepted, or is no longer wanted. */
+  next: number;
+  /** The accepted sequence numbers above `next`. */
+  readonly outOfOrder: Set<number>;
+  /** The highest commit index that an accepted forward has carried. */
+  commit: number;
+}
+
+/** Detects duplicate forwards within one term. */
+export class ForwardLedger {
+  readonly term: number;
+  readonly #sessionsMax: number;
+  readonly #sessions = new Map<bigint, Session>();
+  /** A forward that carries this commit index or a lower one may be a duplicate from an evicted session. */
+  #evictedCommit = -1;
+
+  constructor(term: number, { sessionsMax = defaultSessionsMax } = {}) {
+    this.term = term;
+    this.#sessionsMax = sessionsMax;
+  }
+
+  /** Returns whether there is no record of this forward. */
+  isMissing(sessionId: bigint, sequence: number): boolean {
+    const session = this.#sessions.get(sessionId);
+    return session === undefined || !covers(session, sequence);
+  }
+
+  /** Records a forward and returns true, unless it may have been accepted before or is no longer wanted. */
+  accept({ vote: sessionId, index: sequence, rejectHint: firstWanted, commit }: Forward): boolean {
+    if (commit <= this.#evictedCommit) return false;
+
+    const session = this.#sessions.get(sessionId) ?? this.#open(sessionId);
+    if (firstWanted > session.next) skipTo(session, firstWanted);
+    if (covers(session, sequence) || session.outOfOrder.size >= outOfOrderMax) return false;
+
+    if (sequence === session.next) session.next++;
+    else session.outOfOrder.add(sequence);
+    while (session.outOfOrder.delete(session.next)) session.next++;
+    session.commit = Math.max(session.commit, commit);
+    return true;
+  }
+
+  #open(id: bigint): Session {
+    if (this.#sessions.size >= this.#sessionsMax) this.#evictOldest();
+
+    const session = { next: 0, outOfOrder: new Set<number>(), commit: -1 };
+    this.#sessions.set(id, session);
+    return session;
+  }
+
+  #evictOldest(): void {
+    const [id, { commit }] = [...this.#sessions].reduce((a, b) => (b[1].commit < a[1].commit ? b : a));
+    this.#sessions.delete(id);
+    this.#evictedCommit = Math.max(this.#evictedCommit, commit);
+  }
+}
+
+function covers({ next, outOfOrder }: Session, sequence: number): boolean {
+  return sequence < next || outOfOrder.has(sequence);
+}
+
+function skipTo(session: Session, next: number): void {
+  session.next = next;
+  for (const sequence of session.outOfOrder) if (sequence < next) session.outOfOrder.delete(sequence);
+}

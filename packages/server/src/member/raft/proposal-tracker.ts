@@ -1,0 +1,147 @@
+/**
+ * Submits this member's proposals to Raft, and recovers those that are lost (ADR 0035). Each attempt is bound to one term:
+ *
+ * - Within that term, a forward that the leader reports as missing is sent again under the same sequence number.
+ * - Terms in a log never decrease. Once an entry of a later term is applied, what is still pending can never commit, and is repeated.
+ *
+ * A leader that does not support numbered forwards gets etcd's `MsgProp`, which is bound to no term and so is never repeated.
+ *
+ * Bound: an attempt is forgotten no later than one tick after its last proposal has completed or timed out.
+ */
+import {
+  type Entry,
+  EntryType,
+  type Message,
+  newMessage,
+  noBytes,
+  noNode,
+  type ProposeResult,
+  type RawNode,
+} from "@etcd-ts/raft";
+import { forwardTypes, type PeerNetwork } from "../../ports/index.ts";
+import type { Submission } from "../replicated-log.ts";
+
+/** Two ticks span at least one whole heartbeat interval, which operators set above the round-trip time. */
+const overdueTicks = 2;
+const queriedMax = 4_096;
+
+/** Dependencies of `ProposalTracker`: the Raft core, and the way to the leader. */
+export interface ProposalTrackerParts {
+  readonly memberId: bigint;
+  /** A random ID of this process, which scopes its sequence numbers. */
+  readonly session: bigint;
+  readonly node: Pick<RawNode, "basicStatus" | "proposeBatch">;
+  readonly network: Pick<PeerNetwork, "releaseOf">;
+  send(message: Message): void;
+}
+
+/** A batch that can only commit as entries of `term`. */
+interface Attempt {
+  readonly submission: Submission;
+  readonly term: number;
+  readonly leader: bigint;
+  readonly sequence: number;
+  /** This member's commit index when the attempt began. */
+  readonly commit: number;
+  /** Ticks since it was last sent. */
+  ticks: number;
+  /** Whether this member has applied every entry itself since the attempt began, so that it would have seen the batch commit. */
+  isObserved: boolean;
+}
+
+/** Tracks each batch of this member until it is applied or provably lost. */
+export class ProposalTracker {
+  readonly #parts: ProposalTrackerParts;
+  /** In the order of their sequence numbers, and so of their terms. */
+  #attempts: Attempt[] = [];
+  #nextSequence = 0;
+
+  constructor(parts: ProposalTrackerParts) {
+    this.#parts = parts;
+  }
+
+  /** Appends a batch if this member is the leader, and otherwise forwards it. */
+  propose(batch: readonly Uint8Array[], submission: Submission): ProposeResult {
+    const { node, network, memberId } = this.#parts;
+    // `LeaderView` would not do: it lags behind the messages of this turn.
+    const { leader, term, commit } = node.basicStatus();
+    if (leader === noNode) return "dropped";
+
+    const isLeader = leader === memberId;
+    if (!isLeader && network.releaseOf(leader)?.acceptsForwards !== true) return node.proposeBatch(batch);
+    if (isLeader && node.proposeBatch(batch) === "dropped") return "dropped";
+
+    const attempt = { submission, term, leader, sequence: this.#nextSequence++, commit, ticks: 0, isObserved: true };
+    this.#attempts.push(attempt);
+    if (!isLeader) this.#forward(attempt, batch);
+    return "accepted";
+  }
+
+  /** Repeats the attempts of earlier terms. Call it when an entry of `term` is applied, and all proposals up to it have completed. */
+  applied(term: number): void {
+    const attempts = this.#attempts;
+    const firstOpen = attempts.findIndex((attempt) => attempt.term >= term && attempt.submission.isPending());
+    const ended = attempts.splice(0, firstOpen < 0 ? attempts.length : firstOpen);
+
+    // Newest first, because each goes to the front of the proposer's queue.
+    for (const attempt of ended.reverse()) if (attempt.term < term && attempt.isObserved) attempt.submission.repeat();
+  }
+
+  /** Rules out repeating the current attempts in a later term, because the snapshot may contain their effects. */
+  snapshotInstalled(): void {
+    for (const attempt of this.#attempts) attempt.isObserved = false;
+  }
+
+  /** Asks the leader about overdue forwards. Resending them unasked would add load to a leader or a link that is merely slow. */
+  tick(): void {
+    const { node, memberId, send } = this.#parts;
+    this.#attempts = this.#attempts.filter(({ submission }) => submission.isPending());
+    for (const attempt of this.#attempts) attempt.ticks++;
+
+    const { leader, term } = node.basicStatus();
+    if (leader === noNode || leader === memberId) return;
+    const overdue = this.#overdueIn(term);
+    if (overdue.length === 0) return;
+
+    const query = this.#message(forwardTypes.query, { leader, term });
+    query.entries = overdue.slice(0, queriedMax).map(({ sequence }) => entryOf(noBytes, sequence));
+    send(query);
+  }
+
+  /** Sends the forwards that a `missing` message lists again, without the proposals that nobody waits for any more. */
+  resend({ vote: session, logTerm: term, entries }: Message): void {
+    if (session !== this.#parts.session) return;
+
+    const missing = new Set(entries.map(({ index }) => index));
+    for (const attempt of this.#overdueIn(term)) {
+      if (missing.has(attempt.sequence)) this.#forward(attempt, attempt.submission.takeForResend());
+    }
+  }
+
+  #overdueIn(term: number): Attempt[] {
+    return this.#attempts.filter((attempt) => attempt.term === term && attempt.ticks >= overdueTicks);
+  }
+
+  #forward(attempt: Attempt, batch: readonly Uint8Array[]): void {
+    const message = this.#message(forwardTypes.forward, attempt);
+    message.index = attempt.sequence;
+    message.rejectHint = (this.#attempts[0] ?? attempt).sequence;
+    message.commit = attempt.commit;
+    message.entries = batch.map((data) => entryOf(data, 0));
+
+    attempt.ticks = 0;
+    this.#parts.send(message);
+  }
+
+  #message(type: Message["type"], { leader, term }: Pick<Attempt, "leader" | "term">): Message {
+    const message = newMessage(type, leader);
+    message.from = this.#parts.memberId;
+    message.logTerm = term;
+    message.vote = this.#parts.session;
+    return message;
+  }
+}
+
+function entryOf(data: Uint8Array, index: number): Entry {
+  return { type: EntryType.normal, term: 0, index, data };
+}

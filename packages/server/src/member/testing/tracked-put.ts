@@ -1,0 +1,24 @@
+/** Puts whose outcome and effect a test can inspect while it controls the time. */
+import { PutRequest } from "@etcd-ts/proto";
+import { nobody } from "../../auth/index.ts";
+import type { MemberCore } from "../member-core.ts";
+
+/** The state of a put that was proposed. */
+export interface TrackedPut {
+  /** "ok" or the error's message; undefined while the put is pending. */
+  outcome: string | undefined;
+  /** Set it to false to make the client give up. */
+  isAwaited: boolean;
+}
+
+/** Proposes a put, which adds one revision each time that it is applied. */
+export function trackedPut(member: MemberCore): TrackedPut {
+  const put: TrackedPut = { outcome: undefined, isAwaited: true };
+  const done = (error: Error | undefined) => {
+    put.outcome = error?.message ?? "ok";
+  };
+
+  const request = PutRequest.encode(PutRequest.create({ key: Uint8Array.of(1) }));
+  member.propose("put", request, done, nobody, () => put.isAwaited);
+  return put;
+}

@@ -1,0 +1,25 @@
+/**
+ * The peer messages of numbered forwards (ADR 0035). They are `raftpb.Message`s with types that Raft does not define, so Go etcd and
+ * earlier releases ignore them. A forward can therefore only be appended by a leader that checks its term and sequence number.
+ *
+ * | field        | meaning                                                                           |
+ * | ------------ | --------------------------------------------------------------------------------- |
+ * | `term`       | always 0, so that no receiver changes its term                                    |
+ * | `logTerm`    | the only term in which the forward may be appended                                |
+ * | `vote`       | the session: a random ID of the forwarding process                                |
+ * | `index`      | the forward's sequence number in its session                                      |
+ * | `rejectHint` | the lowest sequence number that the session still waits for                       |
+ * | `commit`     | the sender's commit index when it first sent the forward                          |
+ * | `entries`    | the proposals; in `query` and `missing`, one sequence number per entry's `index`  |
+ */
+import type { MessageType } from "@etcd-ts/raft";
+
+/** The message types of numbered forwards. */
+export const forwardTypes = {
+  /** Carries proposals from a follower to the leader. */
+  forward: 100 as MessageType,
+  /** Asks the leader which of some forwards it has not appended. */
+  query: 101 as MessageType,
+  /** Responds to a query, unless the leader has appended all of them. */
+  missing: 102 as MessageType,
+} as const;
