@@ -37,6 +37,19 @@ const mutants: readonly (Required<Omit<BystanderPlan, "witness">> & { name: stri
     mutation: { member: ({ applyMonitor }) => void Object.assign(applyMonitor, { tick() {} }) },
     complaint: /the watch has 0 of 1 events/,
   },
+  {
+    name: "a proposal is lost with its leader",
+    seed: 1,
+    disturbances: ["longPause", "restart", "longPause", "restart"],
+    mutation: {
+      member: ({ replicatedLog }) => {
+        const propose = replicatedLog.propose.bind(replicatedLog);
+        replicatedLog.propose = (batch, term, submission) =>
+          propose(batch, term, submission && { ...submission, repeat() {} });
+      },
+    },
+    complaint: /a write to member \d failed/,
+  },
 ];
 
 for (const { name, complaint, mutation, ...plan } of mutants) {

@@ -1,6 +1,7 @@
 /**
  * Bystanders (`bystander.ts`) under one disturbance after another: large deletes and revocations, pauses, slow and hung disks, restarts,
- * leadership transfers and maintenance. Besides what they check, health probes must pass whenever no election is due.
+ * leadership transfers and maintenance. Besides what they check, health probes must pass whenever no election is due, and a write
+ * may fail only if its own member is disturbed or may be cut off.
  *
  * Deleting a key blocks its member for `deleteMs`, so that a few hundred keys stand for millions. Odd seeds have authentication on,
  * every fourth has a single member, and every fifth runs on a journal. With a witness there are two or four members, and half of them or
@@ -24,6 +25,7 @@ import { Bystander, bystanderTtl, bystanderUser, watchedRange } from "./bystande
 import { Excuses } from "./excuses.ts";
 import { forwarding, withFiles } from "./forwarding.ts";
 import { JournalSimulation } from "./journal-simulation.ts";
+import { isUnavailable } from "./model/outcome.ts";
 import { Network } from "./network.ts";
 import type { ProcessClock } from "./process-clock.ts";
 import { memberOptions } from "./simulate.ts";
@@ -46,6 +48,8 @@ const peerTimeoutMs = 5_000;
 const transferReadCount = 30;
 /** The time for which a leader with half of the members waits for the witness. */
 const witnessWaitMs = 2_000;
+/** The time that a member has to catch up after a disturbance, possibly by a snapshot. */
+const catchUpMs = 1_000;
 const calmMs = 4_000;
 const recoveryMs = 30_000;
 
@@ -105,6 +109,8 @@ class BystanderSimulation {
   readonly #hungUntilMs: number[] = [];
   /** The hosts whose probes must pass now. */
   #healthy: readonly SimulatedHost[] = [];
+  /** Writes that a host accepts until this time may fail. */
+  readonly #disturbedUntilMs = new Map<SimulatedHost, number>();
   #phase = "the start";
   #complaint: string | undefined;
 
@@ -199,6 +205,7 @@ class BystanderSimulation {
       if (name === "hungDisk") return;
       for (const bystander of this.#bystanders) bystander.excuse(forMs);
     }
+    this.#excuseWrites([victim], forMs);
     if (name === "longPause") victim.pause(forMs);
     else if (name === "restart") victim.crash(this.#pick(["stop", "kill", "power"] as const), forMs);
     else this.#hungUntilMs[this.#hosts.indexOf(victim)] = this.#nowMs + forMs;
@@ -223,6 +230,7 @@ class BystanderSimulation {
     const forMs = bystanderTtl * 1000 + witnessWaitMs + 1_000;
     const isLossy = this.#random.below(4) === 0;
     this.#healthy = [];
+    this.#excuseWrites(this.#hosts, forMs);
     this.#network.cut(partition.links, forMs);
     this.#witness?.do({ kind: "witnessCut", hosts: partition.cutOff, forMs }, 0);
     if (isLossy) this.#witness?.do({ kind: "witnessWeather", lossShare: 200, delayMs: 700, forMs }, 0);
@@ -317,12 +325,25 @@ class BystanderSimulation {
     }
   }
 
-  #write({ life }: SimulatedHost, onAcknowledged?: () => void): void {
+  #excuseWrites(hosts: readonly SimulatedHost[], forMs: number): void {
+    for (const host of hosts) this.#disturbedUntilMs.set(host, this.#nowMs + forMs + catchUpMs);
+  }
+
+  #write(host: SimulatedHost, onAcknowledged?: () => void): void {
+    const { life } = host;
     if (life?.serving !== true) return;
+
+    const startedMs = this.#nowMs;
+    const failed = (text: string) => {
+      const isExcused = startedMs <= (this.#disturbedUntilMs.get(host) ?? 0) && isUnavailable(text);
+      if (isExcused) this.#world.excuses.count("failed write on a disturbed member");
+      else this.#complain(`a write to member ${this.#hosts.indexOf(host)} failed: ${text}`);
+    };
+
     const request = PutRequest.create({ key: bytesOf(`w/${this.#random.below(10)}`) });
     life.clock.enter(() =>
       life.calls.call(KV.Put, request, (answer) => {
-        if (!answer.ok) return;
+        if (!answer.ok) return failed(answer.text);
         this.#expect(answer.response.header!.revision, 1);
         onAcknowledged?.();
       }),

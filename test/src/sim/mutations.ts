@@ -7,7 +7,14 @@ import { type Backend, buckets, type Clock, type MemberPorts, type Random } from
 import type { MemoryDisk } from "@etcd-ts/server/testing";
 import { forwarding, withFiles } from "./forwarding.ts";
 import { show } from "./model/answers.ts";
-import { acknowledgedBySending, votingForAll, withNetwork } from "./raft-mutations.ts";
+import {
+  acknowledgedBySending,
+  forgettingForwards,
+  ignoringForwardTerms,
+  repeatWithoutProof,
+  votingForAll,
+  withNetwork,
+} from "./raft-mutations.ts";
 import type { Mutation } from "./simulated-host.ts";
 import {
   comparesNoIndex,
@@ -246,6 +253,27 @@ export const mutations: readonly PinnedMutation[] = [
   },
   { name: "a quorum read of v2 asks nobody", hosts: 3, seed: 1, complaint: /quorum.* is the least/, v2: readsLocally },
   { name: "a stream of v2 loses events", hosts: 1, seed: 1, complaint: /a stream, .* was told/, v2: losesOfStreams },
+  {
+    name: "a proposal is repeated without proof",
+    hosts: 3,
+    seed: 1,
+    complaint: /a proposal was applied twice/,
+    member: repeatWithoutProof,
+  },
+  {
+    name: "a duplicate of a forwarded proposal is appended",
+    hosts: 3,
+    seed: 1,
+    complaint: /a proposal was applied twice/,
+    ports: (ports) => withNetwork(ports, forgettingForwards()),
+  },
+  {
+    name: "a proposal is appended in a later term than it was forwarded for",
+    hosts: 3,
+    seed: 1,
+    complaint: /a proposal was applied twice/,
+    ports: (ports) => withNetwork(ports, ignoringForwardTerms()),
+  },
 ];
 
 /** Not one of them: a member that goes round in circles within one event. */

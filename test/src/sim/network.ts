@@ -1,7 +1,7 @@
 /**
  * The network between simulated members: every message and request takes its time, and may get lost, come twice or come
  * late. Links can be cut, each direction for itself. A member that is down hears nothing; what was under way to its
- * last life never reaches the next. Messages are written as bytes and read again, as the streams of real members do.
+ * last life never reaches the next, except for replayed forwards. Messages are written as bytes and read again, as the streams of real members do.
  */
 
 import { type Message, MessageType } from "@etcd-ts/raft";
@@ -14,7 +14,7 @@ import type {
   PeerRequest,
   PeerResponse,
 } from "@etcd-ts/server";
-import { extensionKinds, SeededRandom, WireLinks } from "@etcd-ts/server/testing";
+import { extensionKinds, forwardTypes, SeededRandom, WireLinks } from "@etcd-ts/server/testing";
 import type { ProcessClock } from "./process-clock.ts";
 import type { World } from "./world.ts";
 
@@ -29,6 +29,9 @@ export interface Weather {
 const fair: Weather = { lossShare: 0, duplicateShare: 0, delayMs: 0 };
 const requestTimeoutMs = 1_000;
 const chunkMs = 1;
+/** In any weather, this share of numbered forwards is delivered again, late enough for an election or a restart to come between. */
+const replayShare = 100;
+const replayMsMax = 4_000;
 
 /** The run of a process that is on the network; its messages end with its clock. */
 interface NetworkedProcess {
@@ -140,6 +143,9 @@ export class Network {
     const mayRepeat = message.type !== MessageType.prop;
     const copies = mayRepeat && this.#happens(this.#weather.duplicateShare) ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) this.#carry(from, to, message);
+
+    if (message.type === forwardTypes.forward && this.#happens(replayShare))
+      this.#world.clock.setTimer(this.#random.below(replayMsMax), () => this.#carry(from, to, message));
   }
 
   #carry(from: Station, to: number, message: Message): void {

@@ -1,6 +1,7 @@
 /** Members that are wrong on purpose in what they tell each other, or remember of it. See mutations.ts. */
 import { type Message, MessageType } from "@etcd-ts/raft";
-import type { MemberPorts, PeerNetwork, PeerReceiver } from "@etcd-ts/server";
+import type { Member, MemberPorts, PeerNetwork, PeerReceiver } from "@etcd-ts/server";
+import { forwardTypes } from "@etcd-ts/server/testing";
 import { forwarding } from "./forwarding.ts";
 
 /** Hears a message that is sent or received, and may add messages of its own. */
@@ -54,3 +55,41 @@ export const votingForAll: Interference = {
     send({ ...message, type: response, to: from, from: to, logTerm: 0, index: 0, reject: false });
   },
 };
+
+/** Makes a member repeat its pending proposals as soon as it learns of a new leader, which may yet commit them. */
+export function repeatWithoutProof({ replicatedLog, events }: Member): void {
+  const propose = replicatedLog.propose.bind(replicatedLog);
+  const repeats: (() => void)[] = [];
+
+  replicatedLog.propose = (batch, term, submission) => {
+    const result = propose(batch, term, submission && { ...submission, repeat() {} });
+    if (result === "accepted") repeats.push(() => submission?.repeat());
+    return result;
+  };
+  events.leaderElected.subscribe(() => {
+    for (const repeat of repeats.splice(0)) repeat();
+  });
+}
+
+/** Returns a leader that takes every forward for one of a new session, and so recognizes no duplicate. */
+export function forgettingForwards(): Interference {
+  let session = 0n;
+  return {
+    receiving: (message) => {
+      if (message.type === forwardTypes.forward) message.vote = ++session;
+    },
+  };
+}
+
+/** Returns a leader that appends forwards of earlier terms. */
+export function ignoringForwardTerms(): Interference {
+  let ledTerm = 0;
+  return {
+    sending: ({ type, term }) => {
+      if (type === MessageType.app) ledTerm = term;
+    },
+    receiving: (message) => {
+      if (message.type === forwardTypes.forward) message.logTerm = ledTerm;
+    },
+  };
+}

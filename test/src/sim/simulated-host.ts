@@ -15,6 +15,7 @@ import {
   type V2Dialect,
 } from "@etcd-ts/server";
 import { DiskError, type MemoryDisk, RecordedMetrics, SeededRandom, WalCorruptionError } from "@etcd-ts/server/testing";
+import { checkAtMostOnce } from "./at-most-once.ts";
 import { bugReportingLogger, describeError, isBug } from "./bugs.ts";
 import { Drives, type DriveUser } from "./drives.ts";
 import type { Excuse } from "./excuses.ts";
@@ -294,6 +295,7 @@ export class SimulatedHost {
     if (life.clock.dead) return;
     life.member = member;
     this.#isJoining = false;
+    checkAtMostOnce(member, this.#parts.onComplaint);
     const login = { passwords: noPasswords, random: this.#random, clock: life.clock, trustsCertificates: true };
     registerV3(life.calls, { member, log: life.log, login });
     const { mutation, v2Dialect } = this.#parts;

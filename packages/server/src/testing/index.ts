@@ -28,6 +28,7 @@ export { isFailure } from "../mvcc/index.ts";
 export type { LogFields } from "../ports/index.ts";
 export {
   DiskError,
+  forwardTypes,
   ObjectStoreError,
   objectStoreContract,
   type PeerRelease,
