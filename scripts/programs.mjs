@@ -47,6 +47,8 @@ export const programs = {
     ),
     // [--keys N] [--leased N]
     delete: compiled("bench/dist/store/large-delete.js"),
+    // [--kills N] [--freezes N] [--restarts N] [--etcd BINARY] [--exec BINARY]
+    failover: compiled("bench/dist/failover.js"),
     // [--kine BINARY] [--only NAME,…] [--seconds N] [--rounds N] [--megabytes N] [--exec BINARY]
     journal: compiled("bench/dist/journal/main.js"),
     overload: compiled("bench/dist/overload/main.js"),

@@ -32,7 +32,7 @@ export async function measureColdStart(
   { binaries, effort }: { binaries: Binaries; effort: Effort },
 ): Promise<Row> {
   const rounds: Record<Side, Measurement[]> = { ours: [], etcd: [] };
-  for (let round = 0; round < effort.failovers; round++) {
+  for (let round = 0; round < effort.starts; round++) {
     for (const side of sides) {
       const binary = binaries[side];
       if (binary !== undefined) rounds[side].push(await coldStarts[name](binary));

@@ -1,60 +1,98 @@
 /**
- * How long a cluster of three takes no writes after its leader died: from the signal that kills the leader until a
- * surviving member has answered a put. A put is tried again as soon as it failed, and given up after a while, so that
- * what is measured is the cluster and not a client's patience.
+ * `npm run bench -- failover`: what clients on the surviving members see when the leader of three is killed or frozen, and during
+ * rolling restarts. The clients never retry. See bench/README.md.
  */
-import { setTimeout as sleep } from "node:timers/promises";
-import type { EtcdClient } from "@etcd-ts/test";
-import type { Measurement } from "./measurement.ts";
-import { type Row, rowOf } from "./report.ts";
-import { type Binaries, type Effort, indexOfLeader, type Side, sides, startCluster } from "./servers.ts";
+import {
+  isInstalled,
+  type MemberFault,
+  numberOption,
+  type ProcessCluster,
+  parseOptions,
+  textOption,
+  type WriteCounts,
+  writeThrough,
+} from "@etcd-ts/test";
+import { median } from "./median.ts";
+import { startCluster } from "./servers.ts";
 
-/** Name of this load's row in the report. */
-export const failoverName = "failover-3";
-const attemptMs = 100;
-const giveUpMs = 60_000;
-const settleMs = 1_000;
-
-/** Kills leaders of both sides in turn. */
-export async function measureFailover({ binaries, effort }: { binaries: Binaries; effort: Effort }): Promise<Row> {
-  const rounds: Record<Side, Measurement[]> = { ours: [], etcd: [] };
-  for (let round = 0; round < effort.failovers; round++) {
-    for (const side of sides) {
-      const binary = binaries[side];
-      if (binary !== undefined) rounds[side].push(await killLeader(binary));
-    }
-  }
-  return rowOf(failoverName, rounds);
+/** One kind of event. Its name is also the option that sets its count. */
+interface Scenario {
+  readonly name: string;
+  readonly count: number;
+  run(cluster: ProcessCluster): Promise<WriteCounts>;
 }
 
-async function killLeader(binary: string): Promise<Measurement> {
+const scenarios: readonly Scenario[] = [
+  { name: "kills", count: 20, run: (cluster) => signalLeader(cluster, "SIGKILL") },
+  { name: "freezes", count: 20, run: (cluster) => signalLeader(cluster, "SIGSTOP") },
+  { name: "restarts", count: 5, run: restartAll },
+];
+
+const tableHead = `| server | events | acknowledged | failed | applied twice | lost | slowest write, median (s) | slowest write, worst (s) |
+| --- | --- | --- | --- | --- | --- | --- | --- |`;
+
+/** Runs the benchmark and prints its table. Returns 1 if a write to this server failed, was lost or was applied twice. */
+export async function main(args: readonly string[], ourBinary: string): Promise<number> {
+  const options = parseOptions(args, ["exec", "etcd", ...scenarios.map(({ name }) => name)]);
+  const wanted = scenarios
+    .map((scenario) => ({ ...scenario, count: numberOption(options, scenario.name, scenario.count) }))
+    .filter(({ count }) => count > 0);
+  const etcd = textOption(options, "etcd", "etcd");
+
+  console.log(tableHead);
+  const ours = await measureServer({ label: "ours", binary: textOption(options, "exec", ourBinary) }, wanted);
+  if (isInstalled(etcd)) await measureServer({ label: "etcd", binary: etcd }, wanted);
+  else console.log(`\n${etcd}: missing, left out`);
+
+  for (const error of new Set(ours.errors)) console.log(`a write to our server failed: ${error}`);
+  return ours.errors.length + ours.appliedTwice + ours.lost === 0 ? 0 : 1;
+}
+
+/** Prints one row for each scenario, and returns the total of all. */
+async function measureServer(
+  { label, binary }: { readonly label: string; readonly binary: string },
+  wanted: readonly Scenario[],
+): Promise<WriteCounts> {
   const cluster = await startCluster(binary, { members: 3 });
-  const clients = cluster.members.map(({ client }) => client);
+  const all: WriteCounts[] = [];
   try {
-    await Promise.all(clients.map((client) => put(client)));
-    await sleep(settleMs);
-    const leader = await indexOfLeader(cluster.processes);
-    const survivor = clients[(leader + 1) % clients.length] as EtcdClient;
-    const begunMs = performance.now();
-    await cluster.processes[leader]!.kill("SIGKILL");
-    while (!(await put(survivor))) {
-      if (performance.now() - begunMs > giveUpMs) throw new Error("no write was taken after the leader's death");
+    for (const { name, count, run } of wanted) {
+      const events: WriteCounts[] = [];
+      while (events.length < count) events.push(await run(cluster));
+
+      console.log(`| ${label} | ${count} ${name} | ${cellsOf(events).join(" | ")} |`);
+      all.push(...events);
     }
-    const tookMs = performance.now() - begunMs;
-    return { figures: { throughput: 1_000 / tookMs, p50Ms: tookMs }, generatorBusy: 0 };
   } finally {
     await cluster.stop();
   }
+  return totalOf(all);
 }
 
-/** Whether a put was answered well in time; a failure that came at once waits a moment before the next. */
-async function put(client: EtcdClient): Promise<boolean> {
-  const request = { key: Buffer.from("failover"), value: Buffer.from("x") };
-  try {
-    await client.call("KV.Put", request, attemptMs);
-    return true;
-  } catch {
-    await sleep(1);
-    return false;
-  }
+async function signalLeader(cluster: ProcessCluster, signal: MemberFault["signal"]): Promise<WriteCounts> {
+  return writeThrough(cluster, { victim: await cluster.leader(), signal });
+}
+
+async function restartAll(cluster: ProcessCluster): Promise<WriteCounts> {
+  const steps: WriteCounts[] = [];
+  for (const victim of cluster.members) steps.push(await writeThrough(cluster, { victim, signal: "SIGTERM" }));
+  return totalOf(steps);
+}
+
+function cellsOf(events: readonly WriteCounts[]): (number | string)[] {
+  const { acknowledged, errors, appliedTwice, lost, slowestMs } = totalOf(events);
+  const medianMs = median(events.map((event) => event.slowestMs))!;
+  const seconds = [medianMs, slowestMs].map((ms) => (ms / 1000).toFixed(2));
+  return [acknowledged, errors.length, appliedTwice, lost, ...seconds];
+}
+
+function totalOf(counts: readonly WriteCounts[]): WriteCounts {
+  const sum = (field: "acknowledged" | "appliedTwice" | "lost") => counts.reduce((total, one) => total + one[field], 0);
+  return {
+    acknowledged: sum("acknowledged"),
+    errors: counts.flatMap(({ errors }) => errors),
+    appliedTwice: sum("appliedTwice"),
+    lost: sum("lost"),
+    slowestMs: Math.max(...counts.map(({ slowestMs }) => slowestMs)),
+  };
 }

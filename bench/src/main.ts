@@ -7,7 +7,6 @@ import { existsSync, writeFileSync } from "node:fs";
 import type { ProcessCluster } from "@etcd-ts/test";
 import { measureBigStore } from "./big-store.ts";
 import { coldStarts, measureColdStart } from "./cold-start.ts";
-import { failoverName, measureFailover } from "./failover.ts";
 import { bigStoreLoads, type Load, loads } from "./loads.ts";
 import { type Measurement, measure } from "./measurement.ts";
 import { countsHead, countsLines } from "./member-counts.ts";
@@ -20,7 +19,7 @@ const fullEffort = {
   warmUpSeconds: 1,
   unmeasuredSeconds: 5,
   bigStoreKeys: 1_000_000,
-  failovers: 7,
+  starts: 7,
 };
 const quickEffort = {
   rounds: 2,
@@ -28,7 +27,7 @@ const quickEffort = {
   warmUpSeconds: 0.2,
   unmeasuredSeconds: 0.5,
   bigStoreKeys: 50_000,
-  failovers: 1,
+  starts: 1,
 };
 
 interface Measuring {
@@ -142,9 +141,6 @@ export async function main(args: readonly string[], ourBinary: string): Promise<
     if (isWanted(load.name))
       await attempt(load.name, async () => report(await measureLoad(load, { binaries, effort, onCounts })));
   }
-  if (isWanted(failoverName)) {
-    await attempt(failoverName, async () => report(await measureFailover({ binaries, effort })));
-  }
   for (const name of Object.keys(coldStarts) as (keyof typeof coldStarts)[]) {
     if (isWanted(name)) await attempt(name, async () => report(await measureColdStart(name, { binaries, effort })));
   }
@@ -163,7 +159,6 @@ export async function main(args: readonly string[], ourBinary: string): Promise<
 /** Loads by name: `put-1` is that load alone, `put` every load whose name contains it. */
 function selectionOf(only: readonly string[]): (name: string) => boolean {
   const known = new Set([
-    failoverName,
     ...Object.keys(coldStarts),
     ...[...loads, ...Object.values(bigStoreLoads)].map(({ name }) => name),
   ]);

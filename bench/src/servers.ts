@@ -12,7 +12,7 @@ export interface Effort {
   /** A first round that does not count: servers that were just started compile, and fill their caches. */
   readonly unmeasuredSeconds: number;
   readonly bigStoreKeys: number;
-  readonly failovers: number;
+  readonly starts: number;
   readonly client: string;
 }
 

@@ -13,9 +13,11 @@ export {
   eventually,
   figuresAvailable,
   freePorts,
+  isInstalled,
   journalServerOptions,
   Link,
   loopbackPlace,
+  type MemberFault,
   nodeLeaseKey,
   numberOption,
   type Options,
@@ -34,6 +36,8 @@ export {
   type TlsFiles,
   textOption,
   tlsFilesIn,
+  type WriteCounts,
+  writeThrough,
 } from "./harness/index.ts";
 export { makeCa, makeCert } from "./process/index.ts";
 export { openMinio } from "./witness/index.ts";

@@ -1,6 +1,7 @@
 export { SeededRandom } from "@etcd-ts/raft/testing";
 export { createArtifactsFolder } from "./artifacts.ts";
 export { Bystander, type BystanderOptions, type BystanderReport, describeBystander } from "./bystander.ts";
+export { CountedWriters, type WriteCounts } from "./counted-writers.ts";
 export { enableAuth } from "./enable-auth.ts";
 export { EtcdClient, type Message, type Stream } from "./etcd-client.ts";
 export { EtcdProcess, type LogLine } from "./etcd-process.ts";
@@ -47,3 +48,4 @@ export type { Check, CheckContext, OptionValues, Resources, Suite, SuiteContext 
 export { readTlsFiles, type TlsFiles, tlsFilesIn } from "./tls-files.ts";
 export { kubeApiServer, procFileSystem, skipWithout, type Tool } from "./tools.ts";
 export { usedBytesBelow } from "./used-bytes.ts";
+export { type MemberFault, writeThrough } from "./write-through.ts";

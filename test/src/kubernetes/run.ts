@@ -20,15 +20,16 @@ import {
 import { buildRelease, releasedCommits, workingTree } from "../upgrade/index.ts";
 import { ApiServer } from "./api-server.ts";
 import { ConfigMapLoad } from "./config-map-load.ts";
+import { killLeaders, restartMembers } from "./failover.ts";
 import { type Etcdctl, etcdctlAsRoot, prepareMutualTls } from "./mutual-tls.ts";
 
 const runFile = promisify(execFile);
 const pageBytes = 4096;
 
-/** Runs the scenario, and returns the exit code. `--seed N` chooses the corrupted bytes. */
+/** Runs the scenarios, and returns the exit code. `--seed N` chooses the corrupted bytes, and `--kills N` the number of leader kills. */
 export const main = defineSuite({
   name: "kubernetes",
-  options: { seed: 1 },
+  options: { seed: 1, kills: 10 },
   checks: ({ options }) => [
     {
       name: "rolling upgrade and rebuild",
@@ -36,6 +37,13 @@ export const main = defineSuite({
       timeoutMs: 20 * 60_000,
       run: (context) => upgradeUnderLoad(context, new SeededRandom(options.seed)),
     },
+    {
+      name: "failover by leader kills",
+      needs: [kubeApiServer],
+      timeoutMs: 20 * 60_000,
+      run: (context) => killLeaders(context, options.kills),
+    },
+    { name: "failover by rolling restart", needs: [kubeApiServer], timeoutMs: 20 * 60_000, run: restartMembers },
   ],
 });
 
