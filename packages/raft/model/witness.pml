@@ -6,18 +6,26 @@
  * until it votes, campaigns or follows with nothing but its term, log and commit index. A request to the witness takes effect at once,
  * or its sender gets no response and it takes effect at any later time or never.
  *
- * Checked: one leader per term; no two nodes commit different entries at an index; no leader can confirm a stale read.
+ * Checked: one leader per term; no two nodes commit different entries at an index; no leader can confirm a stale read; a recovery that
+ * promises to lose nothing has every entry that is ever committed (ADR 0033).
  * Left to the simulations: writes that are not durable yet, snapshots, and replacing one witness by another.
  *
  * Bounds: NODES (at most 4), VOTERS (the initial ones, as a bit set), TERMS, ENTRIES, CHANGES (entries that change the voters or the
  * witness, per log) and LATE (1 if a request without a response may be in flight; one at a time). ERROR seeds a protocol error.
+ * DISASTER is 0, or happens once at any moment: RECOVERY is forced on a node, or the holder of a pair returns after DATA_LOSS.
  */
+#define RECOVERY 1
+#define DATA_LOSS 2
+
 #define IGNORES_HOLDER 1
 #define RELEASES_EARLY 2
 #define IGNORES_SEQUENCE 3
 #define IGNORES_NEXT_VOTERS 4
 #define IGNORES_EPOCH 5
 #define KEEPS_EPOCH 6
+#define SKIPS_FENCE 7
+#define RECOVERY_IGNORES_HOLDER 8
+#define COUNTS_EMPTY_HOLDER 9
 
 #define FOLLOWER 0
 #define CANDIDATE 1
@@ -35,6 +43,9 @@
 #define HOLD 2
 #define RELEASE 3
 
+/* The epoch of a fenced record, and the term of a node that has left for a new generation. */
+#define BEYOND 255
+
 #define me _pid
 #define bit_(n) (1 << (n))
 #define count(set) (((set) & 1) + ((set) >> 1 & 1) + ((set) >> 2 & 1) + ((set) >> 3 & 1))
@@ -45,7 +56,7 @@
 #define lastTerm(n) termAt(n, node[n].length)
 #define has(n, index) ((n) == me || node[me].match[n] >= (index) -> bit_(n) : 0)
 #define having(index) (has(0, index) | has(1, index) | has(2, index) | has(3, index))
-#define notAfter(n) ((n) < NODES && node[(n) % NODES].term <= node[me].term -> bit_(n) : 0)
+#define notAfter(n) ((n) < NODES && (emptied != bit_(n) || node[(n) % NODES].term > 0) && node[(n) % NODES].term <= node[me].term -> bit_(n) : 0)
 #define leads (node[me].role >= LEADER)
 #define hasCommittedInTerm (termAt(me, node[me].commit) == node[me].term)
 
@@ -63,6 +74,8 @@ Request record, late;
 hidden Request direct;
 /* The terms of all entries that were ever committed, and the terms that had a leader. */
 byte chosen[ENTRIES], chosenLength, ledTerms;
+/* Whether the disaster has happened. As bit sets: the survivor, if it promised to lose nothing, and the node that lacks its data. */
+byte isStruck, lossless, emptied;
 hidden byte k, at, isPermitted;
 
 inline fill(it, what) {
@@ -163,12 +176,36 @@ inline stepWitness(it) {
   fi
 }
 
+/* `mayLackCommits` and `fenceWitness` in witness-record.ts, as the server's recovery/plan-recovery.ts uses them. */
+inline recover() {
+  isStruck = 1;
+  follow(me, BEYOND);
+  at = (node[me].epoch != 0 -> node[me].epoch : node[me].commit + 1);
+  isPermitted = ERROR == RECOVERY_IGNORES_HOLDER || record.epoch < at || (record.epoch == at && (record.type != HOLD || record.from == me));
+  lossless = (isPermitted && node[me].next == UNCHANGED && count(node[me].voters) <= 2 -> node[me].voters & bit_(me) : 0);
+  record.epoch = (ERROR == SKIPS_FENCE -> record.epoch : BEYOND)
+}
+
+/* Until a new leader has counted its vote, the node only votes: it knows no witness, and refuses a leader that expects its old log. */
+inline loseData() {
+  isStruck = 1; emptied = bit_(me);
+  for (k : 0 .. ENTRIES - 1) { node[me].logTerm[k] = 0; node[me].logKind[k] = 0 }
+  node[me].length = 0; node[me].commit = 0;
+  follow(me, 0)
+}
+
+#define holds(n) (record.type == HOLD && record.from == (n))
+/* The server's witness/holder-guard.ts. */
+#define isCounted(n) (emptied != bit_(n) || !holds(n) || ERROR == COUNTS_EMPTY_HOLDER)
+#define lacksChosen (chosenLength > node[me].length || (chosenLength > 0 && termAt(me, chosenLength) != chosen[chosenLength - 1]))
+
 /* A node votes even if it is no voter by its own log. A leader replicates to all, which stands for learners. */
 #define WITH_PEER(n) \
-  :: d_step { n != me && node[me].role == CANDIDATE && node[n].term < node[me].term && \
+  :: d_step { n != me && node[me].role == CANDIDATE && node[n].term < node[me].term && isCounted(n) && \
        (lastTerm(me) > lastTerm(n) || (lastTerm(me) == lastTerm(n) && node[me].length >= node[n].length)) -> \
        follow(n, node[me].term); node[me].votes = node[me].votes | bit_(n) } \
-  :: d_step { n != me && leads && node[n].term <= node[me].term && node[me].match[n] < node[me].length -> replicate(n) } \
+  :: d_step { n != me && leads && node[n].term <= node[me].term && node[me].match[n] < node[me].length && \
+       (emptied != bit_(n) || node[n].term == node[me].term) -> replicate(n) } \
   :: d_step { CHANGES > 0 && n != me && leads && node[n].term == node[me].term && \
        node[n].next != UNCHANGED && node[n].pending <= node[me].commit && node[n].pending <= node[me].match[n] -> \
        node[n].commit = node[n].pending; node[n].applied = node[n].commit; derive(n) } \
@@ -196,7 +233,7 @@ active [NODES] proctype member() {
   do
   /* The initial voters are alike, so node 0 may as well be the first candidate. */
   :: d_step { node[me].term < TERMS && node[me].applied == node[me].commit && (node[me].voters & bit_(me)) != 0 &&
-       (me == 0 || node[0].term > 0) ->
+       (me == 0 || node[0].term > 0 || isStruck) && emptied != bit_(me) ->
        follow(me, node[me].term + 1); node[me].role = CANDIDATE; node[me].votes = bit_(me) }
   :: d_step { node[me].role == CANDIDATE && isMajority(node[me].votes, node[me].voters) -> lead(LEADER) }
   :: d_step { mayAppend -> append(NORMAL) }
@@ -230,6 +267,10 @@ active [NODES] proctype member() {
   :: d_step { mayBeLate && mayRelease -> node[me].role = LEADER; fill(late, RELEASE) }
   :: d_step { me == 0 && late.type != 0 -> stepWitness(late); clear(late) }
 
+  :: d_step { DISASTER == RECOVERY && !isStruck -> recover() }
+  :: d_step { DISASTER == DATA_LOSS && !isStruck && holds(me) -> loseData() }
+
+  :: d_step { lossless == bit_(me) && lacksChosen -> assert(false) }
   :: d_step { readsStale -> assert(false) }
   od
 }

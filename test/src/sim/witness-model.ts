@@ -15,6 +15,7 @@ interface Search {
   readonly entries: number;
   readonly changes: number;
   readonly late: boolean;
+  readonly disaster?: "RECOVERY" | "DATA_LOSS";
   /** The name of a seeded error. */
   readonly error?: string;
   /** Whether the search is among the few that `--quick` runs. */
@@ -37,6 +38,13 @@ const searches: readonly Search[] = [
   { ...pair, error: "IGNORES_HOLDER" },
   { ...pair, error: "RELEASES_EARLY", isQuick: true },
   { ...pair, error: "IGNORES_SEQUENCE" },
+  { ...pair, disaster: "RECOVERY", isQuick: true },
+  { ...pair, disaster: "RECOVERY", error: "SKIPS_FENCE" },
+  { ...pair, disaster: "RECOVERY", error: "RECOVERY_IGNORES_HOLDER" },
+  { ...growing, disaster: "RECOVERY" },
+  { ...shrinking, disaster: "RECOVERY" },
+  { ...pair, disaster: "DATA_LOSS", isQuick: true },
+  { ...pair, disaster: "DATA_LOSS", error: "COUNTS_EMPTY_HOLDER" },
   { ...growing, isQuick: true },
   { ...growing, error: "IGNORES_NEXT_VOTERS", isQuick: true },
   shrinking,
@@ -69,8 +77,9 @@ export async function checkWitnessModel(
   return failed === 0 ? 0 : 1;
 }
 
-function definitionsOf({ nodes, voters, terms, entries, changes, late, error = "0" }: Search): string[] {
-  const bounds = { nodes, voters: 2 ** voters - 1, terms, entries, changes, late: Number(late), error };
+function definitionsOf(search: Search): string[] {
+  const { nodes, voters, terms, entries, changes, late, disaster = "0", error = "0" } = search;
+  const bounds = { nodes, voters: 2 ** voters - 1, terms, entries, changes, late: Number(late), disaster, error };
   return Object.entries(bounds).map(([name, value]) => `-D${name.toUpperCase()}=${value}`);
 }
 

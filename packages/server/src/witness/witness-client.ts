@@ -6,6 +6,7 @@ import { assert } from "../lib/assert.ts";
 import type { Disk } from "../ports/index.ts";
 import { CloneGuard } from "./clone-guard.ts";
 import { probeStore } from "./probe-store.ts";
+import { isOutdatedCopy } from "./witness-fence.ts";
 import { WitnessError, type WitnessPlace } from "./witness-place.ts";
 import { type RecordStep, WitnessRecord } from "./witness-record.ts";
 
@@ -39,6 +40,12 @@ export class WitnessClient {
       this.#checking = undefined;
     });
     return this.#checking;
+  }
+
+  /** Returns the record's payload, and whether the member's token shows that its data is a copy. Writes nothing. */
+  async inspect(): Promise<{ payload: Uint8Array; isCopy: boolean }> {
+    const [payload, isCopy] = await Promise.all([this.#record.read(), isOutdatedCopy(this.#guard)]);
+    return { payload, isCopy };
   }
 
   /** Applies a step to the record: see `WitnessRecord.update`. */

@@ -2,7 +2,7 @@
  * Keeps the store of one witness setting open, checks it, and remembers the last result. A check rehearses a failover: it makes the
  * same round trips, in a fraction of the time that a failover has for them, and the other voters must read what it wrote.
  */
-import { decodeWitnessRecord, type WitnessRecord } from "@etcd-ts/raft";
+import { decodeWitnessRecord, isFenced, type WitnessRecord } from "@etcd-ts/raft";
 import { AssertionError, assert } from "../lib/assert.ts";
 import { type Member, memberPaths, type WitnessLink } from "../member/index.ts";
 import { formatId, type WitnessSetting } from "../membership/index.ts";
@@ -103,6 +103,11 @@ export class WitnessMonitor {
     return this.#checking;
   }
 
+  /** Reads the record and the member's token: see `WitnessClient.inspect`. */
+  async inspect(): ReturnType<WitnessClient["inspect"]> {
+    return (await this.#connect()).client.inspect();
+  }
+
   /** Applies a step of the protocol to the record: see `WitnessClient.update`. */
   async update(step: RecordStep): Promise<Uint8Array> {
     try {
@@ -161,6 +166,7 @@ export class WitnessMonitor {
     const member = this.#member;
     const { record } = this;
     if (record === undefined) return "its record is corrupt, or a later release wrote it";
+    if (isFenced(record)) return `a quorum recovery on member ${formatId(record.writer)} has fenced it`;
     const hasWritten = (role === "holding" || role === "released") && role === this.#link.role && term === member.term;
     if (!hasWritten) return "";
     const isOwn = record.writer === member.memberId && record.term === term && record.isHeld === (role === "holding");

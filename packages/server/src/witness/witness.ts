@@ -4,6 +4,7 @@ import { within } from "../lib/wait.ts";
 import type { Member, Service, WitnessLink } from "../member/index.ts";
 import { formatId, type WitnessSetting } from "../membership/index.ts";
 import type { PeerRequest, PeerResponse } from "../ports/index.ts";
+import { HolderGuard } from "./holder-guard.ts";
 import { probeStore } from "./probe-store.ts";
 import { WitnessBootstrap } from "./witness-bootstrap.ts";
 import { witnessExtension } from "./witness-extension.ts";
@@ -40,6 +41,7 @@ export class Witness implements Service {
   readonly #bootstrap: WitnessBootstrap | undefined;
   readonly #handover: WitnessHandover;
   readonly #readiness: WitnessReadiness;
+  readonly #holderGuard: HolderGuard | undefined;
   #isSetting = false;
 
   constructor(member: Member, { open, url }: WitnessOptions = withoutStores) {
@@ -60,12 +62,14 @@ export class Witness implements Service {
       },
       { timeoutMsMin: updateTimeoutMs },
     );
+    this.#holderGuard = this.#link && new HolderGuard(member, { link: this.#link, monitor: () => this.#follow() });
     declareWitnessMetrics(member.ports.metrics, () => this.report());
   }
 
   tick(): void {
     this.#follow()?.tick();
     this.#bootstrap?.tick();
+    this.#holderGuard?.tick();
     this.#handover.tick();
   }
 
@@ -107,7 +111,7 @@ export class Witness implements Service {
       isStopped,
       holder: isStopped && isHeld ? formatId(record.writer) : "",
       isUnconfirmed: monitor.isUnconfirmed,
-      problem: monitor.problem,
+      problem: this.#holderGuard?.problem || monitor.problem,
     };
   }
 

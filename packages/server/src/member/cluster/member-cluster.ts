@@ -137,6 +137,7 @@ export class MemberCluster {
       leases: this.leases,
       changes: this.changes,
       earlyElection: this.#earlyElection,
+      witness: this.witness,
       fence: new ExtensionFence({ ...shared, extensions: member.state.extensions }),
       onRemoved: () => this.#removed("peers report that this member has been permanently removed from the cluster"),
     });

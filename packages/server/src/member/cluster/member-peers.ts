@@ -7,6 +7,7 @@ import type { Membership, ReadonlyMember } from "../../membership/index.ts";
 import type { PeerNetwork, PeerReceiver, PeerRequest, PeerResponse } from "../../ports/index.ts";
 import type { EarlyElection } from "../election/early-election.ts";
 import type { RaftControl } from "../raft/raft-control.ts";
+import type { WitnessLink } from "../raft/witness-link.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { serveSnapshotRequest, snapshotRequestPrefix } from "../snapshot/snapshot-request.ts";
 import type { ExtensionFence } from "./extension-fence.ts";
@@ -21,6 +22,7 @@ export interface MemberPeersParts extends PeerResponseParts {
   readonly snapshots: SnapshotExchange;
   readonly earlyElection: EarlyElection;
   readonly fence: ExtensionFence;
+  readonly witness: WitnessLink;
   /** Called when a peer reports that this member was removed. */
   onRemoved(): void;
 }
@@ -49,7 +51,8 @@ export class MemberPeers implements PeerReceiver {
   }
 
   onMessages(messages: readonly Message[]): void {
-    this.#parts.raft.step(this.#parts.fence.filter(messages));
+    const { raft, fence, witness } = this.#parts;
+    raft.step(witness.filter(fence.filter(messages)));
   }
 
   onSnapshot(

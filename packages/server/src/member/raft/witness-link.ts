@@ -2,7 +2,7 @@
  * Connects the Raft core to the witness (ADR 0030): runs its requests against the stored record, and proposes changes of the
  * replicated setting. The record's I/O is outside, behind `connect`.
  */
-import { type ConfChange, stepWitness, type WitnessRequest, type WitnessRole } from "@etcd-ts/raft";
+import { type ConfChange, type Message, stepWitness, type WitnessRequest, type WitnessRole } from "@etcd-ts/raft";
 import {
   formatId,
   type Membership,
@@ -39,6 +39,8 @@ export interface WitnessLinkParts {
 
 /** A member's view of its cluster's witness. */
 export class WitnessLink {
+  /** Decides whether Raft receives a message, while the witness counts in quorums. */
+  admits: (message: Message) => boolean = () => true;
   readonly #parts: WitnessLinkParts;
   readonly #timeouts = new Set<Timer>();
   #update: UpdateWitness | undefined;
@@ -70,6 +72,11 @@ export class WitnessLink {
   /** How this member uses the witness; `none` unless it leads. Only `released` means that the loss of any half is survived. */
   get role(): WitnessRole {
     return this.#parts.raft.witnessRole;
+  }
+
+  /** Returns the messages that Raft may receive. */
+  filter(messages: readonly Message[]): readonly Message[] {
+    return this.epoch === 0 ? messages : messages.filter(this.admits);
   }
 
   /** Provides the record's I/O, and the time that it may take even with a short election timeout. Until then every request fails. */
