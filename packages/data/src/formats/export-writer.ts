@@ -3,6 +3,7 @@
  * file is complete. It has no timestamps, so the line of a key changes only when the key does.
  */
 import { encodeBase64, type KeyRecord, readableText, type SortedRecords } from "../keys/index.ts";
+import { escapeJsonControls } from "../lines/index.ts";
 
 /** The version of the format, which the header states. */
 export const exportVersion = 1;
@@ -50,5 +51,7 @@ export function recordJson({ key, value, createRevision, modRevision, version, l
 /** Returns a member of a JSON object: `"NAME":"text"`, or `"NAME_base64":"…"` for bytes that are not readable text. */
 export function bytesMember(name: string, bytes: Uint8Array): string {
   const text = readableText(bytes);
-  return text === undefined ? `"${name}_base64":"${encodeBase64(bytes)}"` : `"${name}":${JSON.stringify(text)}`;
+  return text === undefined
+    ? `"${name}_base64":"${encodeBase64(bytes)}"`
+    : `"${name}":${escapeJsonControls(JSON.stringify(text))}`;
 }

@@ -2,7 +2,7 @@
  * Opens a file of keys in any of the import formats, and validates all of it. A sorted export is streamed each time its keys
  * are read, so its size is unlimited. Every other file is sorted in memory.
  */
-import { compareBytes, hasPrefix, type KeyRecord, type SortedRecords } from "../keys/index.ts";
+import { compareBytes, hasPrefix, type KeyRecord } from "../keys/index.ts";
 import { ExportReader } from "./export-reader.ts";
 import type { FileContent, FileEntry, FileFacts } from "./file-entry.ts";
 import { readJsonFormat } from "./json-formats.ts";
@@ -22,7 +22,8 @@ export interface KeyFile extends FileFacts {
   readonly keyCount: number;
   /** The key that needs the largest request. */
   readonly largest: FileEntry | undefined;
-  records(): SortedRecords;
+  /** Returns the keys in key order. */
+  records(): AsyncIterable<FileEntry> | Iterable<FileEntry>;
 }
 
 /** Hints for recognizing the format of a file. */
@@ -148,7 +149,7 @@ class Survey {
   }
 
   /** Describes a file whose entries were added in key order. */
-  describe(facts: FileFacts, records: () => SortedRecords): KeyFile {
+  describe(facts: FileFacts, records: KeyFile["records"]): KeyFile {
     // If keys were renamed or added outside the prefix, the header no longer describes the file.
     const prefix = facts.header?.prefix;
     const hasStrayKeys = prefix && [this.#first, this.#last].some((entry) => entry && !hasPrefix(entry.key, prefix));

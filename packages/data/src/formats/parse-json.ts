@@ -46,7 +46,12 @@ class JsonParser {
 
     literal.lastIndex = this.#at;
     const text = literal.exec(this.#text)?.[0];
-    if (text === undefined) throw this.#expected("a value");
+    if (text === undefined) {
+      const rest = this.#text.slice(this.#at);
+      if (["true", "false", "null"].some((word) => word.startsWith(rest))) this.#at += rest.length;
+      throw this.#expected("a value");
+    }
+
     this.#at += text.length;
     return { kind: text === "null" ? "null" : "literal", text, line };
   }

@@ -1,6 +1,6 @@
 /** Converts between bytes and their two spellings in a file: UTF-8 text and Base64. */
+import { strictText } from "../lines/index.ts";
 
-const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const encoder = new TextEncoder();
 const controlCharacter = /[^\P{Cc}\t\n\r]/u;
 const callArgumentsMax = 8_192;
@@ -13,12 +13,8 @@ export function readableText(bytes: Uint8Array): string | undefined {
   // Most binary values are recognized here, without the cost of an exception.
   if (bytes.includes(0)) return undefined;
 
-  try {
-    const text = strictDecoder.decode(bytes);
-    return controlCharacter.test(text) ? undefined : text;
-  } catch {
-    return undefined;
-  }
+  const text = strictText(bytes);
+  return text === undefined || controlCharacter.test(text) ? undefined : text;
 }
 
 /** Returns the UTF-8 of a text. Short results share a buffer, because allocating one costs more than encoding. */
@@ -33,13 +29,18 @@ export function encodeText(text: string): Uint8Array {
   return bytes;
 }
 
-/** Returns standard Base64, with padding. */
-export function encodeBase64(bytes: Uint8Array): string {
+/** Returns one character for each byte. Such texts sort like the bytes. */
+export function binaryText(bytes: Uint8Array): string {
   let binary = "";
   for (let at = 0; at < bytes.length; at += callArgumentsMax) {
     binary += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + callArgumentsMax));
   }
-  return btoa(binary);
+  return binary;
+}
+
+/** Returns standard Base64, with padding. */
+export function encodeBase64(bytes: Uint8Array): string {
+  return btoa(binaryText(bytes));
 }
 
 /** Decodes standard Base64, with optional padding and white space. Returns undefined for any other text. */
