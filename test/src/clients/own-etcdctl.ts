@@ -31,7 +31,7 @@ const masks: readonly (readonly [RegExp, string])[] = [
   [/\u2500+/g, "\u2500"],
   [/ +(?=.*\u2502)/g, " "],
   // Commands that only ours has.
-  [/^ {2}(history|replica|rollback|top) .*\n/gm, ""],
+  [/^ {2}(diff|export|history|import|ls|replica|rollback|top) .*\n/gm, ""],
   [/^.*shadowed by corresponding.*\n/gm, ""],
   [/127\.0\.0\.1:\d+/g, "<endpoint>"],
   [/\b[\d.]+(?:[\u00b5mn]?s)\b(?! \(default)/g, "<time>"],

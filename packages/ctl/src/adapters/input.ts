@@ -31,10 +31,16 @@ export class Input {
 
   /** Reads everything up to the end. */
   async readAll(): Promise<Uint8Array> {
-    const parts = [this.#rest];
-    for (let chunk = await this.#next(); chunk !== undefined; chunk = await this.#next()) parts.push(chunk);
-    this.#rest = new Uint8Array();
+    const parts: Uint8Array[] = [];
+    for await (const chunk of this.chunks()) parts.push(chunk);
     return Buffer.concat(parts);
+  }
+
+  /** Yields everything up to the end, as it arrives. */
+  async *chunks(): AsyncGenerator<Uint8Array> {
+    yield this.#rest;
+    this.#rest = new Uint8Array();
+    for (let chunk = await this.#next(); chunk !== undefined; chunk = await this.#next()) yield chunk;
   }
 
   /** Reads one line; undefined at the end. Skips the byte order mark that Windows tools write at the start of a text file. */

@@ -11,13 +11,14 @@ import type {
   ArchiveReading,
   Ending,
   FileWriter,
+  InputFile,
   Line,
   PageRequest,
   PageResponse,
   PageTls,
   Piece,
-  ReadPage,
   Shell,
+  UseArchive,
 } from "../ports/index.ts";
 import { textOf } from "../text/index.ts";
 import { fetchPage, timerMaxMs } from "./fetch-page.ts";
@@ -35,6 +36,10 @@ export class NodeShell implements Shell {
 
   get isTerminal(): boolean {
     return process.stderr.isTTY === true;
+  }
+
+  get isOutputTerminal(): boolean {
+    return process.stdout.isTTY === true;
   }
 
   get size(): { columns: number; rows: number } {
@@ -56,7 +61,7 @@ export class NodeShell implements Shell {
     process.exit(code);
   }
 
-  async readArchive<Result>(reading: ArchiveReading, use: (read: ReadPage) => Promise<Result>): Promise<Result> {
+  async readArchive<Result>(reading: ArchiveReading, use: UseArchive<Result>): Promise<Result> {
     const { readArchive } = await import("./archive/index.ts");
     return readArchive(reading, use);
   }
@@ -87,12 +92,12 @@ export class NodeShell implements Shell {
     return this.#input.readLine();
   }
 
-  promptSecret(prompt: string): Promise<string> {
+  promptSecret(prompt: string, stream: "out" | "err" = "out"): Promise<string> {
     const ask = () => {
-      this.out(prompt);
+      this[stream](prompt);
       this.#output.flush();
     };
-    return this.#input.readSecret(ask).finally(() => this.out("\n"));
+    return this.#input.readSecret(ask).finally(() => this[stream]("\n"));
   }
 
   onInterrupt(listener: () => void): () => void {
@@ -139,6 +144,16 @@ export class NodeShell implements Shell {
 
   readFile(path: string): Promise<Uint8Array> {
     return readFile(path);
+  }
+
+  async openInput(path: string): Promise<InputFile> {
+    const { openInputFile } = await import("./input-file.ts");
+    return openInputFile(path, this.inputChunks());
+  }
+
+  /** Yields the rest of standard input as it arrives. */
+  inputChunks(): AsyncIterable<Uint8Array> {
+    return this.#input.chunks();
   }
 
   createFile(path: string): Promise<FileWriter> {

@@ -40,6 +40,8 @@ export interface Command<Context> {
   readonly choices?: readonly string[];
   /** The required number of arguments; if undefined, the command validates them itself. */
   readonly argumentCount?: number;
+  /** The exit code for an unknown flag or wrong arguments. Default: 1. */
+  readonly usageExitCode?: number;
   readonly isHidden?: boolean;
   /** Its name cannot be shortened, so that what others are shortened to goes on meaning them. */
   readonly isWhole?: boolean;

@@ -63,7 +63,7 @@ export async function runProgram<Context>(program: Program<Context>, words: read
   const complaint = error ?? wrongArguments(path, { args: parsed.ok ? parsed.args : [], flags });
   if (complaint !== undefined || !parsed.ok) {
     output.err(`Error: ${complaint}\n${formatUsage(path)}\n`);
-    return 1;
+    return command.usageExitCode ?? 1;
   }
   await command.run?.(program.contextOf({ path, flags, args: parsed.args, dashAt: parsed.dashAt }));
   return 0;

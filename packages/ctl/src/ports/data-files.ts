@@ -2,6 +2,7 @@
  * Files of members that do not run, as the commands of `etcdutl` see them.
  */
 import type { BoltFile } from "@etcd-ts/bbolt";
+import type { KeyRecord } from "@etcd-ts/data";
 
 /** A file that is open for reading. */
 export interface DataFile {
@@ -9,6 +10,12 @@ export interface DataFile {
   /** Reads from a position on; returns how many bytes there were. */
   read(into: Uint8Array, position: number): Promise<number>;
   close(): Promise<void>;
+}
+
+/** A file or pipe that the user has named as input. */
+export interface InputFile extends DataFile {
+  /** Returns the SHA-256 of the file's first bytes. */
+  sha256(sizeBytes: number): Promise<Uint8Array>;
 }
 
 /** The member that a snapshot is restored to. */
@@ -63,6 +70,8 @@ export interface DataFiles {
   /** Returns the SHA-256 of a file's first bytes. */
   sha256(file: DataFile, sizeBytes: number): Promise<Uint8Array>;
   restore(file: BoltFile, restoring: Restoring): Promise<void>;
+  /** Creates a data directory from all keys of one revision, and keeps their revisions and leases. */
+  restoreKeys(content: { revision: number; records: AsyncIterable<KeyRecord> }, restoring: Restoring): Promise<unknown>;
   /**
    * Runs `restore` on a temporary directory below `scratchDir`, and creates a journal from the result. Resolves with the journal's
    * URL without the password.

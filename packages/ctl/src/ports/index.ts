@@ -1,6 +1,6 @@
-export type { ArchiveReading, ReadPage } from "./archive-reading.ts";
+export type { ArchiveReading, ReadPage, UseArchive } from "./archive-reading.ts";
 export type { ArchivePoint, ArchiveSource, Archives, ListedTimeline, RestoredPoint } from "./archives.ts";
-export type { DataFile, DataFiles, Directory, Exported, Exporting, Restoring } from "./data-files.ts";
+export type { DataFile, DataFiles, Directory, Exported, Exporting, InputFile, Restoring } from "./data-files.ts";
 export {
   type Ending,
   ExitError,

@@ -3,7 +3,8 @@
  * touch nothing else, so that tests run them in memory.
  */
 import type { Transport } from "@etcd-ts/client";
-import type { ArchiveReading, ReadPage } from "./archive-reading.ts";
+import type { ArchiveReading, UseArchive } from "./archive-reading.ts";
+import type { InputFile } from "./data-files.ts";
 
 /** Text, in which `textOf` may have put bytes, or bytes. */
 export type Piece = string | Uint8Array;
@@ -42,6 +43,8 @@ export interface Shell {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Whether stderr is a terminal, on which progress may be shown. */
   readonly isTerminal: boolean;
+  /** Whether stdout is a terminal. Default: the same as stderr. */
+  readonly isOutputTerminal?: boolean;
   /** Columns and lines of the terminal. */
   readonly size: { readonly columns: number; readonly rows: number };
   out(piece: Piece): void;
@@ -51,7 +54,7 @@ export interface Shell {
   /** Reads the next line; undefined at the end. A byte order mark at the start of the input is skipped. */
   readLine(): Promise<Line | undefined>;
   /** Prompts for a secret without echoing it; from a pipe, reads a whole line. */
-  promptSecret(prompt: string): Promise<string>;
+  promptSecret(prompt: string, stream?: "out" | "err"): Promise<string>;
   /** Calls back when the user interrupts or ends the program, instead of ending it; returns how to take that back. */
   onInterrupt(listener: () => void): () => void;
   /**
@@ -73,13 +76,15 @@ export interface Shell {
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
   random(): number;
   readFile(path: string): Promise<Uint8Array>;
+  /** Opens a file, a pipe or, for `-`, standard input, so that it can be read several times. */
+  openInput?(path: string): Promise<InputFile>;
   createFile(path: string): Promise<FileWriter>;
   rename(from: string, to: string): Promise<void>;
   removeFile(path: string): Promise<void>;
   /** Finds the endpoints that a domain names in its SRV records; rejects with Go's words. */
   discover(domain: string, serviceName: string): Promise<string[]>;
   /** Restores a revision of a backup archive into a temporary store, which `use` may read until it has finished. */
-  readArchive<Result>(reading: ArchiveReading, use: (read: ReadPage) => Promise<Result>): Promise<Result>;
+  readArchive<Result>(reading: ArchiveReading, use: UseArchive<Result>): Promise<Result>;
   /** Fetches a page over HTTP; rejects when there is no response, with Go's words for why. */
   fetchPage(question: PageRequest): Promise<PageResponse>;
   /**

@@ -1,6 +1,6 @@
 /** Runs `etcdctl` inside the calling process, for tests of many command lines. Input is parsed by the same code as in a real process. */
 import { Input, NodeShell } from "../adapters/index.ts";
-import { ExitError, type Piece, type Shell } from "../ports/index.ts";
+import { ExitError, type Piece } from "../ports/index.ts";
 import { runEtcdctl } from "../run-etcdctl.ts";
 import { bytesOf, joinBytes, textOf } from "../text/index.ts";
 
@@ -35,7 +35,7 @@ export async function runInProcess({ args, env = {}, stdin = "", keepsStdinOpen 
   const stdout: Uint8Array[] = [];
   let stderr = "";
   const real = new NodeShell();
-  const overrides: Partial<Shell> = {
+  const overrides: Partial<NodeShell> = {
     words: args.map(asText),
     env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, asText(value)])),
     out: (piece) => void stdout.push(asBytes(piece)),
@@ -43,8 +43,9 @@ export async function runInProcess({ args, env = {}, stdin = "", keepsStdinOpen 
       stderr += asText(piece);
     },
     readInput: () => input.readAll(),
+    inputChunks: () => input.chunks(),
     readLine: () => input.readLine(),
-    promptSecret: (prompt) => input.readSecret(() => stdout.push(bytesOf(`${prompt}\n`))),
+    promptSecret: (prompt, stream = "out") => input.readSecret(() => overrides[stream]?.(`${prompt}\n`)),
     onInterrupt: () => () => {},
     sleep: (ms, signal) => real.sleep(Math.min(ms, sleepMaxMs), signal),
   };

@@ -1,6 +1,7 @@
 /** The flags that select an archive and a point in it, shared by the `etcdutl snapshot` commands. */
 import type { Flag } from "../cli/index.ts";
 import { type ArchivePoint, type ArchiveSource, ExitError, exitCodes } from "../ports/index.ts";
+import { parseTime } from "../text/index.ts";
 import { ProgressLine } from "../v3/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
@@ -52,7 +53,7 @@ export function pointOf({ flags }: UtlSession): Pick<ArchiveSource, "toRevision"
   const [given, other] = pointFlags.map(({ name }) => name).filter((name) => flags.isSet(name));
   if (other !== undefined) throw refuse(`--${given} and --${other} cannot be used together`);
   if (given === undefined) return {};
-  if (given === "to-time") return { toTimeMs: parseTime(flags.text(given)) };
+  if (given === "to-time") return { toTimeMs: timeFlag(flags.text(given)) };
   if (given === "to-index") {
     const toIndex = Number(flags.integer(given));
     if (toIndex < 0) throw refuse("--to-index must not be negative");
@@ -63,12 +64,9 @@ export function pointOf({ flags }: UtlSession): Pick<ArchiveSource, "toRevision"
   return { toRevision };
 }
 
-/** Parses an RFC 3339 time. `Date.parse` alone would accept February 30, and read a time without a zone as local. */
-function parseTime(text: string): number {
-  const [, date, time, fraction = "", zone] =
-    /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:[.,](\d+))?(Z|[+-]\d\d:?\d\d)$/i.exec(text) ?? [];
-  const timeMs = Date.parse(`${date}T${time}.${fraction.padEnd(3, "0").slice(0, 3)}${zone?.toUpperCase()}`);
-  if (!Number.isNaN(timeMs) && new Date(`${date}T00:00:00Z`).toISOString().startsWith(date!)) return timeMs;
+function timeFlag(text: string): number {
+  const timeMs = parseTime(text);
+  if (timeMs !== undefined) return timeMs;
   throw refuse(
     `invalid --to-time ${JSON.stringify(text)}: use RFC 3339 with a time zone, such as 2026-01-31T09:30:00Z`,
   );

@@ -7,6 +7,7 @@ import { archiveCommands, archiveRestoreFlags, refuseArchiveFlags, restoreFromAr
 import { hashKeys, isDamage, readingDatabase, statusOf } from "./database-file.ts";
 import { describeDropped } from "./describe-dropped.ts";
 import { withJournalTarget } from "./journal-target.ts";
+import { restoreIfExport } from "./restore-export.ts";
 import { verifyChecksum, verifyForRestore } from "./snapshot-checksum.ts";
 import type { UtlSession } from "./utl-session.ts";
 
@@ -45,6 +46,8 @@ const restoreCommand: Command<UtlSession> = {
   long: `Creates a data directory from a snapshot, for one member of a new cluster.
 
 Run it once for each member, with the same snapshot and the same --initial-cluster. Then start each member on its data directory.
+
+The file can also be the output of "etcdctl export" without a prefix. Its keys keep their revisions.
 
 With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it restores the newest point, or that of --to-revision,
 --to-time or --to-index. The revision is then bumped by 1000000000 and marked compacted, unless --bump-revision says otherwise.`,
@@ -117,6 +120,7 @@ With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it rest
     const revisionBump = Number(flags.integer("bump-revision"));
     if (revisionBump > 0 !== flags.isOn("mark-compacted"))
       throw refuse("--mark-compacted required if --revision-bump > 0");
+    if (await restoreIfExport(session, { path, restoring: { ...member, revisionBump } })) return;
     await readingDatabase(files, path, async (database, file) => {
       const restoring = { ...member, revisionBump, verify: () => verifyForRestore(session, { database, file }) };
       await files.restore(database, restoring).catch((error) => {
@@ -195,7 +199,7 @@ export const exportCommand: Command<UtlSession> = {
   long: `Writes the store of a stopped member as Go etcd's bbolt database, member/snap/db.
 
 Go etcd can then run as this member: start the release that matches the cluster version, with the same flags.
-Quotas and rate limits are dropped, and listed.
+Quotas and rate limits are dropped, and listed. To write keys and values as JSON Lines, use "etcdctl export" instead.
 
 With --snapshot, it saves a snapshot for "etcdutl snapshot restore" instead. That includes the writes that a crash has left
 only in the WAL, which member/snap/db lacks, but no v2 keys.

@@ -20,8 +20,13 @@ export interface Cluster {
 
 type Identity = { readonly username: string; readonly password: string } | { readonly token: string };
 
+interface Prompting {
+  /** Default: standard output. */
+  readonly promptStream?: "out" | "err";
+}
+
 /** Reads the global flags that describe a cluster. */
-export async function clusterOf(flags: FlagValues, shell: Shell): Promise<Cluster> {
+export async function clusterOf(flags: FlagValues, shell: Shell, prompting: Prompting = {}): Promise<Cluster> {
   const file = (name: string): string => {
     const path = flags.text(name);
     if (path === "" && flags.isSet(name))
@@ -53,7 +58,7 @@ export async function clusterOf(flags: FlagValues, shell: Shell): Promise<Cluste
       token !== ""
         ? { token }
         : await fetchIdentity(
-            { user: flags.text("user"), password: flags.text("password"), prompt: "Password: " },
+            { user: flags.text("user"), password: flags.text("password"), prompt: "Password: ", ...prompting },
             shell,
           ),
   };
@@ -61,14 +66,19 @@ export async function clusterOf(flags: FlagValues, shell: Shell): Promise<Cluste
 
 /** Reads `name:password`, and prompts for the password where there is none. */
 export async function fetchIdentity(
-  { user, password, prompt }: { readonly user: string; readonly password: string; readonly prompt: string },
+  {
+    user,
+    password,
+    prompt,
+    promptStream,
+  }: Prompting & { readonly user: string; readonly password: string; readonly prompt: string },
   shell: Shell,
 ): Promise<Identity | undefined> {
   if (user === "") return undefined;
   if (password !== "") return { username: user, password };
   const cut = user.indexOf(":");
   if (cut >= 0) return { username: user.slice(0, cut), password: user.slice(cut + 1) };
-  return { username: user, password: await shell.promptSecret(prompt) };
+  return { username: user, password: await shell.promptSecret(prompt, promptStream) };
 }
 
 /** Times that the global flags give for connections. */

@@ -5,6 +5,10 @@ import { type Command, type Program, runProgram } from "../cli/index.ts";
 import type { Shell } from "../ports/index.ts";
 import { authCommand, roleCommand } from "./auth.ts";
 import { checkCommand } from "./check.ts";
+import { diffCommand } from "./data/diff.ts";
+import { exportCommand } from "./data/export.ts";
+import { importCommand } from "./data/import.ts";
+import { lsCommand } from "./data/ls.ts";
 import { deleteCommand } from "./del.ts";
 import { doctorCommand } from "./doctor/doctor.ts";
 import { endpointCommand } from "./endpoint.ts";
@@ -61,6 +65,10 @@ const rootCommand: Command<Session> = {
     checkCommand,
     historyCommand,
     rollbackCommand,
+    lsCommand,
+    exportCommand,
+    importCommand,
+    diffCommand,
     topCommand,
     doctorCommand,
     usageCommand,

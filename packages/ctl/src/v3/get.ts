@@ -9,6 +9,9 @@ import { decodeFlags, decoderOf } from "./decode.ts";
 import { numberFlag, switchFlag, textFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
+import { rangeFromSource } from "./sources/range-from-source.ts";
+import type { KeyRange } from "./sources/source.ts";
+import { fromFlags } from "./sources/source-name.ts";
 
 const sortTargets: Readonly<Record<string, SortTarget>> = {
   CREATE: SortTarget.CREATE,
@@ -105,12 +108,6 @@ function sortingOf(flags: FlagValues): { sortOrder: SortOrder; sortTarget: SortT
   return { sortTarget, sortOrder: isUsual ? SortOrder.NONE : sortOrder };
 }
 
-/** The key and the end of a range; a zero byte as the end stands for the last key there is. */
-export interface KeyRange {
-  readonly key: Uint8Array;
-  readonly rangeEnd: Uint8Array;
-}
-
 /** Returns the range that a key means with `--prefix`, `--from-key` or an end. */
 export function keyRange(
   first: string,
@@ -133,12 +130,13 @@ export const getCommand: Command<Session> = {
   use: "get [options] <key> [range_end]",
   short: "Gets the key or a range of keys",
   group: helpTitles.keys,
-  flags: [...getFlags, ...decodeFlags],
+  flags: [...getFlags, ...decodeFlags, ...fromFlags],
   async run(session) {
     const { flags } = session;
     const request = rangeRequest(flags, session.args);
     await decoderOf(session);
-    const response = flags.isOn("stream")
+    let response = await rangeFromSource(session, request);
+    response ??= flags.isOn("stream")
       ? await readStream(session, request)
       : await session.call(services.KV.Range, request);
     if (flags.isOn("count-only") && session.format !== "fields")

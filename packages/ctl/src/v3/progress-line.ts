@@ -19,18 +19,22 @@ export class ProgressLine {
   readonly #shell: Shell;
   readonly #title: string;
   readonly #isBytes: boolean;
+  readonly #isTerminal: boolean;
+  #isShown = false;
   #shownMs = Number.NEGATIVE_INFINITY;
 
   constructor(shell: Shell, { title, isBytes = false }: { title: string; isBytes?: boolean }) {
     this.#shell = shell;
+    this.#isTerminal = shell.isTerminal;
     this.#title = title;
     this.#isBytes = isBytes;
   }
 
   /** Draws the line anew, at most ten times a second. */
   update({ done, total }: Progress): void {
+    if (!this.#isTerminal) return;
     const nowMs = this.#shell.elapsedMs();
-    if (!this.#shell.isTerminal || nowMs - this.#shownMs < intervalMs) return;
+    if (nowMs - this.#shownMs < intervalMs) return;
     this.#shownMs = nowMs;
     const amount = (count: number): string => (this.#isBytes ? formatBytes(count) : String(count));
     if (total === undefined || total === 0) return this.#draw(amount(done));
@@ -42,10 +46,18 @@ export class ProgressLine {
 
   /** Takes the line away from the terminal. */
   clear(): void {
-    if (this.#shell.isTerminal && Number.isFinite(this.#shownMs)) this.#shell.err("\r\u001b[K");
+    if (this.#isShown) this.#shell.err("\r\u001b[K");
+    this.#isShown = false;
+  }
+
+  /** Writes to standard output. If that is the terminal too, the line is removed first. */
+  print(text: string): void {
+    if (this.#isShown && this.#shell.isOutputTerminal !== false) this.clear();
+    this.#shell.out(text);
   }
 
   #draw(text: string): void {
+    this.#isShown = true;
     this.#shell.err(`\r\u001b[K${this.#title} ${text}`);
   }
 }

@@ -33,6 +33,8 @@ export class Session {
   readonly program: Program<Session>;
   /** Leaves the keys out of the simple form. */
   valuesOnly = false;
+  /** Keeps the password prompt out of standard output, where Go's etcdctl prints it. */
+  promptsOnStderr = false;
   /** Set by `--decode`. */
   decoder: ValueDecoder | undefined;
   readonly #inherited: readonly Flag[];
@@ -161,7 +163,7 @@ export class Session {
       }
     }
     void this.format;
-    return clusterOf(this.flags, this.shell);
+    return clusterOf(this.flags, this.shell, { promptStream: this.promptsOnStderr ? "err" : "out" });
   }
 
   #readEnvironment(): void {

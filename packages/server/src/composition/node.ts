@@ -40,4 +40,5 @@ export {
   restoreDirectory,
   restoreToJournal,
 } from "./offline/index.ts";
+export { restoreKeys } from "./offline/restore-keys.ts";
 export { type ClientDiscovery, discoverClients } from "./process/discover-clients.ts";

@@ -14,6 +14,7 @@ import {
   recoverDirectory,
   rejoinDirectory,
   restoreDirectory,
+  restoreKeys,
   restoreToJournal,
 } from "@etcd-ts/server/node";
 import type { DataFile, DataFiles } from "../../ports/index.ts";
@@ -45,6 +46,8 @@ export const nodeDataFiles: DataFiles = {
   async restore(file, restoring) {
     await restoreDirectory(file, restoring);
   },
+
+  restoreKeys,
 
   restoreToJournal: ({ scratchDir = tmpdir(), ...rest }) => restoreToJournal({ scratchDir, ...rest }),
 

@@ -1,72 +1,61 @@
 /**
- * Writes the changes of a rollback in transactions. Each key is guarded by the revision at which it was read, so a concurrent
- * write is never overwritten. The server's limits are unknown: a batch that it refuses is split, and later batches are smaller.
+ * Writes changes in transactions. Each key is guarded by the revision at which it was read, so a concurrent write is never
+ * overwritten. The server's limits are unknown: a batch that it refuses is split, and later batches are smaller.
  */
 import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
+import { guardRevision, type KeyChange, type KeyRecord } from "@etcd-ts/data";
 import { Compare, CompareTarget, DeleteRangeRequest, PutRequest, RequestOp } from "@etcd-ts/proto";
-import type { KeyChange } from "./plan-rollback.ts";
-import { isTooLarge } from "./read-keys.ts";
+import { isDenied } from "../sources/cluster-source.ts";
+import { isTooLarge } from "../sources/read-keys.ts";
 
-/** Equals the default of the server's `--max-txn-ops`. */
-const batchKeysMax = 128;
-/** Below the default of `--max-request-bytes`, 1.5 MiB. */
-const batchBytesMax = 1024 * 1024;
+/** More than the bytes that a transaction adds to a put, apart from the second copy of the key. */
+const txnOverheadBytes = 48;
 
-/** Writes changes, and records what became of each. */
-export class RollbackWriter {
-  readonly written: KeyChange[] = [];
-  /** Changes that were left out because another client changed the key after it was read. */
-  readonly conflicts: KeyChange[] = [];
-  /** Changes that were left out because the key's lease expired after it was checked. */
-  readonly expired: KeyChange[] = [];
+/** A change is left out if another client has changed the key (`conflicts`), or if its lease has expired. */
+export type WriteOutcome = "written" | "conflicts" | "expired";
+
+interface WriterOptions {
+  readonly timeoutMs: number;
+  readonly onOutcome: (change: KeyChange, outcome: WriteOutcome) => void;
+}
+
+/** Writes changes, and reports the outcome of each. */
+export class GuardedWriter {
   /** The revision of the last write; 0 before the first. */
   revision = 0;
+  /** The number of requests that have written something. */
+  transactionCount = 0;
   readonly #client: EtcdClient;
   readonly #options: { readonly timeoutMs: number };
-  #batchKeys = batchKeysMax;
+  readonly #onOutcome: WriterOptions["onOutcome"];
+  #batchKeysMax = Number.POSITIVE_INFINITY;
 
-  constructor(client: EtcdClient, options: { readonly timeoutMs: number }) {
+  constructor(client: EtcdClient, { timeoutMs, onOutcome }: WriterOptions) {
     this.#client = client;
-    this.#options = options;
+    this.#options = { timeoutMs };
+    this.#onOutcome = onOutcome;
   }
 
-  /** Writes all changes in order. Rejects at the first error that splitting a batch cannot resolve. */
-  async writeAll(changes: readonly KeyChange[], onProgress: (done: number) => void): Promise<void> {
-    for (let from = 0; from < changes.length; ) {
-      const batch = changes.slice(from, from + this.#batchKeys);
-      let bytes = 0;
-      const overflow = batch.findIndex(({ key, target }) => {
-        bytes += 2 * key.length + (target?.value.length ?? 0);
-        return bytes > batchBytesMax;
-      });
-      if (overflow >= 0) batch.length = Math.max(1, overflow);
-      await this.#write(batch);
-      from += batch.length;
-      onProgress(from);
+  /** Writes a batch, or else its halves, until the keys that cannot be written are found. Rejects at any other error. */
+  async write(batch: readonly KeyChange[]): Promise<void> {
+    const outcome = batch.length > this.#batchKeysMax ? undefined : await this.writeAtomically(batch);
+    if (outcome === "written") return;
+    if (batch.length === 1 && outcome !== undefined) {
+      return outcome === "tooLarge" ? this.#putAlone(batch[0]!) : this.#onOutcome(batch[0]!, outcome);
     }
-  }
 
-  /** Writes a batch, or else its halves, until the keys that cannot be written are found. */
-  async #write(batch: readonly KeyChange[]): Promise<void> {
-    const outcome = await this.#attempt(batch);
-    if (outcome === "written") return void this.written.push(...batch);
-    if (batch.length === 1) {
-      if (outcome === "tooLarge") await this.#putAlone(batch[0]!);
-      else this[outcome].push(batch[0]!);
-      return;
-    }
     const half = Math.ceil(batch.length / 2);
-    if (outcome === "tooLarge") this.#batchKeys = Math.min(this.#batchKeys, half);
-    await this.#write(batch.slice(0, half));
-    await this.#write(batch.slice(half));
+    if (outcome === "tooLarge") this.#batchKeysMax = half;
+    await this.write(batch.slice(0, half));
+    await this.write(batch.slice(half));
   }
 
-  async #attempt(batch: readonly KeyChange[]): Promise<"written" | "conflicts" | "expired" | "tooLarge"> {
-    const request = { compare: batch.map(guardOf), success: batch.map(operationOf) };
+  /** Writes all changes in one transaction, or none. Reports them to `onOutcome` only if they were written. */
+  async writeAtomically(batch: readonly KeyChange[]): Promise<WriteOutcome | "tooLarge"> {
     try {
-      const { succeeded, header } = await this.#client.call(services.KV.Txn, request, this.#options);
+      const { succeeded, header } = await this.#commit(batch);
       if (!succeeded) return "conflicts";
-      this.revision = header?.revision ?? 0;
+      this.#recordWrite(batch, header?.revision ?? 0);
       return "written";
     } catch (error) {
       if (error instanceof EtcdError && error.code === "leaseNotFound") return "expired";
@@ -75,20 +64,54 @@ export class RollbackWriter {
     }
   }
 
+  /** Returns true if a put of this key is certain to be too large. It sends a transaction whose guard never holds. */
+  async isOversized(record: KeyRecord): Promise<boolean> {
+    const { key } = record;
+    const target = { ...record, lease: 0n, value: record.value.subarray(key.length + txnOverheadBytes) };
+    if (target.value.length === 0) return false;
+
+    try {
+      await this.#commit([{ key, current: { ...record, modRevision: Number.MAX_SAFE_INTEGER }, target }]);
+      return false;
+    } catch (error) {
+      if (isTooLarge(error)) return true;
+      if (isDenied(error)) return false;
+      throw error;
+    }
+  }
+
+  #commit(batch: readonly KeyChange[]) {
+    const request = { compare: batch.map(guardOf), success: batch.map(operationOf) };
+    return this.#client.call(services.KV.Txn, request, this.#options);
+  }
+
   /** Writes a value that fits in a request only without a transaction around it. The guard is a read just before. */
   async #putAlone(change: KeyChange): Promise<void> {
     const { key, current, target } = change;
     const { kvs } = await this.#client.call(services.KV.Range, { key, keysOnly: true }, this.#options);
-    if (kvs[0]?.modRevision !== current?.modRevision) return void this.conflicts.push(change);
+    if (kvs[0]?.modRevision !== current?.modRevision) return this.#onOutcome(change, "conflicts");
+
     const { value, lease } = target!;
     const { header } = await this.#client.call(services.KV.Put, { key, value, lease }, this.#options);
-    this.revision = header?.revision ?? 0;
-    this.written.push(change);
+    const revision = header?.revision ?? 0;
+
+    // If another write came between the read and the put, it is put back.
+    const [replaced] = (await this.#client.call(services.KV.Range, { key, revision: revision - 1 }, this.#options)).kvs;
+    if (replaced?.modRevision === current?.modRevision) return this.#recordWrite([change], revision);
+
+    await this.#commit([{ key, current: { ...target!, modRevision: revision }, target: replaced }]);
+    this.#onOutcome(change, "conflicts");
+  }
+
+  #recordWrite(batch: readonly KeyChange[], revision: number): void {
+    this.revision = revision;
+    this.transactionCount++;
+    for (const change of batch) this.#onOutcome(change, "written");
   }
 }
 
-function guardOf({ key, current }: KeyChange): Compare {
-  return Compare.create({ key, target: CompareTarget.MOD, modRevision: current?.modRevision ?? 0 });
+function guardOf(change: KeyChange): Compare {
+  return Compare.create({ key: change.key, target: CompareTarget.MOD, modRevision: guardRevision(change) });
 }
 
 function operationOf({ key, target }: KeyChange): RequestOp {

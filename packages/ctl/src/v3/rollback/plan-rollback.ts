@@ -1,13 +1,5 @@
 /** Compares the keys of a prefix at two revisions, and lists the changes that lead from the present back to the past. */
-import type { KeyValue } from "@etcd-ts/proto";
-
-/** The change to one key. `current` or `target` is undefined where the key does not exist. */
-export interface KeyChange {
-  readonly key: Uint8Array;
-  readonly current: KeyValue | undefined;
-  /** The key as it is to be written. Its lease is 0 if it is restored without its expired lease. */
-  readonly target: KeyValue | undefined;
-}
+import { compareBytes, type KeyChange, type KeyRecord, pairKeys, type SortedRecords } from "@etcd-ts/data";
 
 /** The changes to make, and those that are left out. All are in key order. */
 export interface RollbackPlan {
@@ -22,8 +14,8 @@ export interface RollbackPlan {
 
 /** The two states to compare, each in key order, and the treatment of leases. */
 export interface RollbackSides {
-  readonly current: AsyncIterator<KeyValue, undefined>;
-  readonly target: AsyncIterator<KeyValue, undefined>;
+  readonly current: SortedRecords;
+  readonly target: SortedRecords;
   readonly toRevision: number;
   leaseExists(id: bigint): Promise<boolean>;
   /** Whether a key whose lease no longer exists is restored without a lease. */
@@ -36,7 +28,7 @@ export interface RollbackSides {
 export async function planRollback(sides: RollbackSides): Promise<RollbackPlan> {
   const plan: RollbackPlan = { changes: [], expired: [], leased: [], contradiction: undefined };
   const leases = new Map<bigint, boolean>([[0n, true]]);
-  for await (const { key, current, target } of pairsOf(sides)) {
+  for await (const { key, current, target } of pairKeys(sides.current, sides.target)) {
     const isUnchanged = current !== undefined && current.modRevision <= sides.toRevision;
     if (isUnchanged && (current.modRevision !== target?.modRevision || !isSame(current, target)))
       plan.contradiction ??= Uint8Array.from(key);
@@ -59,32 +51,12 @@ export function liveLeaseOf({ current, target }: KeyChange): bigint {
   return current?.lease || (target?.lease ?? 0n);
 }
 
-/** Merges the two states by key. */
-async function* pairsOf(sides: RollbackSides): AsyncGenerator<KeyChange> {
-  let target = (await sides.target.next()).value;
-  let current = (await sides.current.next()).value;
-  while (current !== undefined || target !== undefined) {
-    const order = current === undefined ? 1 : target === undefined ? -1 : compareBytes(current.key, target.key);
-    const { key } = order <= 0 ? current! : target!;
-    yield { key, current: order <= 0 ? current : undefined, target: order >= 0 ? target : undefined };
-    if (order <= 0) current = (await sides.current.next()).value;
-    if (order >= 0) target = (await sides.target.next()).value;
-  }
-}
-
-function isSame(left: KeyValue | undefined, right: KeyValue | undefined): boolean {
+function isSame(left: KeyRecord | undefined, right: KeyRecord | undefined): boolean {
   if (left === undefined || right === undefined) return left === right;
   return left.lease === right.lease && compareBytes(left.value, right.value) === 0;
 }
 
 /** Copies the bytes, because a decoded key-value keeps its whole page in memory. */
-function copyOf(kv: KeyValue): KeyValue {
+function copyOf(kv: KeyRecord): KeyRecord {
   return { ...kv, key: Uint8Array.from(kv.key), value: Uint8Array.from(kv.value) };
-}
-
-/** Orders keys as the server does. */
-export function compareBytes(left: Uint8Array, right: Uint8Array): number {
-  const length = Math.min(left.length, right.length);
-  for (let i = 0; i < length; i++) if (left[i] !== right[i]) return left[i]! - right[i]!;
-  return left.length - right.length;
 }

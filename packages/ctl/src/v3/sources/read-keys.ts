@@ -2,21 +2,37 @@
 import { EtcdError } from "@etcd-ts/client";
 import type { KeyValue, RangeRequest } from "@etcd-ts/proto";
 import type { ReadPage } from "../../ports/index.ts";
-import { joinBytes } from "../../text/index.ts";
+import { prefixEnd } from "../../text/index.ts";
+import { isAfter, isOpenEnd, type KeyRange, successorOf } from "./source.ts";
 
-const firstPageKeys = 16;
+/** The size of the first page, when nothing is known about the values. */
+export const firstPageKeys = 16;
 const pageKeysMax = 4_096;
 const pageBytesTarget = 4 * 1024 * 1024;
+const windowPagesMax = 8;
 
-/** Yields every key of the range in key order. Rejects with the error of a page, such as `compacted`. */
+/** A part of the range that ends where a prefix of this length ends. */
+interface Window {
+  readonly rangeEnd: Uint8Array;
+  readonly prefixLength: number;
+}
+
+/**
+ * Yields every key of the range in key order. Rejects with the error of a page, such as `compacted`.
+ *
+ * For each page, a server counts all keys up to the end of the requested range, which makes plain paging take quadratic time.
+ * So while many keys remain, requests are limited to nested windows: ever longer prefixes of the last key.
+ */
 export async function* readKeys(
   readPage: ReadPage,
-  range: Pick<RangeRequest, "key" | "rangeEnd" | "revision">,
+  range: KeyRange & Partial<Pick<RangeRequest, "revision" | "keysOnly">>,
 ): AsyncGenerator<KeyValue, undefined> {
+  const windows: Window[] = [{ rangeEnd: range.rangeEnd, prefixLength: 0 }];
   let { key } = range;
   let limit = firstPageKeys;
-  for (;;) {
-    const page = await readPage({ ...range, key, limit }).catch((error: unknown) => {
+
+  for (let window = windows.at(-1); window !== undefined; window = windows.at(-1)) {
+    const page = await readPage({ ...range, key, rangeEnd: window.rangeEnd, limit }).catch((error: unknown) => {
       if (limit > 1 && isTooLarge(error)) return undefined;
       throw error;
     });
@@ -24,13 +40,33 @@ export async function* readKeys(
       limit = Math.ceil(limit / 4);
       continue;
     }
-    yield* page.kvs;
+    for (const kv of page.kvs) yield kv;
+
     const last = page.kvs.at(-1);
-    if (!page.more || last === undefined) return;
-    key = joinBytes([last.key, Uint8Array.of(0)]);
+    if (!page.more || last === undefined) {
+      key = window.rangeEnd;
+      windows.pop();
+      continue;
+    }
+
     const pageBytes = page.kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
-    limit = Math.min(pageKeysMax, 4 * limit, Math.ceil((limit * pageBytesTarget) / pageBytes));
+    const fullLimit = Math.min(pageKeysMax, Math.ceil((limit * pageBytesTarget) / pageBytes));
+    limit = Math.min(fullLimit, 4 * limit);
+    key = successorOf(last.key);
+
+    const inner = (page.count ?? 0) > windowPagesMax * fullLimit ? narrowed(window, last.key) : undefined;
+    if (inner !== undefined) windows.push(inner);
   }
+}
+
+/** Returns the window of the shortest prefix of `key` that ends before `outer` does. */
+function narrowed(outer: Window, key: Uint8Array): Window | undefined {
+  for (let prefixLength = outer.prefixLength + 1; prefixLength < key.length; prefixLength++) {
+    const rangeEnd = prefixEnd(key.subarray(0, prefixLength));
+    if (!isOpenEnd(rangeEnd) && !isAfter(rangeEnd, { key, rangeEnd: outer.rangeEnd }))
+      return { rangeEnd, prefixLength };
+  }
+  return undefined;
 }
 
 /** Returns whether a request or its response exceeded a size limit of the server, a proxy or the client. */

@@ -1,0 +1,69 @@
+/** Opens a file or a pipe so that it can be read several times, with the same content each time. */
+import { createHash, randomUUID } from "node:crypto";
+import { fstatSync, readSync } from "node:fs";
+import { type FileHandle, open, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { InputFile } from "../ports/index.ts";
+
+/** A shorter read takes less time than passing it to the thread pool. */
+const asyncReadBytesMin = 16 * 1024;
+
+/** Opens a path, or `stdin` for `-`. A read rejects if the file has been modified since. */
+export async function openInputFile(path: string, stdin: AsyncIterable<Uint8Array>): Promise<InputFile> {
+  const handle = path === "-" ? await spool(stdin) : await openSeekable(path);
+  const { size, mtimeMs } = await handle.stat();
+
+  return {
+    sizeBytes: async () => size,
+    close: () => handle.close(),
+
+    async read(into, position) {
+      const count =
+        into.length < asyncReadBytesMin
+          ? readSync(handle.fd, into, 0, into.length, position)
+          : (await handle.read(into, 0, into.length, position)).bytesRead;
+
+      const now = fstatSync(handle.fd);
+      if (now.size !== size || now.mtimeMs !== mtimeMs) throw new Error(`${path} was modified while it was being read`);
+      return count;
+    },
+
+    async sha256(sizeBytes) {
+      const hash = createHash("sha256");
+      const stream = handle.createReadStream({ start: 0, end: sizeBytes - 1, autoClose: false });
+      for await (const chunk of stream) hash.update(chunk);
+      return hash.digest();
+    },
+  };
+}
+
+async function openSeekable(path: string): Promise<FileHandle> {
+  const handle = await open(path, "r");
+  const stats = await handle.stat();
+  if (stats.isFile()) return handle;
+
+  try {
+    if (stats.isDirectory()) throw new Error(`${path} is a folder; for a backup, pass ${pathToFileURL(path).href}`);
+    if (stats.isCharacterDevice()) throw new Error(`${path} is a device; pass a file, or - for standard input`);
+    return await spool(handle.createReadStream());
+  } finally {
+    await handle.close();
+  }
+}
+
+/** Copies a stream to a private temporary file. It is unlinked first, so that even a crash leaves no data behind. */
+async function spool(chunks: AsyncIterable<Uint8Array>): Promise<FileHandle> {
+  const path = join(tmpdir(), `etcdctl-${randomUUID()}`);
+  const handle = await open(path, "wx+", 0o600);
+
+  try {
+    await rm(path);
+    await writeFile(handle, chunks);
+    return handle;
+  } catch (error) {
+    await handle.close();
+    throw error;
+  }
+}

@@ -1,0 +1,44 @@
+/** The checks and the error handling that `ls`, `export`, `import` and `diff` share. */
+import type { Command } from "../../cli/index.ts";
+import { ExitError, exitCodes } from "../../ports/index.ts";
+import { bytesOf } from "../../text/index.ts";
+import { helpTitles } from "../help-titles.ts";
+import type { Session } from "../session.ts";
+import { isDenied } from "../sources/cluster-source.ts";
+
+/** Completes the description of a command. If it has a `usageExitCode`, every failure exits with that code. */
+export function dataCommand(command: Command<Session> & { run(session: Session): Promise<void> }): Command<Session> {
+  return {
+    ...command,
+    isWhole: true,
+    group: helpTitles.keys,
+    async run(session) {
+      try {
+        const { format } = session;
+        if (format !== "simple" && format !== "json") {
+          throw new ExitError(exitCodes.badFeature, `${format} not supported as output format`);
+        }
+        await command.run(session);
+      } catch (error) {
+        // An exit without a message is a result, not a failure.
+        if (error instanceof ExitError && error.message === "") throw error;
+
+        const { exitCode, message } = session.failure(error);
+        const advice = isDenied(error) ? ": limit the command to a prefix that your roles cover" : "";
+        throw new ExitError(command.usageExitCode ?? exitCode, message + advice);
+      }
+    },
+  };
+}
+
+/** Returns the only argument as a prefix, which is empty by default. */
+export function prefixArgument({ args }: Session, command: string): Uint8Array {
+  if (args.length > 1)
+    throw new ExitError(exitCodes.badArgs, `${command} command takes at most one argument as prefix`);
+  return bytesOf(args[0] ?? "");
+}
+
+/** Returns a count with its unit, as in `1 key` or `2 keys`. */
+export function countedKeys(count: number): string {
+  return count === 1 ? "1 key" : `${count} keys`;
+}

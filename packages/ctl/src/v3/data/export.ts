@@ -1,0 +1,108 @@
+/** `etcdctl export`: streams the keys of one revision as JSON Lines. */
+import { hasPrefix, type KeyRecord, writeExport } from "@etcd-ts/data";
+import type { Command } from "../../cli/index.ts";
+import { ExitError, exitCodes, type Shell } from "../../ports/index.ts";
+import { bytesOf, fileErrorText } from "../../text/index.ts";
+import { numberFlag, textFlag } from "../flag.ts";
+import { ProgressLine } from "../progress-line.ts";
+import type { Session } from "../session.ts";
+import { sourceOfFlags, withSource } from "../sources/open-source.ts";
+import { readWithTtls } from "../sources/record-groups.ts";
+import { prefixRange, type Source } from "../sources/source.ts";
+import { fromFlags, sourceHelp } from "../sources/source-name.ts";
+import { countedKeys, dataCommand, prefixArgument } from "./data-command.ts";
+
+/** Describes `etcdctl export` and runs it. */
+export const exportCommand: Command<Session> = dataCommand({
+  use: "export [options] [prefix]",
+  short: "Writes keys and values as JSON Lines",
+  long: `Writes the keys of a prefix at one revision as sorted JSON Lines, for "etcdctl import", "etcdctl diff", git and jq.
+Text stays text, and other bytes become Base64. Users, roles, history and v2 keys are not included.
+
+This is not "etcdutl export", which converts the data directory of a stopped member for Go etcd.
+
+${sourceHelp}`,
+  flags: [
+    { ...textFlag("output", "Write to this file, which only you can read, instead of standard output"), short: "o" },
+    numberFlag("rev", "Revision to export (default: the latest)"),
+    ...fromFlags,
+  ],
+  async run(session) {
+    const prefix = prefixArgument(session, "export");
+    const path = outputPath(session);
+    const choice = { ...sourceOfFlags(session), readableKey: prefix };
+    await withSource(session, choice, (source) => exportSource(session.shell, { source, prefix, path }));
+  },
+});
+
+/** Returns undefined for standard output. */
+function outputPath({ flags }: Session): string | undefined {
+  const path = flags.text("output");
+  if (!flags.isSet("output") || path === "-" || path === "/dev/stdout") return undefined;
+
+  // The rename at the end would replace a device.
+  if (path === "" || /^\/dev\/(fd\/)?[^/]+$/.test(path)) {
+    throw new ExitError(exitCodes.badArgs, "--output needs the path of a regular file; omit it for standard output");
+  }
+  return path;
+}
+
+async function exportSource(
+  shell: Shell,
+  { source, prefix, path }: { source: Source; prefix: Uint8Array; path: string | undefined },
+): Promise<void> {
+  const range = prefixRange(prefix);
+  const progress = new ProgressLine(shell, { title: "Exporting" });
+  const total = shell.isTerminal ? await source.count?.(range) : undefined;
+  let done = 0;
+
+  async function* records(): AsyncGenerator<KeyRecord> {
+    for await (const record of readWithTtls(source, range)) {
+      progress.update({ done: ++done, total });
+      yield record;
+    }
+  }
+
+  const pieces = writeExport({ prefix: coveredPrefix(source, prefix), revision: source.revision }, records());
+  try {
+    if (path !== undefined) await saveFile(shell, { path, pieces });
+    else for await (const piece of pieces) progress.print(piece);
+  } finally {
+    progress.clear();
+  }
+
+  if (path !== undefined) shell.out(`Exported ${countedKeys(done)} at revision ${source.revision} to ${path}\n`);
+  else if (done === 0) shell.err("Warning: no key has this prefix; to write to a file, use --output\n");
+}
+
+/** Returns the prefix of which the export has every key. It never claims more than a file that it is made from. */
+function coveredPrefix({ file }: Source, prefix: Uint8Array): Uint8Array | undefined {
+  if (file === undefined) return prefix;
+
+  const covered = file.header?.prefix;
+  if (covered === undefined) return undefined;
+  if (hasPrefix(prefix, covered)) return prefix;
+  if (hasPrefix(covered, prefix)) return covered;
+  throw new ExitError(exitCodes.error, "the file is an export of a different prefix");
+}
+
+/** Renames the file into place at the end, so that a failure leaves an earlier export intact. */
+async function saveFile(
+  shell: Shell,
+  { path, pieces }: { path: string; pieces: AsyncIterable<string> },
+): Promise<void> {
+  const partPath = `${path}.part`;
+  const file = await shell.createFile(partPath).catch((error: Error) => {
+    throw new ExitError(exitCodes.error, fileErrorText(error));
+  });
+
+  try {
+    for await (const piece of pieces) await file.write(bytesOf(piece));
+    await file.finish();
+    await shell.rename(partPath, path);
+  } catch (error) {
+    await file.close().catch(() => {});
+    await shell.removeFile(partPath);
+    throw error;
+  }
+}

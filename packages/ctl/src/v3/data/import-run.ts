@@ -1,0 +1,176 @@
+/** Plans, writes and reports an import one batch at a time, so that memory use does not grow with the number of keys. */
+import { type EtcdClient, services } from "@etcd-ts/client";
+import {
+  actionOf,
+  batchChanges,
+  type ChangeBatch,
+  hasPrefix,
+  type ImportPolicy,
+  type KeyChange,
+  type KeyFile,
+  planImport,
+} from "@etcd-ts/data";
+import { ExitError, exitCodes } from "../../ports/index.ts";
+import { goQuote } from "../../text/index.ts";
+import { ProgressLine } from "../progress-line.ts";
+import type { Session } from "../session.ts";
+import { changeJson, changeLines, skipJson, skipLine } from "./change-view.ts";
+import { countedKeys } from "./data-command.ts";
+import { GuardedWriter, type WriteOutcome } from "./guarded-writer.ts";
+
+interface ImportParts {
+  readonly client: EtcdClient;
+  readonly policy: ImportPolicy;
+  readonly prefix: Uint8Array;
+  readonly file: KeyFile | undefined;
+}
+
+const failureReasons = {
+  conflicts: "another client changed it meanwhile",
+  expired: "its lease expired meanwhile",
+} as const;
+
+/** One run of `etcdctl import`, from the first comparison to the summary. */
+export class ImportRun {
+  readonly #session: Session;
+  readonly #parts: ImportParts;
+  readonly #isDryRun: boolean;
+  readonly #isJson: boolean;
+  readonly #progress: ProgressLine;
+  readonly #writer: GuardedWriter;
+  readonly #counts = { create: 0, update: 0, delete: 0, unchanged: 0, leased: 0, conflicts: 0, expired: 0 };
+  /** The new lease for each lease of the source. */
+  readonly #grantedLeases = new Map<bigint, bigint>();
+  #batchCount = 0;
+
+  constructor(session: Session, parts: ImportParts) {
+    this.#session = session;
+    this.#parts = parts;
+    this.#isDryRun = session.flags.isOn("dry-run");
+    this.#isJson = session.format === "json";
+    this.#progress = new ProgressLine(session.shell, { title: this.#isDryRun ? "Comparing" : "Importing" });
+    this.#writer = new GuardedWriter(parts.client, {
+      timeoutMs: session.timeoutMs,
+      onOutcome: (change, outcome) => this.#record(change, outcome),
+    });
+  }
+
+  /** Imports the pairs of the cluster's and the source's keys. Ends the program if a planned change was not made. */
+  async apply(pairs: AsyncIterable<KeyChange>): Promise<void> {
+    const counts = this.#counts;
+    try {
+      for await (const batch of batchChanges(this.#plan(pairs))) await this.#write(batch);
+    } catch (error) {
+      if (this.#writer.transactionCount === 0) throw error;
+
+      const { exitCode, message } = this.#session.failure(error);
+      const written = countedKeys(counts.create + counts.update + counts.delete);
+      throw new ExitError(exitCode, `${message}: the import stopped after ${written}; run it again to finish it`);
+    } finally {
+      this.#progress.clear();
+    }
+
+    const { shell, flags } = this.#session;
+    shell.out(`${this.#summary()}\n`);
+    if (counts.leased > 0 && !flags.isSet("leased")) {
+      shell.err("Warning: leased keys were skipped; to write them, pass --leased=ttl or --leased=permanent\n");
+    }
+    if (counts.conflicts > 0) throw conflictError(`${countedKeys(counts.conflicts)} changed during the import`);
+  }
+
+  async *#plan(pairs: AsyncIterable<KeyChange>): AsyncGenerator<KeyChange> {
+    const { policy, prefix, file } = this.#parts;
+    const total = prefix.length === 0 ? file?.keyCount : undefined;
+    let done = 0;
+
+    for await (const pair of pairs) {
+      this.#progress.update({ done: ++done, total });
+      const step = planImport(pair, policy);
+      if (step.kind === "unchanged") this.#counts.unchanged++;
+      if (step.kind === "skip") {
+        this.#counts.leased++;
+        this.#printSkipped(pair, step.reason);
+      }
+      if (step.kind !== "write") continue;
+
+      let { change } = step;
+      if (this.#isDryRun) this.#progress.print(this.#isJson ? changeJson(change) : changeLines(change));
+      else if (step.grantTtl !== undefined) change = await this.#withNewLease(change, step.grantTtl);
+      yield withoutPage(change);
+    }
+  }
+
+  async #withNewLease(change: KeyChange, ttl: number): Promise<KeyChange> {
+    const target = change.target!;
+    let lease = this.#grantedLeases.get(target.lease);
+    if (lease === undefined) {
+      lease = (await this.#session.call(services.Lease.LeaseGrant, { ttl })).id;
+      this.#grantedLeases.set(target.lease, lease);
+    }
+    return { ...change, target: { ...target, lease } };
+  }
+
+  async #write({ changes, isOnly }: ChangeBatch): Promise<void> {
+    this.#batchCount++;
+    if (this.#isDryRun) {
+      for (const change of changes) this.#record(change, "written");
+      return;
+    }
+
+    const outcome = isOnly ? await this.#writer.writeAtomically(changes) : "tooLarge";
+    if (outcome === "written") return;
+    if (outcome !== "tooLarge")
+      throw conflictError("nothing was imported, because a key or its lease changed meanwhile");
+
+    if (this.#batchCount === 1) await this.#requireLargestFits();
+    await this.#writer.write(changes);
+  }
+
+  /** Finds an oversized value before the first write, instead of halfway. */
+  async #requireLargestFits(): Promise<void> {
+    const largest = this.#parts.file?.largest;
+    if (largest === undefined || !hasPrefix(largest.key, this.#parts.prefix)) return;
+    if (!(await this.#writer.isOversized(largest))) return;
+
+    const problem = `line ${largest.line}: the value of ${goQuote(largest.key)} has ${largest.value.length} bytes`;
+    throw new ExitError(exitCodes.error, `${problem}, above the server's --max-request-bytes; nothing was imported`);
+  }
+
+  #record(change: KeyChange, outcome: WriteOutcome): void {
+    this.#counts[outcome === "written" ? actionOf(change) : outcome]++;
+    if (outcome !== "written") this.#printSkipped(change, failureReasons[outcome]);
+  }
+
+  #printSkipped({ key }: KeyChange, reason: string): void {
+    this.#progress.print(this.#isJson ? skipJson(key, reason) : skipLine(key, reason));
+  }
+
+  #summary(): string {
+    const { create: created, update: updated, delete: deleted, unchanged, leased, conflicts, expired } = this.#counts;
+    const counts = { created, updated, deleted, unchanged, skipped: leased + conflicts + expired };
+    const { revision, transactionCount } = this.#writer;
+    const transactions = this.#isDryRun ? this.#batchCount : transactionCount;
+    const atomic = transactions <= 1 && conflicts + expired === 0;
+    if (this.#isJson) return JSON.stringify({ dry_run: this.#isDryRun, ...counts, atomic, transactions, revision });
+
+    const tally = Object.entries(counts)
+      .map(([name, count]) => `${count} ${name}`)
+      .join(", ");
+    const manner = atomic ? "atomically" : `in ${transactions} transactions, not atomically`;
+    if (transactions === 0) return `Nothing to import: ${tally}.`;
+    if (this.#isDryRun) return `Dry run, nothing was changed. It would import ${manner}: ${tally}.`;
+    return `Imported ${manner}, ${atomic ? "at" : "up to"} revision ${revision}: ${tally}.`;
+  }
+}
+
+function conflictError(problem: string): ExitError {
+  return new ExitError(exitCodes.error, `${problem}; check the difference with --dry-run, and run the import again`);
+}
+
+/** Drops the references to the response that the current key came in, which a waiting batch would keep in memory. */
+function withoutPage(change: KeyChange): KeyChange {
+  if (change.current === undefined) return change;
+
+  const key = change.target?.key ?? new Uint8Array(change.key);
+  return { ...change, key, current: { ...change.current, key, value: new Uint8Array() } };
+}

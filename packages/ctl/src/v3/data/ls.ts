@@ -1,0 +1,109 @@
+/** `etcdctl ls`: lists one level of keys, as if a separator in their names made folders. */
+import { binaryText, bytesMember, compareBytes, hasPrefix } from "@etcd-ts/data";
+import type { Command } from "../../cli/index.ts";
+import { ExitError, exitCodes } from "../../ports/index.ts";
+import { bytesOf, joinBytes, terminalText } from "../../text/index.ts";
+import { numberFlag, textFlag } from "../flag.ts";
+import type { Session } from "../session.ts";
+import { sourceOfFlags, withSource } from "../sources/open-source.ts";
+import { firstPageKeys } from "../sources/read-keys.ts";
+import { isAfter, isOpenEnd, type KeyRange, prefixRange, type Source } from "../sources/source.ts";
+import { fromFlags, sourceHelp } from "../sources/source-name.ts";
+import { countedKeys, dataCommand, prefixArgument } from "./data-command.ts";
+
+interface Level {
+  readonly prefix: Uint8Array;
+  readonly separator: Uint8Array;
+}
+
+/** A key, or a folder with the number of keys below it at any depth. */
+interface LevelEntry {
+  readonly name: Uint8Array;
+  readonly keyCount?: number;
+}
+
+/** Describes `etcdctl ls` and runs it. */
+export const lsCommand: Command<Session> = dataCommand({
+  use: "ls [options] [prefix]",
+  short: "Lists one level of keys, with the number of keys in each folder",
+  long: `Lists the keys and folders directly below a prefix. The server counts the keys of a folder without sending them.
+If the prefix matches nothing but the folder of that name, that folder is listed.
+
+${sourceHelp}`,
+  flags: [
+    textFlag("separator", "Text that ends the name of a folder", { preset: "/" }),
+    numberFlag("rev", "Revision to list (default: the latest)"),
+    ...fromFlags,
+  ],
+  async run(session) {
+    const prefix = prefixArgument(session, "ls");
+    const separator = bytesOf(session.flags.text("separator"));
+    if (separator.length === 0) throw new ExitError(exitCodes.badArgs, "--separator must not be empty");
+
+    const format = session.format === "json" ? entryJson : entryText;
+    const choice = { ...sourceOfFlags(session), readableKey: prefix, followsLatest: true };
+    await withSource(session, choice, async (source) => {
+      for await (const entry of listFolder(source, { prefix, separator })) session.shell.out(`${format(entry)}\n`);
+    });
+  },
+});
+
+function entryText({ name, keyCount }: LevelEntry): string {
+  return keyCount === undefined ? terminalText(name) : `${terminalText(name)}\t${countedKeys(keyCount)}`;
+}
+
+function entryJson({ name, keyCount }: LevelEntry): string {
+  return keyCount === undefined
+    ? `{${bytesMember("key", name)}}`
+    : `{${bytesMember("prefix", name)},"keys":${keyCount}}`;
+}
+
+/** Yields one level in key order. If `/app` matches only the folder `/app/`, it yields the level of that folder. */
+export async function* listFolder(source: Source, { prefix, separator }: Level): AsyncGenerator<LevelEntry> {
+  const entries = listLevel(source, { prefix, separator });
+  const first = (await entries.next()).value;
+  const second = (await entries.next()).value;
+  if (first === undefined) return;
+
+  const isOwnFolder = compareBytes(first.name, joinBytes([prefix, separator])) === 0;
+  if (isOwnFolder && second === undefined) return yield* listLevel(source, { prefix: first.name, separator });
+
+  yield first;
+  if (second !== undefined) yield second;
+  yield* entries;
+}
+
+async function* listLevel(source: Source, level: Level): AsyncGenerator<LevelEntry, undefined> {
+  let range: KeyRange | undefined = prefixRange(level.prefix);
+  while (range !== undefined) range = yield* listUntilLargeFolder(source, { ...level, range });
+}
+
+/** Counts small folders from their keys. At a large one, it has the source count it, and returns the range after it. */
+async function* listUntilLargeFolder(
+  source: Source,
+  { prefix, separator, range }: Level & { readonly range: KeyRange },
+): AsyncGenerator<LevelEntry, KeyRange | undefined> {
+  const separatorText = binaryText(separator);
+  let folder: { name: Uint8Array; keyCount: number } | undefined;
+
+  for await (const { key } of source.read(range, { keysOnly: true })) {
+    if (folder === undefined || !hasPrefix(key, folder.name)) {
+      if (folder !== undefined) yield folder;
+      const at = binaryText(key).indexOf(separatorText, prefix.length);
+      folder = at < 0 ? undefined : { name: key.subarray(0, at + separator.length), keyCount: 0 };
+    }
+
+    if (folder === undefined) {
+      yield { name: key };
+    } else if (++folder.keyCount === firstPageKeys && source.count !== undefined) {
+      const skipped = prefixRange(folder.name);
+      yield { name: folder.name, keyCount: await source.count(skipped) };
+
+      const next = skipped.rangeEnd;
+      return isOpenEnd(next) || isAfter(next, range) ? undefined : { ...range, key: next };
+    }
+  }
+
+  if (folder !== undefined) yield folder;
+  return undefined;
+}

@@ -1,0 +1,71 @@
+/**
+ * Reads kine, which emulates the part of etcd's API that Kubernetes uses. Its ranges need an upper bound, and older releases
+ * list only whole folders and reject `keysOnly`. It has no versions, and the ID of a lease is its TTL.
+ * Source: pkg/server of k3s-io/kine 0.13 and 0.17.
+ */
+import { compareBytes, type KeyRecord } from "@etcd-ts/data";
+import type { KeyValue } from "@etcd-ts/proto";
+import type { ReadPage } from "../../ports/index.ts";
+import { bytesOf, textOf } from "../../text/index.ts";
+import { isInRange, isOpenEnd, type KeyRange, prefixRange, type Source, successorOf } from "./source.ts";
+
+/** The page size of kube-apiserver's clients. */
+const pageKeys = 500;
+const slash = 0x2f;
+
+/** Returns the source for a kine server, without its bookkeeping keys. */
+export function kineSource(readPage: ReadPage, revision: number): Source {
+  return {
+    revision,
+    async *read(range) {
+      for (const listed of listableRanges(range)) {
+        for await (const kv of readListed((request) => readPage({ ...request, revision }), listed)) {
+          if (isInRange(kv.key, range) && !isBookkeeping(kv)) yield recordOf(kv);
+        }
+      }
+    },
+  };
+}
+
+/** Returns ranges that every release can list, and that together cover `range`. */
+function listableRanges({ key, rangeEnd }: KeyRange): KeyRange[] {
+  const folder = key.subarray(0, key.lastIndexOf(slash) + 1);
+  const enclosing = prefixRange(folder);
+  if (folder.length > 0 && !isOpenEnd(rangeEnd) && compareBytes(rangeEnd, enclosing.rangeEnd) <= 0) return [enclosing];
+
+  // The bounds are valid text, which SQL databases require. Older releases find keys only in the second range.
+  const between = (from: string, to: string) => ({ key: bytesOf(from), rangeEnd: bytesOf(to) });
+  return [between("\u0001", "/"), between("/", "0"), between("0", "\u{10ffff}")];
+}
+
+/** Pages through a range. Kine only approximates the start of a page in SQL, so the result is checked against its count. */
+async function* readListed(readPage: ReadPage, range: KeyRange): AsyncGenerator<KeyValue> {
+  let page = await readPage({ ...range, limit: pageKeys });
+  const expectedCount = page.count ?? 0;
+  let { kvs } = page;
+  let count = 0;
+
+  while (kvs.length > 0) {
+    yield* kvs;
+    count += kvs.length;
+    if (!page.more) break;
+
+    const last = kvs.at(-1)!;
+    page = await readPage({ ...range, key: successorOf(last.key), limit: pageKeys });
+    kvs = page.kvs.filter(({ modRevision }) => modRevision !== last.modRevision);
+  }
+
+  if (count < expectedCount) throw new Error(`kine counted ${expectedCount} keys, but listed only ${count}`);
+}
+
+function isBookkeeping({ key, value }: KeyValue): boolean {
+  const name = textOf(key);
+  if (name === "/registry/health") return textOf(value) === '{"health":"true"}';
+  return name === "compact_rev_key" || name === "compact_rev_key_apiserver";
+}
+
+function recordOf(kv: KeyValue): KeyRecord {
+  const createRevision = kv.createRevision || kv.modRevision;
+  const leastVersion = createRevision === kv.modRevision ? 1 : 2;
+  return { ...kv, createRevision, version: kv.version || leastVersion, ttl: Number(kv.lease) || undefined };
+}

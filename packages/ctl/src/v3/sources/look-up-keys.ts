@@ -1,0 +1,45 @@
+/** Finds given keys in a source, without reading or needing permission for the keys between them. */
+import { type KeyChange, type KeyRecord, pairKeys } from "@etcd-ts/data";
+import { isDenied } from "./cluster-source.ts";
+import { groupsOf } from "./record-groups.ts";
+import { prefixRange, type Source, successorOf } from "./source.ts";
+
+const groupKeysMax = 1_024;
+/** A span is read whole if it has at most this many keys for each one that is wanted. */
+const readRatioMax = 4;
+
+/** Yields each of the sorted `targets`, with the key that the source has in its place as `current`. */
+export async function* lookUpKeys(source: Source, targets: AsyncIterable<KeyRecord>): AsyncGenerator<KeyChange> {
+  if (source.count === undefined) {
+    for await (const pair of pairKeys(source.read(prefixRange(new Uint8Array())), targets)) if (pair.target) yield pair;
+    return;
+  }
+
+  for await (const group of groupsOf(targets, groupKeysMax)) {
+    for await (const pair of pairKeys(readAround(source, group), group)) if (pair.target) yield pair;
+  }
+}
+
+/** Reads the span of a group, or else the spans of its halves. */
+async function* readAround(source: Source, group: readonly KeyRecord[]): AsyncGenerator<KeyRecord> {
+  const { key } = group[0]!;
+  if (group.length === 1) return yield* source.read({ key, rangeEnd: new Uint8Array() });
+
+  const span = { key, rangeEnd: successorOf(group.at(-1)!.key) };
+  const count = await source.count?.(span).catch((error: unknown) => {
+    if (isDenied(error)) return undefined;
+    throw error;
+  });
+  if (count === 0) return;
+  if (count !== undefined && count <= readRatioMax * group.length) return yield* source.read(span);
+
+  const half = Math.ceil(group.length / 2);
+  yield* readAround(source, group.slice(0, half));
+  yield* readAround(source, group.slice(half));
+}
+
+/** Returns the first key that a source has with a prefix, or undefined if there is none. */
+export async function firstKeyOf(source: Source, prefix: Uint8Array): Promise<Uint8Array | undefined> {
+  for await (const { key } of source.read(prefixRange(prefix), { keysOnly: true })) return key;
+  return undefined;
+}

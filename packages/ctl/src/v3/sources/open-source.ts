@@ -1,0 +1,130 @@
+/** Opens any kind of source by its name. */
+import { keyFileFormats } from "@etcd-ts/data";
+import { type ArchiveReading, ExitError, exitCodes, type InputFile } from "../../ports/index.ts";
+import { fileErrorText } from "../../text/index.ts";
+import { ProgressLine } from "../progress-line.ts";
+import type { Session } from "../session.ts";
+import { type ClusterChoice, openCluster } from "./cluster-source.ts";
+import { fileSource, readKeyFile } from "./file-source.ts";
+import { readKeys } from "./read-keys.ts";
+import { isSnapshot, openSnapshot } from "./snapshot-source.ts";
+import type { Source } from "./source.ts";
+import { parseSourceName, type SourceName, sourceFlags } from "./source-name.ts";
+
+/** A source's name, and the options that only one kind of source uses. */
+export interface SourceChoice extends SourceName, Pick<ClusterChoice, "readableKey" | "followsLatest"> {
+  /** If set, a backup must hold this cluster's history. */
+  readonly cluster?: ArchiveReading["cluster"];
+}
+
+type Use<Result> = (source: Source) => Promise<Result>;
+
+/** Returns the source that `--from` and a flag for the revision select: by default the cluster as it is now. */
+export function sourceOfFlags({ flags }: Session, revisionFlag = "rev"): SourceName {
+  const refuse = (message: string) => new ExitError(exitCodes.badArgs, message);
+  const stray = sourceFlags.find(({ name }) => flags.isSet(name));
+  if (stray !== undefined && !flags.isSet("from")) throw refuse(`--${stray.name} needs --from`);
+
+  const name = parseSourceName(flags.isSet("from") ? flags.text("from") : "@now");
+  const revision = flags.number(revisionFlag);
+  if (revision < 0) throw refuse(`--${revisionFlag} must not be negative`);
+  if (revision === 0) return name;
+
+  if ((name.revision ?? name.timeMs) !== undefined)
+    throw refuse(`use either --${revisionFlag} or @ in --from, not both`);
+  return { ...name, revision };
+}
+
+/** Opens and validates a source, and closes it when `use` has finished. */
+export async function withSource<Result>(session: Session, choice: SourceChoice, use: Use<Result>): Promise<Result> {
+  switch (choice.kind) {
+    case "cluster":
+      return use(await openCluster(session, { ...choice, endpoint: choice.location || undefined }));
+    case "backup":
+      return withBackup(session, choice, use);
+    case "file":
+      return withFile(session, choice, use);
+  }
+}
+
+function withBackup<Result>({ shell, flags }: Session, choice: SourceChoice, use: Use<Result>): Promise<Result> {
+  const progress = new ProgressLine(shell, { title: "Reading the backup" });
+  const reading: ArchiveReading = {
+    url: choice.location,
+    keyFile: flags.text("backup-key-file") || undefined,
+    timeline: flags.text("timeline") || undefined,
+    toRevision: choice.revision,
+    toTimeMs: choice.timeMs,
+    cluster: choice.cluster,
+    onProgress: (state) => progress.update(state),
+    warn(message) {
+      progress.clear();
+      shell.err(`Warning: ${message}\n`);
+    },
+  };
+
+  const result = shell.readArchive(reading, (readPage, point) => {
+    progress.clear();
+    const revision = choice.revision ?? point?.revision ?? 0;
+    return use({
+      revision,
+      read: (range, options) => readKeys(readPage, { ...range, ...options, revision }),
+      ttlOf: async (lease) => point?.ttlOf(lease),
+    });
+  });
+  return result.finally(() => progress.clear());
+}
+
+async function withFile<Result>(session: Session, name: SourceName, use: Use<Result>): Promise<Result> {
+  const { shell } = session;
+  const label = name.location === "-" ? "standard input" : name.location;
+  const input = await shell.openInput?.(name.location).catch((error: Error) => {
+    throw new ExitError(exitCodes.error, fileErrorText(error));
+  });
+  if (input === undefined) throw new ExitError(exitCodes.badFeature, `cannot read ${label}: the shell lacks openInput`);
+
+  const progress = new ProgressLine(shell, { title: "Checking", isBytes: true });
+  const total = await input.sizeBytes();
+  let isChecking = true;
+  const read: InputFile["read"] = (into, position) => {
+    if (isChecking) progress.update({ done: position, total });
+    return input.read(into, position);
+  };
+
+  try {
+    const warnings: string[] = [];
+    const source = await openFile(session, { name, input: { ...input, read }, warnings })
+      .catch((error: Error) => {
+        throw error instanceof ExitError ? error : new ExitError(exitCodes.error, `${label}: ${error.message}`);
+      })
+      .finally(() => progress.clear());
+
+    isChecking = false;
+    for (const warning of warnings) shell.err(`Warning: ${label}: ${warning}\n`);
+    return await use(source);
+  } finally {
+    await input.close();
+  }
+}
+
+async function openFile(
+  { flags }: Session,
+  { name, input, warnings }: { name: SourceName; input: InputFile; warnings: string[] },
+): Promise<Source> {
+  const { location, revision } = name;
+  if (await isSnapshot(input)) return openSnapshot(input, { revision, warn: (message) => warnings.push(message) });
+
+  const format = keyFileFormats.find((known) => known === flags.text("format"));
+  if (format === undefined && flags.isSet("format")) {
+    throw new ExitError(exitCodes.badArgs, `--format must be one of ${keyFileFormats.join(", ")}`);
+  }
+
+  const file = await readKeyFile(input, { name: location, format });
+  warnings.push(...file.warnings);
+
+  const source = fileSource(file);
+  if (revision === undefined || revision === source.revision) return source;
+  throw new Error(
+    source.revision === 0 ? "the file has no revision" : `the export has only revision ${source.revision}`,
+  );
+}

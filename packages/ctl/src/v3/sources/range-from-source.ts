@@ -1,0 +1,55 @@
+/** Serves the request of `get --from` as a server would. */
+import { compareBytes, type KeyRecord } from "@etcd-ts/data";
+import { KeyValue, RangeRequest, RangeResponse, ResponseHeader, SortOrder, SortTarget } from "@etcd-ts/proto";
+import type { Session } from "../session.ts";
+import { sourceOfFlags, withSource } from "./open-source.ts";
+import type { Source } from "./source.ts";
+import { fromFlags } from "./source-name.ts";
+
+const orders: Readonly<Record<number, (left: KeyRecord, right: KeyRecord) => number>> = {
+  [SortTarget.KEY]: (left, right) => compareBytes(left.key, right.key),
+  [SortTarget.VALUE]: (left, right) => compareBytes(left.value, right.value),
+  [SortTarget.VERSION]: (left, right) => left.version - right.version,
+  [SortTarget.CREATE]: (left, right) => left.createRevision - right.createRevision,
+  [SortTarget.MOD]: (left, right) => left.modRevision - right.modRevision,
+};
+
+/** Returns the response of the source that the flags name, or undefined if they name none. */
+export async function rangeFromSource(
+  session: Session,
+  fields: Partial<RangeRequest>,
+): Promise<RangeResponse | undefined> {
+  if (!fromFlags.some(({ name }) => session.flags.isSet(name))) return undefined;
+
+  const request = RangeRequest.create(fields);
+  const choice = { ...sourceOfFlags(session), readableKey: request.key };
+  return withSource(session, choice, (source) => serve(source, request)).catch((error: unknown) => {
+    throw session.failure(error);
+  });
+}
+
+async function serve(source: Source, request: RangeRequest): Promise<RangeResponse> {
+  const { key, rangeEnd, sortTarget, keysOnly, countOnly } = request;
+  const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
+  const direction = request.sortOrder === SortOrder.DESCEND ? -1 : 1;
+  const isInOrder = sortTarget === SortTarget.KEY && direction === 1;
+
+  const matches: KeyRecord[] = [];
+  let count = 0;
+  for await (const record of source.read({ key, rangeEnd })) {
+    count++;
+    const isFull = countOnly || (isInOrder && matches.length > limit);
+    if (!isFull && passesFilters(record, request)) matches.push(record);
+  }
+
+  if (!isInOrder) matches.sort((left, right) => direction * orders[sortTarget]!(left, right));
+  const kvs = matches.slice(0, limit).map((kv) => KeyValue.create(keysOnly ? { ...kv, value: new Uint8Array() } : kv));
+  const header = ResponseHeader.create({ revision: source.revision });
+  return RangeResponse.create({ header, kvs, count, more: matches.length > limit });
+}
+
+function passesFilters({ createRevision, modRevision }: KeyRecord, request: RangeRequest): boolean {
+  if (createRevision < request.minCreateRevision || modRevision < request.minModRevision) return false;
+  if (request.maxCreateRevision > 0 && createRevision > request.maxCreateRevision) return false;
+  return request.maxModRevision === 0 || modRevision <= request.maxModRevision;
+}

@@ -1,0 +1,116 @@
+/** Paged reads against models of etcd and of kine. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { compareBytes, type KeyRecord } from "@etcd-ts/data";
+import { KeyValue } from "@etcd-ts/proto";
+import fc from "fast-check";
+import type { ReadPage } from "../../ports/index.ts";
+import { bytesOf, textOf } from "../../text/index.ts";
+import { listFolder } from "../data/ls.ts";
+import { kineSource } from "./kine-source.ts";
+import { readKeys } from "./read-keys.ts";
+import { isInRange, type KeyRange, prefixRange, type Source } from "./source.ts";
+
+const everything = prefixRange(new Uint8Array());
+/** A page holds only one such value, so few keys need many pages. */
+const largeValue = new Uint8Array(4 * 1024 * 1024);
+const numbered = (count: number) => Array.from({ length: count }, (_, i) => String(i).padStart(4, "0"));
+const pageOf = (found: KeyValue[], limit = 0) => ({
+  kvs: found.slice(0, limit),
+  more: found.length > limit,
+  count: found.length,
+});
+
+async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const all: Item[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
+
+function fakeEtcd(keys: readonly Uint8Array[], value = largeValue) {
+  const kvs = keys.toSorted(compareBytes).map((key) => KeyValue.create({ key, value }));
+  const find = (range: KeyRange) => kvs.filter(({ key }) => isInRange(key, range));
+  const work = { counted: 0, sent: 0 };
+  const readPage: ReadPage = async (request) => {
+    const page = pageOf(find(request as KeyRange), request.limit);
+    work.counted += page.count;
+    work.sent += page.kvs.length;
+    return page;
+  };
+
+  const source: Source = {
+    revision: 1,
+    read: (range) => readKeys(readPage, range),
+    count: async (range) => find(range).length,
+  };
+  return { source, find, work };
+}
+
+/** Kine 0.13 derives a folder from the range's end, and starts after the key. */
+function fakeOldKine(kvs: readonly KeyValue[]): ReadPage {
+  return async ({ key, rangeEnd, limit, keysOnly }) => {
+    assert.ok(!keysOnly);
+    const folder = textOf(rangeEnd!.with(-1, rangeEnd!.at(-1)! - 1)).replace(/\/?$/, "/");
+    const start = textOf(key!).replaceAll("\0", "");
+    return pageOf(
+      kvs.filter((kv) => textOf(kv.key).startsWith(folder) && textOf(kv.key) > start),
+      limit,
+    );
+  };
+}
+
+test("every key of any prefix is read once, in order", async () => {
+  const bytes = (minLength: number, maxLength: number) =>
+    fc.array(fc.constantFrom(0, 1, 0xfe, 0xff), { minLength, maxLength }).map((list) => Uint8Array.from(list));
+  const keysOf = (records: readonly KeyRecord[]) => records.map(({ key }) => key);
+
+  await fc.assert(
+    fc.asyncProperty(
+      fc.uniqueArray(bytes(1, 5), { minLength: 100, selector: String }),
+      bytes(0, 1),
+      async (keys, prefix) => {
+        const { source, find } = fakeEtcd(keys);
+        const range = prefixRange(prefix);
+        assert.deepEqual(keysOf(await collect(source.read(range))), keysOf(find(range)));
+      },
+    ),
+  );
+});
+
+test("the server does not count the whole rest of the range for each page", async () => {
+  const { source, work } = fakeEtcd(numbered(1_000).map((name) => bytesOf(`/a/${name}`)));
+  assert.equal((await collect(source.read(everything))).length, 1_000);
+  assert.ok(work.counted < 30_000, `${work.counted} keys were counted; plain paging counts 500,000`);
+});
+
+test("a listing skips over the keys of large folders", async () => {
+  const names = ["a", "b"].flatMap((folder) => numbered(1_000).map((name) => `/${folder}/${name}`));
+  const { source, work } = fakeEtcd(names.map(bytesOf), new Uint8Array());
+
+  const entries = await collect(listFolder(source, { prefix: bytesOf("/"), separator: bytesOf("/") }));
+  assert.deepEqual(
+    entries.map(({ keyCount }) => keyCount),
+    [1_000, 1_000],
+  );
+  assert.equal(work.sent, 32);
+});
+
+test("kine's keys get a version and a TTL, its own key is dropped, and an incomplete listing fails", async () => {
+  const names = ["/bootstrap/ca", ...numbered(1_100).map((name) => `/registry/events/${name}`), "/registry/health"];
+  const value = bytesOf('{"health":"true"}');
+  const readPage = fakeOldKine(
+    names.map((name, at) => KeyValue.create({ key: bytesOf(name), value, modRevision: at + 1, lease: 60n })),
+  );
+  const source = kineSource(readPage, 2_000);
+
+  const records = await collect(source.read(everything, { keysOnly: true }));
+  assert.deepEqual(
+    records.map(({ key }) => textOf(key)),
+    names.slice(0, -1),
+  );
+  assert.ok(records.every(({ version, ttl, createRevision }) => version === 1 && ttl === 60 && createRevision > 0));
+  assert.equal((await collect(source.read(prefixRange(bytesOf("/registry/events/10"))))).length, 100);
+
+  const lossy = kineSource(async (request) => ({ ...(await readPage(request)), more: false }), 2_000);
+  await assert.rejects(collect(lossy.read(everything)), /kine counted 1102 keys, but listed only 500/);
+});

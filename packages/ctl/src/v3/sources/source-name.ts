@@ -1,0 +1,60 @@
+/** The syntax by which a command line names a source, and the flags that go with it. */
+import { keyFileFormats } from "@etcd-ts/data";
+import type { Flag } from "../../cli/index.ts";
+import { ExitError, exitCodes } from "../../ports/index.ts";
+import { goQuote, parseTime } from "../../text/index.ts";
+import { textFlag } from "../flag.ts";
+
+/** The paragraph about sources in the help of a command. */
+export const sourceHelp = `A source is one of:
+  PATH                                   a snapshot, an export or another file that "import" reads; - is standard input
+  file:///DIR, s3://BUCKET/PREFIX        a continuous backup; append @REVISION or @2026-01-31T09:30:00Z for an earlier point
+  @REVISION, @now                        this cluster
+  http://HOST:PORT, https://HOST:PORT    another cluster, with the same credentials; @REVISION may follow`;
+
+/** The flags that are needed to open some sources. */
+export const sourceFlags: readonly Flag[] = [
+  textFlag("backup-key-file", "Path to the key of an encrypted backup"),
+  textFlag("timeline", "Timeline to read, if a backup holds several"),
+  textFlag("format", `Format of a text file: ${keyFileFormats.join(", ")} (default: detected)`, {
+    choices: keyFileFormats,
+  }),
+];
+
+/** The flags of a command that reads the cluster unless it is given another source. */
+export const fromFlags: readonly Flag[] = [
+  textFlag("from", "Read a snapshot, an export or a backup (URL, URL@REVISION or URL@TIME) instead of the cluster"),
+  ...sourceFlags,
+];
+
+/** A source as it was named, before it is opened. */
+export interface SourceName {
+  readonly kind: "cluster" | "backup" | "file";
+  /** A path or URL; empty for the cluster of the global flags. */
+  readonly location: string;
+  readonly revision?: number;
+  readonly timeMs?: number;
+}
+
+/** Parses the name of a source. A path is taken literally, so it may contain `@`. Ends the program if the name is invalid. */
+export function parseSourceName(text: string): SourceName {
+  const refuse = (advice: string) => new ExitError(exitCodes.badArgs, `invalid source ${goQuote(text)}: ${advice}`);
+  if (text === "") throw refuse("name a file, a URL or @REVISION");
+
+  const isCluster = /^(@|(https?|unixs?):\/\/)/i.test(text);
+  if (!isCluster && !/^([a-z][a-z0-9+.-]*:\/\/|file:\/)/i.test(text)) return { kind: "file", location: text };
+
+  const kind = isCluster ? "cluster" : "backup";
+  const [, location = text, point = "now"] = /^(.*)@(now|\d[^@/]*)$/.exec(text) ?? [];
+  if (location.startsWith("@")) throw refuse('use @REVISION or @now; for a file, put "./" before its name');
+  if (point === "now") return { kind, location };
+
+  const revision = Number(point);
+  if (/^\d+$/.test(point) && revision >= 1 && Number.isSafeInteger(revision)) return { kind, location, revision };
+  if (isCluster) throw refuse("a revision, 1 or higher, must follow @; only a backup can be read at a time");
+
+  const timeMs = parseTime(point);
+  if (timeMs === undefined)
+    throw refuse("a revision, or a time with a zone such as 2026-01-31T09:30:00Z, must follow @");
+  return { kind, location, timeMs };
+}

@@ -1,0 +1,51 @@
+/** A source is a fixed set of keys: a cluster at a revision, a snapshot, a point of a backup, or a file of keys. */
+import { compareBytes, type KeyFile, type KeyRecord } from "@etcd-ts/data";
+import { prefixEnd } from "../../text/index.ts";
+
+/** A range as etcd's requests have it: an empty end means the key alone, and a zero byte means no upper bound. */
+export interface KeyRange {
+  readonly key: Uint8Array;
+  readonly rangeEnd: Uint8Array;
+}
+
+/** An open source, which can be read any number of times. */
+export interface Source {
+  /** 0 if the source has no revisions. */
+  readonly revision: number;
+  /** Set for a text file, which may hold only some of a cluster's keys. */
+  readonly file?: KeyFile;
+  /** Yields the keys of a range in key order. With `keysOnly`, it may omit the values. */
+  read(range: KeyRange, options?: { readonly keysOnly: boolean }): AsyncIterable<KeyRecord>;
+  /** Counts the keys of a range. Only a source with an index has it, and can start a read anywhere at little cost. */
+  count?(range: KeyRange): Promise<number>;
+  /** Returns the `ttl` of a record with this lease. A source without it sets `ttl` in its records. */
+  ttlOf?(lease: bigint): Promise<number | undefined>;
+}
+
+/** Returns the range of the keys with a prefix. The empty prefix covers every key. */
+export function prefixRange(prefix: Uint8Array): KeyRange {
+  return { key: prefix.length === 0 ? Uint8Array.of(0) : prefix, rangeEnd: prefixEnd(prefix) };
+}
+
+/** Returns whether a range end means that there is no upper bound. */
+export function isOpenEnd(rangeEnd: Uint8Array): boolean {
+  return rangeEnd.length === 1 && rangeEnd[0] === 0;
+}
+
+/** Returns whether a key sorts after all keys of a range. */
+export function isAfter(key: Uint8Array, range: KeyRange): boolean {
+  if (range.rangeEnd.length === 0) return compareBytes(key, range.key) > 0;
+  return !isOpenEnd(range.rangeEnd) && compareBytes(key, range.rangeEnd) >= 0;
+}
+
+/** Returns whether a range contains a key. */
+export function isInRange(key: Uint8Array, range: KeyRange): boolean {
+  return compareBytes(key, range.key) >= 0 && !isAfter(key, range);
+}
+
+/** Returns the first possible key after a key. */
+export function successorOf(key: Uint8Array): Uint8Array {
+  const next = new Uint8Array(key.length + 1);
+  next.set(key);
+  return next;
+}
