@@ -45,6 +45,8 @@ export const programs = {
     clients: compiled("bench/dist/client-race.js", ({ raceClients }, [seconds = 5]) =>
       raceClients(etcd, Number(seconds)),
     ),
+    // [--keys N] [--go-etcdctl BINARY] [--exec BINARY]
+    data: compiled("bench/dist/data-tools.js"),
     // [--keys N] [--leased N]
     delete: compiled("bench/dist/store/large-delete.js"),
     // [--kills N] [--freezes N] [--restarts N] [--etcd BINARY] [--exec BINARY]
@@ -76,6 +78,7 @@ export const programs = {
     faults: compiled("test/dist/faults/run.js"),
     installed: compiled("test/dist/installed/run.js"),
     journal: compiled("test/dist/journal/run.js"),
+    kine: compiled("test/dist/kine/run.js"),
     kubernetes: compiled("test/dist/kubernetes/run.js"),
     large: compiled("test/dist/large/run.js"),
     limits: compiled("test/dist/large/limits.js"),

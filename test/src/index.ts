@@ -29,6 +29,7 @@ export {
   podKey,
   processFigures,
   readTlsFiles,
+  runProgram,
   SeededRandom,
   type ServerOptions,
   ServerProcess,
