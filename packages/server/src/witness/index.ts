@@ -1,3 +1,4 @@
+export { probeStore } from "./probe-store.ts";
 export { Witness, type WitnessOptions } from "./witness.ts";
 export { witnessExtension } from "./witness-extension.ts";
 export { assessWitness, degradedRisk } from "./witness-status.ts";

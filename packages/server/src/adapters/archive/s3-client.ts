@@ -1,7 +1,7 @@
 /** Configures the AWS SDK from an archive's URL, the AWS environment variables and the AWS profile, in this order. */
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { type PutObjectCommandInput, S3Client, type S3ClientConfig, S3ServiceException } from "@aws-sdk/client-s3";
+import { type PutObjectCommandInput, type S3ClientConfig, S3ServiceException } from "@aws-sdk/client-s3";
 import { loadConfig } from "@smithy/core/config";
 import type { S3Location } from "../../backup/archive/index.ts";
 import { forwardingAgent, type ProxyChoice, proxyOfEnvironment, tunnellingAgent } from "../http/proxy-agents.ts";
@@ -11,11 +11,11 @@ import { parseProxy } from "../http/proxy-tunnel.ts";
 const timeouts = { connectionTimeout: 5_000, socketTimeout: 15_000 };
 const pooling = { keepAlive: true, maxSockets: 50 };
 
-/** Creates a client without contacting the server. Rejects if the CA bundle or a proxy's address is invalid. */
-export async function createS3Client(
+/** Returns the configuration of a client. Rejects if the CA bundle or a proxy's address is invalid. */
+export async function s3ConfigOf(
   location: S3Location,
   credentials: S3ClientConfig["credentials"],
-): Promise<S3Client> {
+): Promise<S3ClientConfig> {
   // The SDK would print a notice about its future Node.js support, in the middle of the structured log.
   process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
   const endpoint =
@@ -23,7 +23,7 @@ export async function createS3Client(
   const isAws = endpoint === undefined;
   const ca = await readCaBundle();
   const proxyFor = proxyChoiceOf(location);
-  return new S3Client({
+  return {
     ...(!isAws && { endpoint }),
     ...(credentials && { credentials }),
     // AWS redirects from us-east-1 to the bucket's region.
@@ -38,7 +38,7 @@ export async function createS3Client(
       httpAgent: forwardingAgent(proxyFor, pooling),
       httpsAgent: tunnellingAgent(proxyFor, { ...pooling, ca }),
     },
-  });
+  };
 }
 
 /** Returns the content of an upload, with its checksum and the server-side encryption that the location requests. */

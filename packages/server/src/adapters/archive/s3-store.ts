@@ -10,13 +10,13 @@ import {
   type ListObjectsV2CommandInput,
   type ListObjectsV2CommandOutput,
   PutObjectCommand,
-  type S3Client,
   type S3ClientConfig,
   type S3ServiceException,
 } from "@aws-sdk/client-s3";
 import type { S3Location } from "../../backup/archive/index.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
-import { createS3Client, describeS3Failure, putRequest } from "./s3-client.ts";
+import { describeS3Failure, putRequest } from "./s3-client.ts";
+import { S3Connection } from "./s3-connection.ts";
 import { TimedOperations } from "./timed-operations.ts";
 
 /** The limit for a whole operation, including its retries. */
@@ -29,27 +29,27 @@ const transientCodes: ReadonlySet<unknown> = new Set(["ECONNRESET", "ECONNREFUSE
 export class S3Store implements ObjectStore {
   readonly url: string;
   readonly #location: S3Location;
-  readonly #client: S3Client;
+  readonly #connection: S3Connection;
   readonly #operations: TimedOperations;
   /** False for a server that sorts listings by time and ignores `StartAfter`, as rclone does. Found out at the first long listing. */
   #listsInOrder: boolean | undefined;
 
   /** Creates a client without contacting the server. `credentials` replace the AWS credential chain. */
   static async open(location: S3Location, credentials?: S3ClientConfig["credentials"]): Promise<S3Store> {
-    return new S3Store(location, await createS3Client(location, credentials));
+    return new S3Store(location, await S3Connection.open(location, credentials));
   }
 
-  private constructor(location: S3Location, client: S3Client) {
+  private constructor(location: S3Location, connection: S3Connection) {
     this.url = location.url;
     this.#location = location;
-    this.#client = client;
+    this.#connection = connection;
     this.#operations = new TimedOperations({ url: location.url, timeoutMs, reasonOf: describeS3Failure });
   }
 
   put(name: string, bytes: Uint8Array): Promise<void> {
     return this.#operations.run(`write ${name}`, async (abortSignal) => {
       const request = { ...putRequest(this.#location, bytes), ...this.#object(name) };
-      await this.#client.send(new PutObjectCommand(request), { abortSignal });
+      await this.#connection.send((client) => client.send(new PutObjectCommand(request), { abortSignal }));
     });
   }
 
@@ -58,7 +58,9 @@ export class S3Store implements ObjectStore {
       for (let attempt = 0; ; attempt++) {
         let hasBegun = false;
         try {
-          const { Body } = await this.#client.send(new GetObjectCommand(this.#object(name)), { abortSignal });
+          const { Body } = await this.#connection.send((client) =>
+            client.send(new GetObjectCommand(this.#object(name)), { abortSignal }),
+          );
           hasBegun = true;
           return (await Body?.transformToByteArray()) ?? new Uint8Array(0);
         } catch (error) {
@@ -92,15 +94,17 @@ export class S3Store implements ObjectStore {
 
   delete(name: string): Promise<void> {
     return this.#operations.run(`delete ${name}`, async (abortSignal) => {
-      await this.#client.send(new DeleteObjectCommand(this.#object(name)), { abortSignal }).catch((error: Error) => {
-        if (error.name !== "NoSuchKey") throw error;
-      });
+      await this.#connection
+        .send((client) => client.send(new DeleteObjectCommand(this.#object(name)), { abortSignal }))
+        .catch((error: Error) => {
+          if (error.name !== "NoSuchKey") throw error;
+        });
     });
   }
 
   close(): void {
     this.#operations.close();
-    this.#client.destroy();
+    this.#connection.close();
   }
 
   /** Returns whether the server lists nothing after a marker that follows all names of a folder which is not empty. */
@@ -158,7 +162,9 @@ export class S3Store implements ObjectStore {
     do {
       const command = new ListObjectsV2Command({ ...request, Bucket, Prefix, ContinuationToken });
       const listing = `list ${folder || "the bucket"}`;
-      const page = await this.#operations.run(listing, (abortSignal) => this.#client.send(command, { abortSignal }));
+      const page = await this.#operations.run(listing, (abortSignal) =>
+        this.#connection.send((client) => client.send(command, { abortSignal })),
+      );
       yield page;
       ContinuationToken = page.IsTruncated === true ? page.NextContinuationToken : undefined;
     } while (ContinuationToken !== undefined);
