@@ -52,6 +52,11 @@ export interface ObjectStore {
    * use. A store that cannot encrypt lacks this method.
    */
   reloadKeys?(): Promise<readonly string[]>;
+  /**
+   * From now on, never creates or removes this top-level folder: a `put` below it fails while it is missing. Returns its path, for
+   * messages. Only a store that looks empty while it is not mounted has this method.
+   */
+  readonly pinFolder?: ((name: string) => string) | undefined;
   /** Releases connections. Operations in progress and later ones reject. */
   close(): void;
 }

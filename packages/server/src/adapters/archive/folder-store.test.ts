@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { chmodSync, mkdtempSync, rmSync, statSync } from "node:fs";
+import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -23,3 +23,18 @@ for (const [query, modes] of [
     assert.deepEqual(["a", "a/b", "a/b/c"].map(modeOf), modes);
   });
 }
+
+test("a pinned folder is neither removed with its last object, nor created again", async (t) => {
+  const mountPoint = mkdtempSync(join(tmpdir(), "etcd-folder-"));
+  t.after(() => rmSync(mountPoint, { recursive: true, force: true }));
+  const store = new FolderStore(parseArchiveUrl(`file://${mountPoint}/backup`) as FolderLocation);
+  await store.put("a/b/c", Uint8Array.of(1));
+
+  store.pinFolder("a");
+  await store.delete("a/b/c");
+  assert.deepEqual(await store.folders(""), ["a"]);
+
+  rmSync(join(mountPoint, "backup"), { recursive: true });
+  await assert.rejects(store.put("a/b/c", Uint8Array.of(1)), /check that the share is mounted/);
+  assert.deepEqual(readdirSync(mountPoint), []);
+});

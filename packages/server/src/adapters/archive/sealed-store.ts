@@ -32,12 +32,14 @@ export interface ArchiveKeys {
 /** An object store that seals objects on `put` and verifies them on `get`. Listings report the stored sizes. */
 export class SealedStore implements ObjectStore {
   readonly url: string;
+  readonly pinFolder: ObjectStore["pinFolder"];
   readonly #inner: ObjectStore;
   readonly #source: ArchiveKeys;
   #keys: ReadonlyMap<string, Uint8Array>;
 
   constructor(inner: ObjectStore, source: ArchiveKeys) {
     this.url = inner.url;
+    this.pinFolder = inner.pinFolder?.bind(inner);
     this.#inner = inner;
     this.#source = source;
     this.#keys = byId(source.keys);

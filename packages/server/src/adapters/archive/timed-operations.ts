@@ -20,8 +20,12 @@ export class TimedOperations {
   }
 
   /** Runs an operation. Rejects with an `ObjectStoreError` at the timeout, even if the operation ignores the signal. */
-  async run<Result>(action: string, operation: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
-    const { url, timeoutMs, reasonOf = (error) => error.message } = this.#store;
+  async run<Result>(
+    action: string,
+    operation: (signal: AbortSignal) => Promise<Result>,
+    { timeoutMs = this.#store.timeoutMs } = {},
+  ): Promise<Result> {
+    const { url, reasonOf = (error) => error.message } = this.#store;
     const controller = new AbortController();
     const { signal } = controller;
     const timer = setTimeout(() => controller.abort(new Error(`no response within ${timeoutMs / 1000} s`)), timeoutMs);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { closeSync, existsSync, mkdtempSync, openSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -47,15 +47,48 @@ test("old versions are deleted, and an object that lacks a file is damaged", asy
   await assert.rejects(store.read("a"), { failure: "damaged" });
 });
 
-test("a system call that hangs times out, and no further one is started until it returns", async (t) => {
-  const root = scratch(t);
+/** Creates an object `a` whose reads hang: opening a named pipe blocks, as any call on a hung mount does. */
+async function hungFolder(t: TestContext): Promise<string> {
+  const root = join(scratch(t), "share");
+  mkdirSync(root);
   const store = await open(root);
   await store.swap("a", first);
-  // Opening a named pipe blocks, as any call on a hung mount does.
+
   const pipe = join(root, "a", `${(await store.read("a"))?.version}.data`);
   rmSync(pipe);
   execFileSync("mkfifo", [pipe]);
-  await assert.rejects((await open(root, 1_000)).read("a"), /no response within 1 s/);
-  await assert.rejects(store.read("a"), /has not returned/);
-  closeSync(openSync(pipe, "w"));
+  return root;
+}
+
+test("calls that hang time out, and block neither another folder nor the same path after a remount", async (t) => {
+  const root = await hungFolder(t);
+  const hung = await open(root, 1_000);
+  await Promise.all(Array.from({ length: 40 }, () => assert.rejects(hung.read("a"), /no response within 1 s/)));
+  assert.equal(await (await open(scratch(t))).swap("a", first), true);
+
+  renameSync(root, `${root}.detached`);
+  mkdirSync(root);
+  assert.equal(await (await open(root)).swap("a", first), true);
+});
+
+/** Runs a process that reads the object `a`, prints the outcome and exits. */
+function readInProcess(root: string, setUp = ""): string {
+  const program = `
+    import { openWitnessStore } from "${new URL("open-witness-store.js", import.meta.url).href}";
+    ${setUp}
+    const store = await openWitnessStore("file://${root}", { ownDirs: [], timeoutMs: 2000 });
+    console.log(await store.read("a").then(({ bytes }) => bytes.join(), ({ message }) => message));
+    process.exit(0);`;
+  const options = { encoding: "utf8", timeout: 60_000, killSignal: "SIGKILL" } as const;
+  return execFileSync(process.execPath, ["--input-type=module", "-e", program], options);
+}
+
+test("a process exits while a call hangs", async (t) => {
+  assert.match(readInProcess(await hungFolder(t)), /no response within 2 s/);
+});
+
+test("a process that cannot start a child accesses the folder itself", async (t) => {
+  const root = scratch(t);
+  await (await open(root)).swap("a", first);
+  assert.equal(readInProcess(root, `process.execPath = "${root}/missing";`), "1\n");
 });

@@ -9,10 +9,8 @@
  * ever used twice, so a delayed rename fails. An object is created by renaming a complete folder, which fails if the target has files.
  */
 import { randomBytes } from "node:crypto";
-import * as fs from "node:fs/promises";
 import { dirname } from "node:path";
 import type { FolderLocation } from "../../backup/archive/index.ts";
-import { Semaphore } from "../../lib/semaphore.ts";
 import {
   ObjectStoreError,
   type Swap,
@@ -20,24 +18,18 @@ import {
   type WitnessStore,
   witnessObjectBytesMax,
 } from "../../ports/index.ts";
-import { makeFolder, unlessMissing, writeFile } from "../archive/folder-store.ts";
+import { folderCallsUntil, unlessMissing } from "../archive/folder-access.ts";
+import type { FolderCalls } from "../archive/folder-calls.ts";
 import { TimedOperations } from "../archive/timed-operations.ts";
-import { NodeDisk } from "../os/node-disk.ts";
 
 /** A read that overlaps a swap can see no head, two heads, or a head whose content is deleted already. */
 const readAttemptsMax = 8;
 const filePattern = /^(\d{1,15}-[0-9a-f]{16})\.(head|data)$/;
-/** A system call on a hung mount blocks one of the four threads of libuv's pool, which the WAL needs too. */
-const hungFoldersMax = 2;
-/** The folders in which a system call has timed out and not returned yet. Like the pool, they belong to the whole process. */
-const hungFolders = new Set<string>();
 
 /** Stores objects below an existing folder, with the mode of the location. */
 export class FolderWitnessStore implements WitnessStore {
   readonly url: string;
   readonly #location: FolderLocation;
-  readonly #disk = new NodeDisk();
-  readonly #turns = new Semaphore({ runningMax: 1, waitingMax: 64, tooMany: () => new Error("it does not respond") });
   readonly #operations: TimedOperations;
 
   constructor(location: FolderLocation, timeoutMs: number) {
@@ -47,17 +39,17 @@ export class FolderWitnessStore implements WitnessStore {
   }
 
   read(name: string): Promise<VersionedObject | undefined> {
-    return this.#run(`read ${name}`, async () => {
+    return this.#run(`read ${name}`, async (fs) => {
       const folder = `${this.#location.path}/${name}`;
       for (let attempt = 0; attempt < readAttemptsMax; attempt++) {
-        const files = await unlessMissing(fs.readdir(folder));
+        const files = await unlessMissing(fs.list(folder));
         if (files === undefined) return undefined;
         const [version, ...others] = versionsOf(files, "head");
         if (version === undefined || others.length > 0) continue;
-        const bytes = await unlessMissing(readBounded(`${folder}/${version}.data`));
+        const bytes = await unlessMissing(readBounded(fs, `${folder}/${version}.data`));
         if (bytes === undefined) continue;
         // The writer may have crashed between its rename and its fsync.
-        await this.#disk.syncDirectory(folder);
+        await fs.syncFolder(folder);
         return { bytes, version };
       }
       throw new ObjectStoreError("damaged", `folder ${folder} needs exactly one .head file, and its .data file`);
@@ -65,10 +57,10 @@ export class FolderWitnessStore implements WitnessStore {
   }
 
   swap(name: string, { expected, bytes }: Swap): Promise<boolean> {
-    return this.#run(`write ${name}`, async () => {
-      if (expected === undefined) return await this.#create(name, bytes);
+    return this.#run(`write ${name}`, async (fs) => {
+      if (expected === undefined) return await this.#create(fs, { name, bytes });
       const folder = `${this.#location.path}/${name}`;
-      return (await unlessMissing(this.#replace(folder, { expected, bytes }))) === true;
+      return (await unlessMissing(this.#replace(fs, { folder, expected, bytes }))) === true;
     });
   }
 
@@ -76,67 +68,61 @@ export class FolderWitnessStore implements WitnessStore {
     this.#operations.close();
   }
 
-  async #create(name: string, bytes: Uint8Array): Promise<boolean> {
+  async #create(fs: FolderCalls, { name, bytes }: { name: string; bytes: Uint8Array }): Promise<boolean> {
     const { path: root, mode } = this.#location;
     // The root is never created: a missing one is a typo, or a share that is not mounted.
     if ((await unlessMissing(fs.stat(root))) === undefined) throw new Error("the folder does not exist");
-    await this.#makeParents(name);
+    await this.#makeParents(fs, name);
     const [folder, version] = [`${root}/${name}`, newVersion(1)];
     const temporary = `${folder}.${version}.tmp`;
     try {
-      await makeFolder(temporary, mode);
-      await writeFile(`${temporary}/${version}.data`, { bytes, mode });
-      await writeFile(`${temporary}/${version}.head`, { bytes: new Uint8Array(0), mode });
-      await this.#disk.syncDirectory(temporary);
+      await fs.makeFolder(temporary, mode);
+      await fs.writeFile(`${temporary}/${version}.data`, { bytes, mode });
+      await fs.writeFile(`${temporary}/${version}.head`, { bytes: new Uint8Array(0), mode });
+      await fs.syncFolder(temporary);
       await fs.rename(temporary, folder);
     } catch (error) {
-      await fs.rm(temporary, { recursive: true, force: true }).catch(() => {});
+      await fs.removeAll(temporary).catch(() => {});
       if (["ENOTEMPTY", "EEXIST"].includes((error as NodeJS.ErrnoException).code ?? "")) return false;
       throw error;
     }
-    await this.#disk.syncDirectory(dirname(folder));
+    await fs.syncFolder(dirname(folder));
     return true;
   }
 
-  async #makeParents(name: string): Promise<void> {
+  async #makeParents(fs: FolderCalls, name: string): Promise<void> {
     let parent = this.#location.path;
     for (const part of name.split("/").slice(0, -1)) {
-      await makeFolder(`${parent}/${part}`, this.#location.mode).catch((error: NodeJS.ErrnoException) => {
+      await fs.makeFolder(`${parent}/${part}`, this.#location.mode).catch((error: NodeJS.ErrnoException) => {
         if (error.code !== "EEXIST") throw error;
       });
-      await this.#disk.syncDirectory(parent);
+      await fs.syncFolder(parent);
       parent += `/${part}`;
     }
   }
 
   /** Rejects with ENOENT if the expected version is not current. */
-  async #replace(folder: string, { expected, bytes }: { expected: string; bytes: Uint8Array }): Promise<true> {
+  async #replace(
+    fs: FolderCalls,
+    { folder, expected, bytes }: { folder: string; expected: string; bytes: Uint8Array },
+  ): Promise<true> {
     const sequence = Number.parseInt(expected, 10) + 1;
     const version = newVersion(sequence);
-    await writeFile(`${folder}/${version}.data`, { bytes, mode: this.#location.mode });
-    await this.#disk.syncDirectory(folder);
+    await fs.writeFile(`${folder}/${version}.data`, { bytes, mode: this.#location.mode });
+    await fs.syncFolder(folder);
     await fs.rename(`${folder}/${expected}.head`, `${folder}/${version}.head`);
-    await this.#disk.syncDirectory(folder);
+    await fs.syncFolder(folder);
     // Only the winner deletes: over NFS, a rename that reports ENOENT may have succeeded.
-    for (const other of versionsOf(await fs.readdir(folder).catch(() => []), "data")) {
+    for (const other of versionsOf(await fs.list(folder).catch(() => []), "data")) {
       const isObsolete = other !== version && Number.parseInt(other, 10) <= sequence;
       if (isObsolete) await fs.unlink(`${folder}/${other}.data`).catch(() => {});
     }
     return true;
   }
 
-  /** Runs an operation in its turn. One that timed out keeps its turn until the system call returns. */
-  #run<Result>(action: string, operation: () => Promise<Result>): Promise<Result> {
-    const { path } = this.#location;
-    return this.#operations.run(action, async (signal) => {
-      if (hungFolders.has(path) || hungFolders.size >= hungFoldersMax)
-        throw new Error(`an earlier operation in ${[...hungFolders].join(" and ")} has not returned`);
-      return await this.#turns.run(async () => {
-        signal.throwIfAborted();
-        signal.addEventListener("abort", () => hungFolders.add(path));
-        return await operation().finally(() => signal.aborted && hungFolders.delete(path));
-      });
-    });
+  /** Runs an operation. One that times out makes no further call, and does not delay later ones. */
+  #run<Result>(action: string, operation: (fs: FolderCalls) => Promise<Result>): Promise<Result> {
+    return this.#operations.run(action, (signal) => operation(folderCallsUntil(signal)));
   }
 }
 
@@ -151,7 +137,7 @@ function versionsOf(files: readonly string[], kind: "head" | "data"): string[] {
   });
 }
 
-async function readBounded(path: string): Promise<Uint8Array> {
+async function readBounded(fs: FolderCalls, path: string): Promise<Uint8Array> {
   const { size } = await fs.stat(path);
   if (size > witnessObjectBytesMax) throw new ObjectStoreError("damaged", `file ${path} is too large`);
   return new Uint8Array(await fs.readFile(path));

@@ -1,0 +1,54 @@
+/** Gives folder stores file system calls that can be abandoned. All stores of a process share one `FolderProcess`. */
+import * as fs from "node:fs";
+import { Semaphore } from "../../lib/semaphore.ts";
+import { createFolderCalls, type FolderCalls, type FolderRequest } from "./folder-calls.ts";
+import { FolderProcess } from "./folder-process.ts";
+
+/** Some hung mounts keep even a killed process from exiting. */
+const processesMax = 16;
+const localCalls = createFolderCalls(fs);
+/** Where no child can be started, as in a sandbox, the calls are made here. They leave two of libuv's four threads to the WAL. */
+const localTurns = new Semaphore({ runningMax: 2, waitingMax: 64, tooMany: () => new Error("it does not respond") });
+/** The children that may still exist, newest last. */
+let processes: FolderProcess[] = [];
+
+/** Returns calls that reject when the signal aborts, and are not made after that. Keep the event loop alive while one is in flight. */
+export function folderCallsUntil(signal: AbortSignal): FolderCalls {
+  const names = Object.keys(localCalls) as (keyof FolderCalls)[];
+  const calls = names.map((name) => [name, (...args: unknown[]) => call({ name, args }, signal)]);
+  return Object.fromEntries(calls) as FolderCalls;
+}
+
+/** Returns the result of a file operation, or undefined if the file does not exist. */
+export async function unlessMissing<Result>(operation: Promise<Result>): Promise<Result | undefined> {
+  try {
+    return await operation;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+    throw error;
+  }
+}
+
+async function call(request: Omit<FolderRequest, "id">, signal: AbortSignal): Promise<unknown> {
+  signal.throwIfAborted();
+  const child = currentProcess();
+  if (await child.started) return await child.call(request, signal);
+
+  return await localTurns.run(async () => {
+    signal.throwIfAborted();
+    return await (Reflect.apply(localCalls[request.name], localCalls, request.args) as Promise<unknown>);
+  });
+}
+
+function currentProcess(): FolderProcess {
+  const newest = processes.at(-1);
+  if (newest !== undefined && !newest.isRetired) return newest;
+
+  processes = processes.filter(({ hasExited }) => !hasExited);
+  if (processes.length >= processesMax)
+    throw new Error(`${processesMax} processes are blocked on a hung mount; unmount it with "umount -f"`);
+
+  const next = new FolderProcess();
+  processes.push(next);
+  return next;
+}

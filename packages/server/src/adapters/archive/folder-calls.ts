@@ -1,0 +1,110 @@
+/**
+ * The file system calls of folder stores, and the program of the child process that makes them (`folder-process.ts`).
+ *
+ * The child gets the source text of both functions, because the commands are bundled into single files. So they must refer to nothing
+ * but their parameters and globals.
+ */
+import type * as NodeFs from "node:fs";
+
+/** File system calls whose arguments and results can be sent between processes. They reject with the `code` of Node's error. */
+export interface FolderCalls {
+  stat(path: string): Promise<Pick<NodeFs.Stats, "size" | "dev" | "mtimeMs">>;
+  /** Returns the names in a folder. Those of folders end in `/`. */
+  list(path: string): Promise<string[]>;
+  readFile(path: string): Promise<Uint8Array>;
+  /** Writes and fsyncs a file with this mode, whatever the umask. */
+  writeFile(path: string, file: { bytes: Uint8Array; mode: number }): Promise<void>;
+  /** Creates a folder for files of this mode: whoever may read the files may enter it. The parent must exist. */
+  makeFolder(path: string, fileMode: number): Promise<void>;
+  syncFolder(path: string): Promise<void>;
+  rename(from: string, to: string): Promise<void>;
+  unlink(path: string): Promise<void>;
+  removeEmptyFolder(path: string): Promise<void>;
+  /** Removes a file or a folder with its content, if it exists. */
+  removeAll(path: string): Promise<void>;
+}
+
+/** A call, as it is sent to the child. */
+export interface FolderRequest {
+  readonly id: number;
+  readonly name: keyof FolderCalls;
+  readonly args: readonly unknown[];
+}
+
+/** The outcome of a call. */
+export interface FolderResponse {
+  readonly id: number;
+  readonly result?: unknown;
+  readonly error?: { readonly message: string; readonly code: string | undefined };
+}
+
+/** Returns the calls, made in the current process. */
+export function createFolderCalls({ promises: fs }: typeof NodeFs): FolderCalls {
+  const ownerOnly = 0o600;
+  const setgidBit = 0o2000;
+
+  return {
+    readFile: fs.readFile,
+    rename: fs.rename,
+    unlink: fs.unlink,
+    removeEmptyFolder: fs.rmdir,
+
+    async stat(path) {
+      const { size, dev, mtimeMs } = await fs.stat(path);
+      return { size, dev, mtimeMs };
+    },
+
+    async list(path) {
+      const entries = await fs.readdir(path, { withFileTypes: true });
+      return entries.map((entry) => (entry.isDirectory() ? `${entry.name}/` : entry.name));
+    },
+
+    async writeFile(path, { bytes, mode }) {
+      await fs.writeFile(path, bytes, { mode, flush: true });
+      if (mode !== ownerOnly) await fs.chmod(path, mode);
+    },
+
+    async makeFolder(path, fileMode) {
+      const mode = fileMode | ((fileMode & 0o444) >> 2);
+      await fs.mkdir(path, { mode });
+      // An inherited setgid bit passes the parent's group on to new files.
+      if (fileMode !== ownerOnly) await fs.chmod(path, mode | ((await fs.stat(path)).mode & setgidBit));
+    },
+
+    async syncFolder(path) {
+      const folder = await fs.open(path, "r");
+      await folder.sync().finally(() => folder.close());
+    },
+
+    async removeAll(path) {
+      await fs.rm(path, { recursive: true, force: true });
+    },
+  };
+}
+
+/** Runs the child: sends `"started"`, then makes its parent's calls until the parent is gone. */
+export function serveFolderCalls(fs: typeof NodeFs, calls: FolderCalls): void {
+  process.title = "etcd-folder-io";
+  // An orderly exit would wait for calls that hang.
+  process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));
+  process.on("uncaughtException", () => process.kill(process.pid, "SIGKILL"));
+  // systemd signals all processes of a service, and the parent's graceful shutdown still needs this one.
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2"]) process.on(signal, () => {});
+
+  // LMDB's file is inherited, and would keep its disk space after a defragmentation.
+  for (const descriptor of fs.existsSync("/dev/fd") ? fs.readdirSync("/dev/fd").map(Number) : []) {
+    try {
+      if (fs.fstatSync(descriptor).isFile()) fs.closeSync(descriptor);
+    } catch {
+      // The listing includes its own descriptor, which is closed by now.
+    }
+  }
+
+  process.on("message", ({ id, name, args }: FolderRequest) => {
+    (Reflect.apply(calls[name], calls, args) as Promise<unknown>).then(
+      (result) => process.send?.({ id, result }),
+      ({ message, code }: NodeJS.ErrnoException) => process.send?.({ id, error: { message, code } }),
+    );
+  });
+  process.send?.("started");
+}
