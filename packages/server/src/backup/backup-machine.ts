@@ -23,6 +23,7 @@ import {
 import { ArchiveProgress } from "./archive-progress.ts";
 import { type BackupContext, caughtUp, proposeRecord } from "./backup-context.ts";
 import { BackupLag } from "./backup-lag.ts";
+import { MountGuard } from "./mount-guard.ts";
 import { SegmentWriter } from "./segment-writer.ts";
 import { readTimelineRecord, recordTimeline, type TimelineRecord } from "./timeline-record.ts";
 import { DisplacedError, missingKeyProblem, type Target, Uploader } from "./uploader.ts";
@@ -71,6 +72,7 @@ const keyChangeIntervals = 45;
 export class BackupMachine {
   readonly lag: BackupLag;
   readonly #context: BackupContext;
+  readonly #mount: MountGuard;
   readonly #takeOverMs: number;
   /** When the store was seen empty, if this member has applied the whole log since. */
   readonly #emptyAtMs: number | undefined;
@@ -85,6 +87,7 @@ export class BackupMachine {
     const { ports, state } = member;
     const { store, v2 } = state;
     this.#context = context;
+    this.#mount = new MountGuard(context);
     this.lag = new BackupLag(ports.clock);
     this.#takeOverMs = 3 * options.intervalMs + ports.random.below(Math.ceil(2 * options.intervalMs));
     const isEmpty = store.appliedIndex === 0 && store.currentRevision === 1 && v2.index === 0;
@@ -144,6 +147,7 @@ export class BackupMachine {
     if (this.#context.member.isReadOnly) return;
     try {
       await this.#reloadKeys();
+      await this.#checkMount();
       if (this.#state.name !== "choosing" && !this.#state.target.isCurrent()) this.#choose(undefined);
       if (this.#state.name === "choosing") await this.#findTimeline(this.#state, isLast);
       if (this.#state.name !== "choosing") await this.#watch(this.#state, isLast);
@@ -172,6 +176,12 @@ export class BackupMachine {
 
   #enterStandby(target: Target): void {
     this.#enter({ name: "standby", target, stalledSinceMs: undefined, listAtMs: 0, keyProblem: undefined });
+  }
+
+  async #checkMount(): Promise<void> {
+    // The folder that comes back may be empty or older, so nothing that was listed before still counts.
+    const hasReturned = (await this.#mount.check()) === "returned";
+    if (hasReturned && this.#state.name !== "choosing") this.#choose(undefined);
   }
 
   async #reloadKeys(): Promise<void> {

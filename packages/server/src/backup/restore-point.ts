@@ -14,6 +14,7 @@ import {
   locateTarget,
   type RestorePlan,
 } from "./archive/index.ts";
+import { backupFoldersPath } from "./mount-guard.ts";
 import { Replay, type ReplayParts } from "./replay.ts";
 import { recordBranch } from "./timeline-record.ts";
 
@@ -126,7 +127,7 @@ export function detachFromCluster({ state: { backend, v2, extensions }, point }:
   }
   // The directory of the members stays: its presence says that the tree records them.
   const members = v2.peek(`${namespaces.members}/members`)?.nodes?.map(({ key }) => key) ?? [];
-  for (const path of [...members, `${namespaces.members}/removed_members`, indexMarkerPath]) {
+  for (const path of [...members, `${namespaces.members}/removed_members`, indexMarkerPath, backupFoldersPath]) {
     if (v2.peek(path) !== undefined)
       v2.apply(Request.create({ method: v2Methods.delete, path, dir: true, recursive: true }));
   }
