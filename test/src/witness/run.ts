@@ -1,12 +1,13 @@
 /**
  * A witness with real processes. `folder` and `s3` inject faults under kube-apiserver, `sites` loses one of two sites, `stores` tests real
- * S3 servers, and `mistakes`, `mixed`, `backup` and `join` play an operator. `--sample` runs `stores` and two faults of `s3`.
+ * S3 servers, and `restart`, `mistakes`, `mixed`, `backup` and `join` play an operator. `--sample` runs `stores` and two faults of `s3`.
  */
 import { useTestCredentials } from "../backup/index.ts";
 import { openArena } from "../chaos/index.ts";
 import { type CheckContext, defineSuite, kubeApiServer } from "../harness/index.ts";
 import { runFaults, runSites } from "./faults.ts";
 import { runBackup, runJoin, runMistakes, runMixed, runStores } from "./operations.ts";
+import { runRollingRestart } from "./rolling-restart.ts";
 
 /** Runs the witness suite, and returns the exit code. */
 export const main = defineSuite({
@@ -30,6 +31,7 @@ export const main = defineSuite({
       { name: "s3", lane: "arena", needs: ["minio", kubeApiServer], run: faultsOn("s3") },
       { name: "folder", lane: "arena", isInSample: false, needs: [kubeApiServer], run: faultsOn("folder") },
       { name: "sites", lane: "arena", isInSample: false, run: async (context) => runSites(await stageOf(context)) },
+      { name: "restart", isInSample: false, run: ({ dir }) => runRollingRestart(dir) },
       { name: "mistakes", isInSample: false, run: ({ dir }) => runMistakes(dir) },
       { name: "mixed", isInSample: false, needs: ["etcd"], run: ({ dir }) => runMixed(dir) },
       { name: "backup", isInSample: false, run: ({ dir }) => runBackup(dir) },

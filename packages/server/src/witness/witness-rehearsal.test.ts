@@ -93,9 +93,11 @@ for (const victim of ["leader", "follower"] as const) {
       assert.match(survivor.member!.witness.report().problem, problem);
       assert.match(await site.statusAt(survivor), delayMs === 600 ? /^ready$/ : /^not-ready/);
 
+      const { term } = survivor.member!;
       await site.kill(lost);
       await site.wait(12_000);
       await site.putMs(survivor);
+      assert.equal(survivor.member!.term, term + 1);
     });
   }
 

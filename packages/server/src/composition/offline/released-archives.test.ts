@@ -1,4 +1,5 @@
 /** Archives that earlier releases wrote open whole. The expected hashes are those that the release's server reported. */
+// Not a unit test: a folder archive is read by a child process.
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
