@@ -15,7 +15,7 @@ export {
 } from "./conf-change/index.ts";
 export { type RaftConfig, type RaftLogger, type Random, ReadOnlyOption } from "./config.ts";
 export type { ProposeResult, WitnessRole } from "./core/index.ts";
-export { RaftInvariantError } from "./invariant.ts";
+export { LogMismatchError, RaftInvariantError } from "./invariant.ts";
 export { type InitialState, MemoryStorage, type Storage, type StorageError } from "./log/index.ts";
 export {
   appendThread,

@@ -7,6 +7,18 @@ export class RaftInvariantError extends Error {
   override readonly name = "RaftInvariantError";
 }
 
+/** Thrown when a leader's message contradicts this node's log. Usually, a node has run on an old copy of its storage. It must not go on. */
+export class LogMismatchError extends Error {
+  override readonly name = "LogMismatchError";
+  /** `lost`: this node lacks entries that it acknowledged. `diverged`: the leader lacks entries that this node committed. */
+  readonly kind: "lost" | "diverged";
+
+  constructor(kind: LogMismatchError["kind"], message: string) {
+    super(message);
+    this.kind = kind;
+  }
+}
+
 /** Stops with the numbers that disagree; callers build the text only after the check failed, so a check costs nothing. */
 export function fail(message: string): never {
   throw new RaftInvariantError(message);

@@ -3,7 +3,7 @@
 // Invariants: applied <= committed <= last index; the log has no gap; committed entries never change (Raft paper, 5.3, 5.4).
 
 import { entriesSize, fittingEnd } from "../codec/index.ts";
-import { fail } from "../invariant.ts";
+import { fail, LogMismatchError } from "../invariant.ts";
 import type { Entry, Snapshot } from "../types.ts";
 import { ApplyCursor } from "./apply-cursor.ts";
 import type { Storage, StorageError } from "./storage.ts";
@@ -86,7 +86,10 @@ export class RaftLog {
     if (from < entries.length) {
       const first = entries[from]!.index;
       if (first <= this.committed)
-        fail(`entry ${first} conflicts with a committed entry, committed is ${this.committed}`);
+        throw new LogMismatchError(
+          "diverged",
+          `entry ${first} conflicts with a committed entry, committed is ${this.committed}`,
+        );
       if (first !== prevIndex + 1 + from) fail(`entry ${first} does not follow entry ${prevIndex + from}`);
       this.unstable.append(entries, from);
     }
@@ -117,7 +120,10 @@ export class RaftLog {
   commitTo(index: number): void {
     if (index <= this.committed) return;
     if (index > this.lastIndex())
-      fail(`commit ${index} lies beyond the last index ${this.lastIndex()}: entries were lost`);
+      throw new LogMismatchError(
+        "lost",
+        `commit ${index} lies beyond the last index ${this.lastIndex()}: entries were lost`,
+      );
     this.committed = index;
   }
 

@@ -2,10 +2,11 @@
  * Starts a Raft member, with `--join` and a scheduled quorum recovery if there are any, and serves the peer routes of joining from
  * before its start until it stops. A member without `--join` only responds to requests.
  */
+
+import { LogMismatchError } from "@etcd-ts/raft";
 import { assert } from "../lib/assert.ts";
 import { waitMs } from "../lib/wait.ts";
 import {
-  confirmLeadership,
   type Identity,
   type Member,
   type MemberCallbacks,
@@ -15,7 +16,7 @@ import {
   recordAction,
   type StartPlan,
 } from "../member/index.ts";
-import { formatId, formatLineage, parseId } from "../membership/index.ts";
+import { formatId, type Membership, parseId } from "../membership/index.ts";
 import type {
   LinkHeaders,
   PeerClient,
@@ -25,29 +26,31 @@ import type {
   PeerRequest,
   PeerResponse,
 } from "../ports/index.ts";
+import { type AfterRemoval, decideAfterRemoval, reportedCause } from "./after-removal.ts";
 import { Callers } from "./callers.ts";
-import { clusterNameOf } from "./cluster-name.ts";
 import { FirstStart, type JoinConfig, pauseMsAfter } from "./first-start.ts";
 import { GenerationGuard } from "./generation-guard.ts";
+import { IdentityCheck } from "./identity-check.ts";
 import { type JoinIntent, readIntent, writeIntent } from "./join-intent.ts";
-import { isCopyOf, watchMembership } from "./membership-watch.ts";
+import { memberStatus } from "./member-status.ts";
+import { watchMembership } from "./membership-watch.ts";
+import { isCopyOf } from "./move-check.ts";
 import { finishSettingAside, setAside } from "./old-data.ts";
 import { PeerAuth, type PeerAuthConfig } from "./peer-auth.ts";
 import {
-  decodeId,
-  fieldsOf,
   joinPaths,
   joinStatuses,
   jsonResponse,
   memberOf,
   type PeerStatus,
-  type Placement,
   type Requester,
   type StatusResponse,
   statusOf,
   surveyPeers,
+  withTimeout,
 } from "./protocol.ts";
 import { awaitDecision, endQuarantine, type Quarantine, QuarantineError, writeQuarantine } from "./quarantine.ts";
+import { copyQuarantine, mismatchQuarantine, removalQuarantine } from "./quarantine-causes.ts";
 import { QuorumRecovery } from "./quorum-recovery.ts";
 import { recoveryPath } from "./recovery-peers.ts";
 import { Registrar } from "./registrar.ts";
@@ -91,6 +94,9 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   readonly #options: JoiningOptions;
   readonly #auth: PeerAuth;
   readonly #callers: Callers;
+  readonly #identity: IdentityCheck;
+  /** The client for the checks that delay a start. */
+  readonly #quickClient: PeerClient;
   /** Actions taken before there was a member and an audit log. */
   readonly #earlyActions: { readonly action: string; readonly reason: string }[] = [];
   #firstStart: FirstStart | undefined;
@@ -98,6 +104,8 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   #network: PeerNetwork | undefined;
   #running: { readonly member: Member; readonly registrar: Registrar } | undefined;
   #callbacks: MemberCallbacks | undefined;
+  #hasFollowed = false;
+  #isEnding = false;
 
   constructor(start: StartMember<Ports, Started>, { ports, options }: { ports: Ports; options: JoiningOptions }) {
     this.waiting = new Waiting(ports.log);
@@ -107,6 +115,17 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     this.#ports = ports;
     this.#options = options;
     this.#auth = new PeerAuth(ports.disk, options.peerAuth);
+    this.#quickClient = withTimeout(ports.peerClient, { clock: ports.clock, timeoutMs: restartCheckMs });
+    this.#identity = new IdentityCheck({
+      ports,
+      options,
+      listed: options.join?.urls ?? [],
+      client: this.#quickClient,
+      callers: this.#callers,
+      waiting: this.waiting,
+      quarantine: (quarantine) => this.restart(quarantine),
+    });
+    this.#guards.push(this.#identity);
     this.#recovery = new QuorumRecovery({
       ports,
       options,
@@ -139,46 +158,83 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     await this.#auth.token();
     if (options.join !== undefined) await finishSettingAside(disk, options);
     await this.#recovery.decide();
-    const member = await this.#startWhenAllowed(callbacks).finally(() => this.waiting.clear());
+
+    const own = { ...callbacks, onFatal: (error: Error) => this.#failed(error), onRemoved: () => this.#removed() };
+    const member = await this.#startWhenAllowed(own).finally(() => this.waiting.clear());
     if (member.options.forceNewCluster === true) await endQuarantine(disk, options.dataDir);
     await this.#recovery.finish(member).catch((error) => member.stop().then(() => Promise.reject(error)));
     return member;
   }
 
   /** Begins to accept joins and to watch the membership. Call it once the audit log observes the member. */
-  run(member: Member, onRemoved: () => void): void {
+  run(member: Member): void {
+    assert(this.#running === undefined, "a server runs one member");
+    assert(this.waiting.report === undefined, "a waiting server runs no member");
+
     const { peerClient: client } = this.#ports;
     const clusterName = this.#intent?.placement?.clusterName;
     this.#running = { member, registrar: new Registrar(member, { client, auth: this.#auth, clusterName }) };
     for (const action of this.#earlyActions) recordAction(member, { ...action, memberId: member.memberId });
-    const endRecovering = () => {
-      if (member.leaderId !== 0n) this.#recovery.isRecovering = false;
+
+    const noteLeader = () => {
+      if (member.leaderId === 0n) return;
+      this.#recovery.isRecovering = false;
+      this.#hasFollowed = true;
     };
-    endRecovering();
-    member.events.leaderChanged.subscribe(endRecovering);
+    noteLeader();
+    member.events.leaderChanged.subscribe(noteLeader);
+
     const { join } = this.#options;
-    if (join !== undefined)
-      void watchMembership(member, {
-        urls: join.urls,
-        client,
-        network: this.#network!,
-        generation: this.#generation,
-        onRemoved,
-      });
+    if (join === undefined) return;
+    assert(this.#network !== undefined, "a member that was started has a network");
+    void this.#identity.watch(member, this.#intent?.placement);
+    void watchMembership(member, {
+      urls: join.urls,
+      client,
+      network: this.#network,
+      generation: this.#generation,
+      onRemoved: () => this.#removed(),
+      onCopy: (evidence) => this.restart(copyQuarantine(evidence)),
+    });
   }
 
   /** Stops the running member, so that the server starts it again and repeats the checks of a start. With a quarantine, it then waits. */
   restart(quarantine?: Quarantine): void {
-    if (this.wantsRestart) return;
-    this.wantsRestart = true;
+    this.#end({ restarts: true, quarantine });
+  }
+
+  /** Stores the quarantine, and then has the server stopped. Only the first call counts. */
+  #end({ restarts, quarantine }: AfterRemoval): void {
+    if (this.#isEnding) return;
+    this.#isEnding = true;
+    this.wantsRestart = restarts;
 
     const callbacks = this.#callbacks;
-    assert(callbacks !== undefined, "only a member that was started restarts");
+    assert(callbacks !== undefined, "only a member that was started ends");
     const stored = quarantine && writeQuarantine(this.#ports.disk, this.#options.dataDir, quarantine);
     Promise.resolve(stored).then(
       () => callbacks.onRemoved(),
       (error: Error) => callbacks.onFatal(error),
     );
+  }
+
+  #removed(): void {
+    const { join } = this.#options;
+    const member = this.#running?.member;
+    if (join === undefined || member === undefined) return this.#end({ restarts: join !== undefined });
+
+    const parts = { client: this.#quickClient, join, generation: this.#generation, hasFollowed: this.#hasFollowed };
+    void decideAfterRemoval(member, parts).then((next) => this.#end(next));
+  }
+
+  #failed(error: Error): void {
+    if (!(error instanceof LogMismatchError)) return this.#callbacks?.onFatal(error);
+
+    const quarantine = mismatchQuarantine(error);
+    if (this.#options.join !== undefined) return this.restart(quarantine);
+
+    const advice = "run etcdctl member remove and member add for it, and start it on an empty data directory";
+    this.#callbacks?.onFatal(new Error(`${quarantine.reason}; ${advice}`, { cause: error }));
   }
 
   /** Tries to start until the data is usable. Each further attempt follows an operator's decision, or has an empty directory. */
@@ -196,6 +252,9 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
         if (error instanceof ObsoleteDataError) await this.#setAside(error.memberId, error.message);
         else if (error instanceof QuarantineError) await writeQuarantine(disk, dataDir, error.quarantine);
         else throw error;
+
+        // Whoever has just started a clone sees it fail. Its supervisor's next start waits.
+        if (error instanceof QuarantineError && error.quarantine.code === "copy") throw new Error(error.message);
       }
       await this.#leaveQuarantine();
     }
@@ -207,8 +266,11 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const decided = await awaitDecision(this.#ports, { dataDir, canJoin: join !== undefined, waiting: this.waiting });
     if (decided === undefined) return;
 
-    if (decided.decision === "rejoin") await this.#setAside("quarantined", "etcdutl rejoin was run on its data");
-    else await endQuarantine(this.#ports.disk, dataDir);
+    if (decided.decision === "rejoin") return this.#setAside("member", decided.reason);
+
+    assert(decided.decision === "keepData", "only a decision ends a quarantine");
+    await this.#identity.overrule(decided);
+    await endQuarantine(this.#ports.disk, dataDir);
   }
 
   async #setAside(label: string, reason: string): Promise<void> {
@@ -244,7 +306,11 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       return this.#network;
     };
     if (join === undefined) return this.#start({ ...this.#ports, openNetwork }, options, callbacks);
-    const planner = { create: () => this.#create(join), opened: this.#opened.bind(this) };
+    const planner = {
+      create: () => this.#create(join),
+      opened: this.#opened.bind(this),
+      loaded: this.#loaded.bind(this),
+    };
     // No Go member takes part in such a bootstrap, so the check of their initial data is not needed.
     const joining = { ...options, initialClusterState: "existing" } as const;
     return this.#start({ ...this.#ports, openNetwork }, joining, { ...callbacks, planner });
@@ -259,6 +325,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       waiting: this.waiting,
     });
     const intent = await this.#firstStart.run();
+    assert(intent.hasWal !== true, "an ID is used with at most one WAL");
     const { bootstrapReason: reason } = this.#firstStart;
     if (reason !== undefined) this.#earlyActions.push({ action: "bootstrap", reason });
     return planOf(intent).identity;
@@ -277,6 +344,11 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     return isFresh ? planOf(intent!) : undefined;
   }
 
+  #loaded(identity: Identity, membership: Membership): Promise<void> {
+    const isForced = this.#recovery.isRecovering;
+    return this.#identity.beforeRun({ ...identity, membership, placement: this.#intent?.placement, isForced });
+  }
+
   /** Throws if the listed peers show that this member must not start on its data. Waits while one of them recovers the quorum. */
   async #checkRestart(requester: Required<Requester>): Promise<void> {
     const { clock, log } = this.#ports;
@@ -286,29 +358,23 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       await waitMs(clock, pauseMsAfter(round));
       responses = await this.#survey(requester);
     }
+
     const own = responses.filter(({ status }) => status?.clusterId === requester.clusterId);
     const remover = await this.#generation.findRemover(own, { ports: this.#ports, options: this.#options });
+    const cause = remover && reportedCause(own);
+    if (cause !== undefined) throw new QuarantineError(removalQuarantine(cause, this.#options.join!));
     if (remover !== undefined)
       throw new ObsoleteDataError(requester.id, `${remover.url} reports that member ${requester.id} was removed`);
+
     const recorded = [...new Set(own.flatMap(({ status }) => status!.requesterUrls))];
     const self = { id: requester.id, peerUrls: this.#options.advertisePeerUrls };
     const copy = (await this.#survey({}, recorded)).find(({ status }) => status && isCopyOf(status, self));
-    if (copy !== undefined)
-      throw new Error(`member ${self.id} is running at ${copy.url}: this data directory is a copy, so empty it`);
+    if (copy !== undefined) throw new QuarantineError(copyQuarantine(`member ${self.id} is running at ${copy.url}`));
   }
 
   #survey(requester: Requester, all = this.#options.join?.urls ?? []): Promise<StatusResponse[]> {
-    const { peerClient, clock } = this.#ports;
-    const ask: PeerClient["ask"] = (url, request) =>
-      new Promise((resolve, reject) => {
-        const timer = clock.setTimer(restartCheckMs, () => reject(new Error("request timed out")));
-        peerClient
-          .ask(url, request)
-          .then(resolve, reject)
-          .finally(() => timer.cancel());
-      });
     const urls = all.filter((url) => !this.#options.advertisePeerUrls.includes(url));
-    return surveyPeers({ ask }, { urls, requester });
+    return surveyPeers(this.#quickClient, { urls, requester });
   }
 
   async #status(body: Uint8Array): Promise<PeerStatus | undefined> {
@@ -322,41 +388,15 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     if (waiting !== undefined) return statusOf({ state: "waiting", self: { id: "1", name, peerUrls }, waiting });
     if (member === undefined) return undefined;
     const placement = this.#intent?.placement;
-    return memberStatus(member, { body, placement });
+    return { ...(await memberStatus(member, { body, placement })), incarnation: this.#identity.token };
   }
 }
 
-async function memberStatus(
-  member: Member,
-  { body, placement }: { readonly body: Uint8Array; readonly placement: Placement | undefined },
-): Promise<PeerStatus> {
-  const { membership, options } = member;
-  const isLeader = await confirmLeadership(member);
-  const fields = fieldsOf(body);
-  const id = parseId(decodeId(fields["id"]) ?? "0")!;
-  const requester = membership.member(id);
-  const clusterId = formatId(member.clusterId);
-  // A member gets a WAL only after it was added. If the leader does not know it, a quorum recovery has discarded that entry.
-  const isForgotten = isLeader && requester === undefined && fields["clusterId"] === clusterId;
-  return statusOf({
-    state: "member",
-    self: { id: formatId(member.memberId), name: options.name, peerUrls: options.advertisePeerUrls },
-    clusterId,
-    clusterName: placement?.clusterName ?? clusterNameOf(options),
-    initialMembers: placement?.isBootstrap ? placement.members : [],
-    removalCause: membership.removalCause(id),
-    generation: formatLineage(membership.generations),
-    isLeader,
-    leaderUrls: membership.member(member.leaderId)?.peerUrls ?? [],
-    requesterUrls: requester?.peerUrls ?? [],
-    hasRequesterServed: (requester?.clientUrls.length ?? 0) > 0,
-    isRequesterRemoved: membership.isRemoved(id) || isForgotten,
-  });
-}
-
 function planOf({ self, placement }: JoinIntent): StartPlan {
-  const { clusterId, isBootstrap } = placement!;
-  const members = placement!.members.map(memberOf);
+  assert(placement !== undefined, "a member gets a WAL only after it has a place in a cluster");
+
+  const { clusterId, isBootstrap } = placement;
+  const members = placement.members.map(memberOf);
   const identity = { memberId: parseId(self.id)!, clusterId: parseId(clusterId)! };
   return { identity, members, bootstrapMembers: isBootstrap ? members : [] };
 }

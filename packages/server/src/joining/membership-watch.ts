@@ -7,6 +7,7 @@ import { catchUp, type Member, recordAction } from "../member/index.ts";
 import { formatId, type ReadonlyMember } from "../membership/index.ts";
 import type { PeerClient, PeerNetwork } from "../ports/index.ts";
 import type { GenerationGuard } from "./generation-guard.ts";
+import { isCopyOf } from "./move-check.ts";
 import { hasSameItems, memberOf, type PeerStatus, requestStatus, surveyPeers } from "./protocol.ts";
 
 const intervalMs = 1_000;
@@ -18,12 +19,14 @@ export interface WatchOptions {
   readonly network: PeerNetwork;
   readonly generation: Pick<GenerationGuard, "acceptsRemoval">;
   onRemoved(): void;
+  /** Called if this member has new URLs, and its original still runs at the old ones. */
+  onCopy(evidence: string): void;
 }
 
 /** Runs until the member stops, or finds that it was removed. */
 export async function watchMembership(member: Member, options: WatchOptions): Promise<void> {
   const { clock, log } = member.ports;
-  const update = new UrlUpdate(member, options.client);
+  const update = new UrlUpdate(member, options);
   let moved: ReadonlyMember[] = [];
   // Every change of the member list resets the URLs that the network dials.
   member.events.membersChanged.subscribe(() => {
@@ -35,7 +38,7 @@ export async function watchMembership(member: Member, options: WatchOptions): Pr
     const peers = isAdrift ? await consultPeers(member, options) : [];
     if (member.lifetime.isOver) return;
     if (peers.some((peer) => peer.isRequesterRemoved && options.generation.acceptsRemoval(peer.generation))) {
-      log.warn("a peer reports that this member is not in the cluster", { advice: "restart it to join again" });
+      log.warn("a peer reports that this member is not in the cluster");
       return options.onRemoved();
     }
     const advertised = peers.flatMap(({ self }) => (self ? memberOf(self) : []));
@@ -43,11 +46,6 @@ export async function watchMembership(member: Member, options: WatchOptions): Pr
     if (isAdrift && member.serving) await update.attempt(peers.find(({ isLeader }) => isLeader));
     await waitMs(clock, intervalMs);
   }
-}
-
-/** Returns whether a status comes from another process with this member's ID: a copy of its data directory. */
-export function isCopyOf({ self }: PeerStatus, own: { id: string; peerUrls: readonly string[] }): boolean {
-  return self?.id === own.id && !hasSameItems(self.peerUrls, own.peerUrls);
 }
 
 /** Returns whether a leader is known to count this member. A learner cannot tell: it never times out on its leader. */
@@ -85,14 +83,14 @@ class UrlUpdate {
   /** Whether the cluster is known to have these URLs. */
   isSettled = false;
   readonly #member: Member;
-  readonly #client: PeerClient;
+  readonly #options: WatchOptions;
   /** The reason of an update that was proposed. It may commit although the proposal times out here. */
   #reason: string | undefined;
   #loggedProblem: string | undefined;
 
-  constructor(member: Member, client: PeerClient) {
+  constructor(member: Member, options: WatchOptions) {
     this.#member = member;
-    this.#client = client;
+    this.#options = options;
   }
 
   /** Makes one attempt, and logs a new problem. `leader` is the leader's status, if it sent one. */
@@ -124,11 +122,24 @@ class UrlUpdate {
     const member = this.#member;
     const own = { id: formatId(member.memberId), peerUrls: member.options.advertisePeerUrls };
     const urls = [...new Set([...own.peerUrls, ...recorded])];
-    const responses = await Promise.all(urls.map((url) => requestStatus(this.#client, { url, requester: {} })));
+    const responses = await Promise.all(urls.map((url) => requestStatus(this.#options.client, { url, requester: {} })));
     const copy = responses.find(({ status }) => status !== undefined && isCopyOf(status, own));
-    if (copy !== undefined) return `another process runs this member at ${copy.url}`;
+    if (copy !== undefined) {
+      const evidence = `another process runs this member at ${copy.url}`;
+      this.#options.onCopy(evidence);
+      return evidence;
+    }
     if (!responses.some(({ url, status }) => own.peerUrls.includes(url) && status?.self?.id === own.id))
       return `${own.peerUrls.join(",")} does not lead to this member: check --initial-advertise-peer-urls`;
+
+    // Members that have exchanged addresses wait for each other's URLs, so each gives its old ones up first.
+    const holder = member.membership.members.find(
+      ({ id, peerUrls }) => id !== member.memberId && peerUrls.some((url) => own.peerUrls.includes(url)),
+    );
+    const isOldUrlNeeded = responses.some(({ status }) => status?.self !== undefined && status.self.id !== own.id);
+    if (holder !== undefined && isOldUrlNeeded)
+      await member.cluster.changes.update(member.memberId, [`http://moving-${own.id}.invalid:2380`]);
+
     this.#reason = `it advertises ${own.peerUrls.join(",")} instead of ${recorded.join(",")}`;
     const outcome = await member.cluster.changes.update(member.memberId, own.peerUrls);
     return outcome instanceof Error ? outcome.message : undefined;

@@ -2,6 +2,8 @@
  * The two JSON requests of joining, on the peer port. `POST /cluster/status` changes nothing and, like `/members`, needs no token.
  * `POST /cluster/join` goes to the leader and can be repeated. IDs are hexadecimal strings.
  */
+
+import { within } from "../lib/wait.ts";
 import {
   formatId,
   parseId,
@@ -10,7 +12,7 @@ import {
   type RemovalCause,
   removalCauses,
 } from "../membership/index.ts";
-import type { PeerClient, PeerResponse } from "../ports/index.ts";
+import type { Clock, PeerClient, PeerResponse } from "../ports/index.ts";
 import { decodeWaitingReport, type WaitingReport } from "./waiting.ts";
 
 /** The paths of the two requests. */
@@ -108,6 +110,18 @@ export async function requestStatus(
   } catch (error) {
     return { url, error: (error as Error).message, hasResponded: false };
   }
+}
+
+/** Returns a client whose requests have a shorter timeout. */
+export function withTimeout(client: PeerClient, { clock, timeoutMs }: { clock: Clock; timeoutMs: number }): PeerClient {
+  return {
+    resolve: async (url) => (await client.resolve?.(url)) ?? [],
+    async ask(url, request) {
+      const response = await within(clock, timeoutMs, client.ask(url, request));
+      if (response === undefined) throw new Error("request timed out");
+      return response;
+    },
+  };
 }
 
 /** The sender of a status request. `clusterId` is set once it has a WAL. */
@@ -225,7 +239,8 @@ export function textsOf(value: unknown): string[] {
   return Array.isArray(value) ? value.filter((one) => typeof one === "string") : [];
 }
 
-function objectOf(value: unknown): Record<string, unknown> {
+/** Returns the fields of a parsed JSON object; none if the value is anything else. */
+export function objectOf(value: unknown): Record<string, unknown> {
   return typeof value === "object" && value !== null ? (value as Record<string, unknown>) : {};
 }
 

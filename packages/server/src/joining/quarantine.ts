@@ -1,8 +1,8 @@
 /**
  * `member/quarantine.json`: the durable refusal to start on a data directory, until an operator runs `etcdutl rejoin`.
  *
- * The operator's decision is an empty file next to it, which the server need not read, so root may create it. A decision cannot
- * precede its quarantine, and never applies to a later one.
+ * The operator's decision is an empty file next to it, which the server need not read, so root may create it. A decision
+ * never applies to a later quarantine.
  */
 import { waitMs } from "../lib/wait.ts";
 import { type MemberPorts, memberPaths } from "../member/index.ts";
@@ -53,7 +53,11 @@ export async function readQuarantine(disk: Disk, dataDir: string): Promise<Quara
 /** Stores a quarantine atomically and durably. */
 export async function writeQuarantine(disk: Disk, dataDir: string, quarantine: Quarantine): Promise<void> {
   await removeDecision(disk, dataDir);
-  await replaceTextFile(disk, { path: pathOf(dataDir), text: `${JSON.stringify(quarantine)}\n` });
+
+  // A decision that comes with the quarantine goes first, so that a crash in between does not make the member wait.
+  const { decision, ...fields } = quarantine;
+  if (decision !== undefined) await replaceTextFile(disk, { path: pathOf(dataDir, decision), text: "" });
+  await replaceTextFile(disk, { path: pathOf(dataDir), text: `${JSON.stringify(fields)}\n` });
 }
 
 /** Removes the quarantine durably, if there is one. */

@@ -121,7 +121,7 @@ export class JoiningHost {
       process.member = member;
       world.started(this, member);
       world.mutation?.member?.(member);
-      joining.run(member, exit);
+      joining.run(member);
       member.published().catch((error) => ports.log.debug("failed to publish the member", { error }));
     }, fail);
   }

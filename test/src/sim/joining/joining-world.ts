@@ -92,7 +92,9 @@ export class JoiningWorld implements HostSurroundings {
   }
 
   optionsOf(): Partial<JoiningOptions> {
-    return { ...this.options, join: { urls: this.hosts.map(({ url }) => url), bootstrapExpect: this.hosts.length } };
+    // Like the pods of a StatefulSet, hosts that were asked to leave join again.
+    const urls = this.hosts.map(({ url }) => url);
+    return { ...this.options, join: { urls, bootstrapExpect: urls.length, replicas: urls.length } };
   }
 
   log(host: JoiningHost, { message, fields }: { message: string; fields: LogFields | undefined }): void {

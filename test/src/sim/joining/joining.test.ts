@@ -169,7 +169,7 @@ for (const walDir of [undefined, "wal"]) {
     const { memberId } = leaves.member!;
     leaves.kill();
     await waitFor(() => stays.member!.serving && stays.member!.leaderId !== memberId);
-    void stays.member!.cluster.changes.remove(memberId);
+    void stays.member!.cluster.changes.remove(memberId, { cause: "automatic" });
     await waitFor(() => stays.member!.membership.isRemoved(memberId));
     for (let step = 1; leaves.member === undefined; step++) {
       leaves.kill({ isPowerCut: true });
@@ -235,18 +235,18 @@ test("quorum recovery is canceled while the cluster has a leader", async () => {
 });
 
 test("quorum recovery on a member that knows of its removal is canceled, so that it can join again", async () => {
-  const { world, hosts, waitFor, converge } = await clusterOf(3);
+  const { world, hosts, waitFor, logged, converge } = await clusterOf(3);
   await world.pass(5_000);
   const removed = hosts.find(({ member }) => member!.isLeader)!;
   const { memberId, cluster, membership } = removed.member!;
-  void cluster.changes.remove(memberId);
+  void cluster.changes.remove(memberId, { cause: "automatic" });
   await waitFor(() => membership.isRemoved(memberId) && removed.member === undefined);
   for (const host of hosts) host.kill();
   assert.equal(await removed.recover(), "refused");
   // Release 1.1 wrote its request without reading the data.
   removed.disk.place(`${dataDir}/member/RECOVER_QUORUM`, new Uint8Array(0));
   removed.start();
-  await waitFor(() => world.actions["cancel-quorum-recovery"] === 1 && removed.process === undefined);
+  await logged(/canceled the quorum recovery/);
   for (const host of hosts) if (host !== removed) host.start();
   await waitFor(() => world.members.some(({ isLeader }) => isLeader));
   await converge();

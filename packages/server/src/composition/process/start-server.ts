@@ -119,7 +119,7 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   const onRemoved = () => removal.happened();
   const { member, joining } = await startMemberBehind(peers, { ...parts, passwords, options, onRemoved });
   audit?.observe(member);
-  joining?.run(member, onRemoved);
+  joining?.run(member);
 
   const trustsCertificates = config.clientTls.clientCertAuth;
   const v2Member = createV2Member(member, { clock: ports.clock, stats: peers.stats });

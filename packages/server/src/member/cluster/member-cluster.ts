@@ -264,7 +264,9 @@ export class MemberCluster {
   #removed(reason: string): void {
     if (this.#removal !== undefined) return;
     const { member, onRemoved } = this.#parts;
-    member.ports.log.warn(reason, { "data-dir": member.options.dataDir, advice: "remove the data directory" });
+    // With --join, the next log lines say what becomes of the data.
+    const advice = member.options.wantsPromotion ? {} : { advice: "remove the data directory" };
+    member.ports.log.warn(reason, { "data-dir": member.options.dataDir, ...advice });
     this.#removal = member.ports.clock.setTimer(removalDelayMs, onRemoved);
   }
 }

@@ -16,6 +16,7 @@ import {
   appendThread,
   applyThread,
   type HardState,
+  LogMismatchError,
   type MemoryStorage,
   type Message,
   MessageType,
@@ -158,17 +159,15 @@ export class RaftDriver {
 
   /** Queues messages from peers for the Raft core, which processes them at the end of this turn. */
   step(messages: readonly Message[]): void {
-    const { node } = this.#parts;
     this.atEndOfTurn(() => {
-      if (this.#stopped) return;
-      for (let i = 0; i < messages.length; i++) {
+      for (let i = 0; i < messages.length && !this.#stopped; i++) {
         const message = messages[i]!;
         this.#outbox.received(message);
         const { type } = message;
         if (type === forwardTypes.forward || type === forwardTypes.query) this.#forwards.receive(message);
         else if (type === forwardTypes.missing) this.#proposals.resend(message);
         else if (type === MessageType.prop) this.#batches.forwarded(message);
-        else node.step(message);
+        else this.#stepFromPeer(message);
       }
     });
   }
@@ -195,6 +194,16 @@ export class RaftDriver {
   stop(): void {
     this.#stopped = true;
     this.#batches.clear();
+  }
+
+  /** A log that contradicts the leader's is an operational failure, which the server explains. */
+  #stepFromPeer(message: Message): void {
+    try {
+      this.#parts.node.step(message);
+    } catch (error) {
+      if (!(error instanceof LogMismatchError)) throw error;
+      this.#fail(error);
+    }
   }
 
   #pump(): void {

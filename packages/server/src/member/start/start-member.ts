@@ -3,7 +3,7 @@
  * consistency, and starts the Raft core. On failure it closes what it opened.
  */
 
-import { formatId } from "../../membership/index.ts";
+import { formatId, type Membership } from "../../membership/index.ts";
 import type { PeerNetwork } from "../../ports/index.ts";
 import { checkBeforeServing } from "../integrity/initial-check.ts";
 import { PeerHashes } from "../integrity/peer-hashes.ts";
@@ -41,12 +41,14 @@ export interface MemberCallbacks {
   onLogOpened?(storage: Pick<MemberStorage, "identity" | "raftLog">): void;
 }
 
-/** Finds a member's cluster. Both methods run under the lock of the data directory; a rejection fails the start. */
+/** Finds a member's cluster. Its methods run under the lock of the data directory; a rejection fails the start. */
 export interface StartPlanner {
   /** Returns the identity for a new WAL. */
   create(): Promise<Identity>;
   /** Called once the WAL is open, before the member uses it. Returns the plan if and only if the log is empty. */
   opened(identity: Identity, isFresh: boolean): Promise<StartPlan | undefined>;
+  /** Called once the store is open, before the member runs. */
+  loaded?(identity: Identity, membership: Membership): Promise<void>;
 }
 
 /** Starts a member on Raft. Resolves once it is running, without waiting for a leader (see `Member.published`). */
@@ -75,7 +77,7 @@ export async function startRaftMember<Created extends Member>(
     else if (ports.discovery?.kind === "join") ports.log.warn(ignoredDiscovery, { "data-dir": options.dataDir });
     const { version, advertisePeerUrls } = options;
     network = ports.openNetwork({ ...storage.identity, version, advertisePeerUrls });
-    const member = await openMember({ ports, options, events, storage, network, plan }, create);
+    const member = await openMember({ ports, options, events, storage, network, plan, planner }, create);
     member.run();
     return member;
   } catch (error) {
@@ -111,6 +113,7 @@ interface Opening {
   readonly network: PeerNetwork;
   /** The bootstrap or join plan; set only on a member's first start. */
   readonly plan: StartPlan | undefined;
+  readonly planner?: StartPlanner | undefined;
 }
 
 type Forcing = Pick<Opening, "ports" | "options"> & { readonly state: MemberState };
@@ -136,6 +139,7 @@ async function openMember<Created extends Member>(opening: Opening, create: Crea
     await alignLog({ ports, options, storage, state });
     checkStoreBehindLog(storage.raftLog, state.store.appliedIndex, store);
     await removeStaleDatabases({ ports, options, storage, backend });
+    await opening.planner?.loaded?.(storage.identity, state.membership);
     await force(storage, { ports, options, state });
     await compareData({ ports, options, storage, network, state });
   } catch (error) {

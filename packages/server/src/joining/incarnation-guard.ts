@@ -1,0 +1,154 @@
+/**
+ * Admits one incarnation of each peer to Raft traffic, and names the refused ones in a header, so that they quarantine themselves.
+ *
+ * A refusal needs proof: a lineage that lacks a known run, or a response from another process with the same ID. A new address is none.
+ * An incarnation becomes the known one only at the URLs in the member list, so until a move is committed, the original can return.
+ */
+import { assert } from "../lib/assert.ts";
+import { formatId, type Membership } from "../membership/index.ts";
+import type { LinkHeaders, PeerClient, PeerGuard } from "../ports/index.ts";
+import { formatIncarnation, type Incarnation, isOutdated, parseIncarnation } from "./incarnation.ts";
+import { decodeUrls, hasSameItems, requestStatus } from "./protocol.ts";
+
+const verdicts = ["copy", "reverted"] as const;
+
+/** The reason for refusing an incarnation: another one runs, or a later one has run. */
+export type Verdict = (typeof verdicts)[number];
+
+/** An incarnation, and the URLs that it advertises. */
+interface Process extends Incarnation {
+  readonly peerUrls: readonly string[];
+}
+
+/** This process, its knowledge of its peers, and the events of the guard. */
+export interface IncarnationGuardParts {
+  readonly own: Process;
+  readonly known: ReadonlyMap<string, Incarnation>;
+  readonly membership: Pick<Membership, "member" | "members">;
+  /** Must have a short timeout: a peer that has moved waits for it. */
+  readonly client: PeerClient;
+  isConnected(id: bigint): boolean;
+  /** Called when the known incarnations have changed, to store them. */
+  onKnown(known: ReadonlyMap<string, Incarnation>): void;
+  /** Called when an admitted peer refuses this process. */
+  onRefused(verdict: Verdict, peerId: bigint): void;
+}
+
+const headerNames = {
+  incarnation: "x-server-incarnation",
+  peerUrls: "x-server-incarnation-urls",
+  refused: "x-server-refused-incarnations",
+} as const;
+
+const refusalTexts = {
+  copy: "another process runs the same member",
+  reverted: "the member's data directory is older than its last run",
+  checking: "checking whether the member still runs elsewhere",
+} as const;
+
+const refusedMax = 16;
+
+/** The peer guard of one running member. */
+export class IncarnationGuard implements PeerGuard {
+  readonly #parts: IncarnationGuardParts;
+  readonly #admitted = new Map<bigint, Process>();
+  /** The members for which a new incarnation is being checked. */
+  readonly #checking = new Set<bigint>();
+  /** By token, oldest first. */
+  readonly #refused = new Map<string, Verdict>();
+  #known: ReadonlyMap<string, Incarnation>;
+
+  constructor(parts: IncarnationGuardParts) {
+    this.#parts = parts;
+    this.#known = parts.known;
+  }
+
+  headers(): Record<string, string> {
+    const { own } = this.#parts;
+    const refused = [...this.#refused].map(([token, verdict]) => `${token}=${verdict}`).join(",");
+
+    return {
+      [headerNames.incarnation]: formatIncarnation(own),
+      [headerNames.peerUrls]: own.peerUrls.join(","),
+      ...(refused && { [headerNames.refused]: refused }),
+    };
+  }
+
+  refusal(peerId: bigint, headers: LinkHeaders): string | undefined {
+    const { own, membership } = this.#parts;
+    const incarnation = parseIncarnation(headers[headerNames.incarnation]);
+    const peerUrls = decodeUrls(headers[headerNames.peerUrls]?.split(","));
+    if (incarnation === undefined || peerUrls === undefined || membership.member(peerId) === undefined)
+      return undefined;
+
+    // After two members have swapped addresses, each dials itself.
+    const { token } = incarnation;
+    if (token === own.token) return undefined;
+
+    const isAdmitted = () => this.#admitted.get(peerId)?.token === token;
+    if (!isAdmitted() && !this.#refused.has(token)) this.#examine(peerId, { ...incarnation, peerUrls });
+    if (!isAdmitted()) return refusalTexts[this.#refused.get(token) ?? "checking"];
+
+    const refused = headers[headerNames.refused]?.split(",") ?? [];
+    const verdict = verdicts.find((one) => refused.includes(`${own.token}=${one}`));
+    if (verdict !== undefined) this.#parts.onRefused(verdict, peerId);
+    return verdict && refusalTexts[verdict];
+  }
+
+  /** Records the admitted incarnations that run at their members' URLs. Call it when the member list changes. */
+  update(): void {
+    const { membership } = this.#parts;
+    for (const id of this.#admitted.keys()) if (membership.member(id) === undefined) this.#admitted.delete(id);
+
+    const known = new Map<string, Incarnation>();
+    for (const { id, peerUrls } of membership.members) {
+      const admitted = this.#admitted.get(id);
+      const newest = admitted && hasSameItems(admitted.peerUrls, peerUrls) ? admitted : this.#known.get(formatId(id));
+      if (newest !== undefined) known.set(formatId(id), newest);
+    }
+    if ([...known].every(([id, { token }]) => this.#known.get(id)?.token === token)) return;
+
+    this.#known = known;
+    this.#parts.onKnown(known);
+  }
+
+  /** Decides about a new incarnation: at once after a plain restart, and otherwise after looking for the previous process. */
+  #examine(id: bigint, candidate: Process): void {
+    if (this.#checking.has(id)) return;
+
+    const recorded = this.#parts.membership.member(id)?.peerUrls ?? [];
+    const hasMoved = !hasSameItems(recorded, candidate.peerUrls);
+    if (!hasMoved && !this.#parts.isConnected(id)) return this.#admitUnlessOutdated(id, candidate);
+
+    const urls = new Set(hasMoved ? [...recorded, ...(this.#admitted.get(id)?.peerUrls ?? [])] : recorded);
+    const requests = [...urls].map((url) => requestStatus(this.#parts.client, { url, requester: {} }));
+
+    this.#checking.add(id);
+    void Promise.all(requests).then((responses) => {
+      this.#checking.delete(id);
+      const running = responses.flatMap(({ status }) => (status?.self?.id === formatId(id) ? status : []));
+      if (running.some(({ incarnation }) => incarnation !== candidate.token)) this.#refuse(candidate, "copy");
+      else this.#admitUnlessOutdated(id, candidate);
+    });
+  }
+
+  #admitUnlessOutdated(id: bigint, candidate: Process): void {
+    assert(!this.#refused.has(candidate.token), "a refused incarnation is never admitted");
+
+    const known = this.#known.get(formatId(id));
+    if (known !== undefined && isOutdated(candidate, known)) return this.#refuse(candidate, "reverted");
+
+    // A late request of a process that has exited must not displace its successor.
+    const previous = this.#admitted.get(id);
+    if (previous?.ancestors.includes(candidate.token)) return;
+    if (previous !== undefined && isOutdated(candidate, previous)) this.#refuse(previous, "copy");
+
+    this.#admitted.set(id, candidate);
+    this.update();
+  }
+
+  #refuse({ token }: Incarnation, verdict: Verdict): void {
+    this.#refused.set(token, verdict);
+    for (const oldest of [...this.#refused.keys()].slice(0, -refusedMax)) this.#refused.delete(oldest);
+  }
+}
