@@ -8,6 +8,7 @@ import {
   readString,
   readTag,
   readUid64,
+  readUint32,
   readUint64,
   sizeOfUtf8,
   sizeOfVarint,
@@ -329,6 +330,7 @@ export interface MemberReport {
   rejoinObstacles: string[];
   isReadOnly: boolean;
   backupKeyFile: string;
+  targetVoters: number;
 }
 
 export function createMemberReport(init: Partial<MemberReport> = {}): MemberReport {
@@ -363,6 +365,7 @@ export function createMemberReport(init: Partial<MemberReport> = {}): MemberRepo
     rejoinObstacles: init.rejoinObstacles ?? [],
     isReadOnly: init.isReadOnly ?? false,
     backupKeyFile: init.backupKeyFile ?? "",
+    targetVoters: init.targetVoters ?? 0,
   };
 }
 
@@ -398,11 +401,13 @@ export function sizeMemberReport(message: MemberReport): number {
   for (const v of message.rejoinObstacles) { const n = sizeOfUtf8(v); size += 2 + sizeOfVarint32(n) + n; }
   { const v = message.isReadOnly; if (v) { size += 2 + 1; } }
   { const v = message.backupKeyFile; if (v.length > 0) { const n = sizeOfUtf8(v); size += 2 + sizeOfVarint32(n) + n; } }
+  { const v = message.targetVoters; if (v !== 0) { size += 2 + sizeOfVarint32(v); } }
   return size;
 }
 
 export function writeMemberReport(message: MemberReport, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.targetVoters; if (v !== 0) { p = writeVarint32(bytes, p, v); bytes[--p] = 1; bytes[--p] = 248; } }
   { const v = message.backupKeyFile; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 1; bytes[--p] = 242; } }
   { const v = message.isReadOnly; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 1; bytes[--p] = 232; } }
   for (let i = message.rejoinObstacles.length - 1; i >= 0; i--) { const v = message.rejoinObstacles[i]!; const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 1; bytes[--p] = 226; }
@@ -467,6 +472,7 @@ export function readMemberReport(r: Reader, end: number, base?: MemberReport): M
   const rejoinObstacles: string[] = base === undefined ? [] : base.rejoinObstacles;
   let isReadOnly: boolean = base === undefined ? false : base.isReadOnly;
   let backupKeyFile: string = base === undefined ? "" : base.backupKeyFile;
+  let targetVoters: number = base === undefined ? 0 : base.targetVoters;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -500,10 +506,11 @@ export function readMemberReport(r: Reader, end: number, base?: MemberReport): M
       case 226: rejoinObstacles.push(readString(r, end)); break;
       case 232: isReadOnly = readBool(r, end); break;
       case 242: backupKeyFile = readString(r, end); break;
+      case 248: targetVoters = readUint32(r, end); break;
       default: skipField(r, tag, { end, type: MemberReport });
     }
   }
-  return { clusterId, memberId, startedMs, finishedMs, leaderId, isCurrent, commitIndex, appliedIndex, revision, links, alarms, settings, certificates, fsyncMs, space, backup, backupIntervalMs, problems, unchecked, witness, version, ownVersion, runId, generation, dataDir, walDir, compactRevision, rejoinObstacles, isReadOnly, backupKeyFile, };
+  return { clusterId, memberId, startedMs, finishedMs, leaderId, isCurrent, commitIndex, appliedIndex, revision, links, alarms, settings, certificates, fsyncMs, space, backup, backupIntervalMs, problems, unchecked, witness, version, ownVersion, runId, generation, dataDir, walDir, compactRevision, rejoinObstacles, isReadOnly, backupKeyFile, targetVoters, };
 }
 
 /** Codec of doctorpb.MemberReport. */
@@ -538,6 +545,7 @@ export const MemberReport: Codec<MemberReport> = defineMessage<MemberReport>("do
   { number: 28, protoName: "rejoin_obstacles", localName: "rejoinObstacles", goName: "RejoinObstacles", type: "string", repeated: true, packed: false, presence: "implicit" },
   { number: 29, protoName: "is_read_only", localName: "isReadOnly", goName: "IsReadOnly", type: "bool", repeated: false, packed: false, presence: "implicit" },
   { number: 30, protoName: "backup_key_file", localName: "backupKeyFile", goName: "BackupKeyFile", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 31, protoName: "target_voters", localName: "targetVoters", goName: "TargetVoters", type: "uint32", repeated: false, packed: false, presence: "implicit" },
 ], { create: createMemberReport, size: sizeMemberReport, write: writeMemberReport, read: readMemberReport });
 
 /** Message doctorpb.PeerLink. */

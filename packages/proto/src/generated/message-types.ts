@@ -12,6 +12,7 @@ import * as mvccpb from "./mvccpb.ts";
 import * as quotapb from "./quotapb.ts";
 import * as raftpb from "./raftpb.ts";
 import * as replicapb from "./replicapb.ts";
+import * as reportpb from "./reportpb.ts";
 import * as snappb from "./snappb.ts";
 import * as v3electionpb from "./v3electionpb.ts";
 import * as v3lockpb from "./v3lockpb.ts";
@@ -201,6 +202,8 @@ export const messageTypes: readonly MessageType<unknown>[] = [
   replicapb.ReplicaRun,
   replicapb.ReplicaCheck,
   replicapb.ReplicaRecord,
+  reportpb.PeerReport,
+  reportpb.Section,
   snappb.Snapshot,
   v3electionpb.LeaderKey,
   v3electionpb.CampaignRequest,

@@ -5,7 +5,7 @@
  * Invariants: one action at a time, decided from a survey that began after the previous action ended, in the current term.
  */
 import { encodeExtension, type Setting } from "../apply/index.ts";
-import { jsonResponse, type PeerAuth } from "../joining/index.ts";
+import type { PeerAuth } from "../joining/index.ts";
 import { assert } from "../lib/assert.ts";
 import {
   type AutopilotSettings,
@@ -17,7 +17,7 @@ import {
 import { formatId } from "../membership/index.ts";
 import type { PeerRequest, PeerResponse, Timer } from "../ports/index.ts";
 import { type Action, type ClusterHealth, decide, isStable, pendingSettings } from "./decide.ts";
-import { type HealthReport, healthReportPath } from "./health-report.ts";
+import { type HealthReport, healthSection } from "./health-report.ts";
 import { HealthSurvey } from "./health-survey.ts";
 import { answerLeave, leavePath } from "./leave.ts";
 import { defaultPriority, defaultSettings, isSameSettings } from "./settings.ts";
@@ -56,6 +56,7 @@ export class Autopilot implements Service {
     this.#member = member;
     this.#cluster = cluster;
     this.#stored = member.state.extensions.stateOf(autopilotExtension);
+    member.report.provide(healthSection, () => this.#report());
     cluster.leadership.rankOf = (id) => this.#rankOf(id);
     member.events.leaderChanged.subscribe(() => this.#leaderChanged());
     member.events.membersChanged.subscribe(() => this.#wake());
@@ -80,9 +81,7 @@ export class Autopilot implements Service {
   servePeer({ method, path, body }: PeerRequest): Promise<PeerResponse> | undefined {
     if (method === "POST" && path === leavePath && this.#auth !== undefined)
       return answerLeave({ member: this.#member, auth: this.#auth, askToLeave: (ids) => this.askToLeave(ids) }, body);
-    return method === "GET" && path === healthReportPath
-      ? Promise.resolve(jsonResponse(200, this.#report()))
-      : undefined;
+    return undefined;
   }
 
   /** Asks this leader to remove members as soon as that is safe. The caller must have authorized it, and repeats it until they are gone. */

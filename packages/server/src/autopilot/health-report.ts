@@ -1,13 +1,15 @@
-/** The report that a member gives the leader about itself, on the peer port. It changes nothing and holds no secrets. */
+/** The section of the peer report from which the leader decides on automatic actions. */
 
-import { fieldsOf } from "../joining/index.ts";
-import type { AutopilotSettings } from "../member/index.ts";
+import { type AutopilotSettings, jsonSection, type Member, type ReportSection } from "../member/index.ts";
 import { formatId } from "../membership/index.ts";
-import type { PeerNetwork } from "../ports/index.ts";
 import { isAmount, settingsOf } from "./settings.ts";
 
-/** The peer endpoint that serves a `HealthReport`. */
-export const healthReportPath = "/raft/health";
+/** The section that holds a `HealthReport`. */
+export const healthSection: ReportSection<HealthReport> = {
+  name: "health",
+  olderPath: "/raft/health",
+  codec: jsonSection(validated),
+};
 
 /** One member's view of itself. IDs are hexadecimal, and times are durations, so that clocks need not agree. */
 export interface HealthReport {
@@ -27,14 +29,16 @@ export interface HealthReport {
 }
 
 /** Requests a member's report. Resolves with undefined if there is no valid one, or another member responds at its URL. */
-export async function requestHealthReport(network: PeerNetwork, memberId: bigint): Promise<HealthReport | undefined> {
-  const request = { method: "GET", path: healthReportPath, body: new Uint8Array(0) } as const;
-  const answer = await network.request(memberId, request).catch(() => undefined);
-  const fields = answer?.status === 200 ? fieldsOf(answer.body) : {};
+export async function requestHealthReport(member: Member, id: bigint): Promise<HealthReport | undefined> {
+  const { value } = await member.reportOf(id, healthSection);
+  return value?.id === formatId(id) ? value : undefined;
+}
+
+function validated(fields: Record<string, unknown>): HealthReport | undefined {
   const { id, leader, appliedIndex, priority } = fields;
   const flags = settingsOf(fields["flags"]);
-  if (id !== formatId(memberId) || !isAmount(appliedIndex) || !isAmount(priority) || flags === undefined)
-    return undefined;
+  if (typeof id !== "string" || !isAmount(appliedIndex) || !isAmount(priority) || flags === undefined) return undefined;
+
   const amount = (value: unknown) => (isAmount(value) ? value : undefined);
   return {
     id,

@@ -143,7 +143,7 @@ export class HealthSurvey {
     const { clock } = this.#member.ports;
     const askedMs = clock.nowMs();
     tracked.isAsked = true;
-    this.#accept(tracked, await requestHealthReport(this.#cluster.network, id));
+    this.#accept(tracked, await requestHealthReport(this.#member, id));
     // Otherwise the next round would wait for this member again, and no round would end in time.
     if (clock.nowMs() - askedMs >= this.#timeoutMs) tracked.report = undefined;
     tracked.isAsked = false;

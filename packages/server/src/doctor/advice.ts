@@ -62,8 +62,6 @@ export const plainAccess: Access = { endpointsFlag: "--endpoints", flags: [], us
 export interface Destination {
   readonly access: Access;
   readonly endpoints: readonly string[];
-  /** Whether the endpoints lead to every member. */
-  readonly isComplete: boolean;
 }
 
 /** Returns the step that runs a read-only `etcdctl` command, whose words are separated by spaces. */
@@ -98,7 +96,7 @@ function commentText(text: string): string {
   return text.replace(/[^\p{L}\p{N} ,.:/@-]/gu, "_");
 }
 
-function commandOf(action: Action, { access, endpoints, isComplete }: Destination): string {
+function commandOf(action: Action, { access, endpoints }: Destination): string {
   const etcdctl = ["etcdctl", access.endpointsFlag, shellWord(endpoints.join(",")), ...access.flags].join(" ");
   const quoted = (words: readonly string[]) => words.map(shellWord).join(" ");
 
@@ -118,8 +116,7 @@ function commandOf(action: Action, { access, endpoints, isComplete }: Destinatio
     case "compact":
       return `${etcdctl} compact ${action.revision} --physical${longTimeout(access)}`;
     case "defragment":
-      // `--cluster` uses the advertised URLs, which may lead elsewhere from the operator's machine.
-      return `${etcdctl} defrag${isComplete ? "" : " --cluster"}${longTimeout(access)}`;
+      return `${etcdctl} defrag${longTimeout(access)}`;
     case "disarmAlarms":
       return `${etcdctl} alarm disarm`;
     case "saveSnapshot":

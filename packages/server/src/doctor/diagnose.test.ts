@@ -194,3 +194,9 @@ test("a member's name cannot leave the comment of a command", () => {
   const { commands } = examine(member(1), member(2), { ...unreachable(3), name: "x\n$(id);" }).findings[0]!;
   assert.match(commands[1]!, /member remove 3 {2}# [\w ]+$/);
 });
+
+test("a learner that has caught up is no problem once the voters have reached their target", () => {
+  const learner = member(4, {}, { isLearner: true });
+  const statusAt = (targetVoters: number) => examine(member(1, { targetVoters }), member(2), member(3), learner).status;
+  assert.deepEqual([0, 3, 5].map(statusAt), ["warning", "ok", "warning"]);
+});

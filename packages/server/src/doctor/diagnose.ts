@@ -85,7 +85,7 @@ export function diagnoseEndpoints(results: readonly EndpointResult[], options: D
 }
 
 function diagnoseSilence(results: readonly EndpointResult[], { access = plainAccess }: DiagnosisOptions): Diagnosis {
-  const destination = { access, endpoints: results.map(({ endpoint }) => endpoint), isComplete: false };
+  const destination = { access, endpoints: results.map(({ endpoint }) => endpoint) };
   const findings = [...checkWaiting({ members: [], results })].map((fault) => findingOf(fault, destination));
   if (findings.length > 0) return { ...bareDiagnosis("critical", "No endpoint serves clients."), findings };
 
@@ -162,17 +162,12 @@ function findingOf({ steps, ...fault }: Fault, destination: Destination): Findin
 /** Prefers the given endpoints that work. If there are none, as when only a learner was given, it uses the voters' advertised URLs. */
 function destinationOf(view: ClusterView, access: Access): Destination {
   const working = workingResults(view);
-  if (working.length > 0) {
-    const isComplete = view.members.every(
-      ({ id, error }) => error !== "" || working.some((one) => one.memberId === id),
-    );
-    return { access, endpoints: working.map(({ endpoint }) => endpoint), isComplete };
-  }
+  if (working.length > 0) return { access, endpoints: working.map(({ endpoint }) => endpoint) };
 
   const { hasQuorum, available } = availabilityOf(view);
   const advertised = hasQuorum ? available.flatMap(({ clientUrls }) => clientUrls.slice(0, 1)) : [];
   const responding = view.results.filter(({ error }) => error === undefined).map(({ endpoint }) => endpoint);
-  return { access, endpoints: advertised.length > 0 ? advertised : responding, isComplete: false };
+  return { access, endpoints: advertised.length > 0 ? advertised : responding };
 }
 
 /** Leaves out unreachable members, which have a finding of their own. */

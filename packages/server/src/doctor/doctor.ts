@@ -6,12 +6,12 @@ import { AlarmAction, AlarmRequest, AlarmType, doctorpb } from "@etcd-ts/proto";
 import { alarmName } from "../alarm/index.ts";
 import { requestStatus } from "../joining/index.ts";
 import { waitMs, within } from "../lib/wait.ts";
-import { type Member, memberPaths, type Service } from "../member/index.ts";
-import type { ReadonlyMember } from "../membership/index.ts";
-import type { PeerClient, PeerRequest, PeerResponse } from "../ports/index.ts";
+import { checkAuthor, type Member, memberPaths } from "../member/index.ts";
+import { formatId, type ReadonlyMember } from "../membership/index.ts";
+import type { PeerClient } from "../ports/index.ts";
 import { type CheckName, catchUpMsMax, reportMsMax } from "./finding.ts";
 
-const reportPath = "/raft/doctor";
+const doctorSection = { name: "doctor", olderPath: "/raft/doctor", codec: doctorpb.MemberReport };
 const pollMs = 20;
 /** Leaves time to send the report. */
 const checkMsMax = reportMsMax - 1_000;
@@ -26,7 +26,7 @@ export const diagnosticLogin = { key: "etcd-ts-diagnostic-login", waitMs: 2_000 
 type Facts = Partial<doctorpb.MemberReport>;
 
 /** Examines the cluster of one member. */
-export class Doctor implements Service {
+export class Doctor {
   readonly #member: Member;
   readonly #peerClient: PeerClient | undefined;
   readonly #facts: (() => Facts)[] = [];
@@ -36,6 +36,7 @@ export class Doctor implements Service {
   constructor(member: Member, peerClient?: PeerClient) {
     this.#peerClient = peerClient;
     this.#member = member;
+    member.report.provide(doctorSection, () => this.#report());
   }
 
   /** Adds a source of the report's fields that come from the configuration or from an optional feature. Problems add up. */
@@ -70,12 +71,6 @@ export class Doctor implements Service {
     );
     const error = await within(member.ports.clock, catchUpMsMax, outcome);
     return { error: error ?? `no commit within ${catchUpMsMax / 1_000} s` };
-  }
-
-  servePeer({ method, path }: PeerRequest): Promise<PeerResponse> | undefined {
-    if (method !== "GET" || path !== reportPath) return undefined;
-    const headers = { "Content-Type": "application/protobuf" };
-    return this.#report().then((report) => ({ status: 200, headers, body: doctorpb.MemberReport.encode(report) }));
   }
 
   async #examineMember({
@@ -124,21 +119,15 @@ export class Doctor implements Service {
 
   /** Resolves with undefined if the member runs, but has no report. */
   async #requestReport(id: bigint): Promise<doctorpb.MemberReport | undefined> {
-    const { cluster, clusterId, network, ports } = this.#member;
-    const request = { method: "GET", path: reportPath, body: new Uint8Array(0) } as const;
-    const response = await within(ports.clock, reportMsMax, (cluster.relay ?? network).request!(id, request));
-    if (response === undefined) throw new Error("no response on the peer port");
-    if (response.status !== 200) {
-      // Anything may listen at the address of a dead member.
-      if (!cluster.connectionOf(id).isConnected) throw new Error("no peer connection");
-      return undefined;
-    }
-    const report = doctorpb.MemberReport.decode(response.body);
-    if (report.clusterId !== clusterId || report.memberId !== id)
-      throw new Error(
-        `its peer URL leads to member ${report.memberId.toString(16)} of cluster ${report.clusterId.toString(16)}`,
-      );
-    return report;
+    const member = this.#member;
+    const result = await within(member.ports.clock, reportMsMax, member.reportOf(id, doctorSection));
+    if (result === undefined) throw new Error("no response on the peer port");
+    if (result.state === "failed") throw new Error(result.error);
+
+    // Anything may listen at the address of a dead member, and the older route does not check who responds.
+    if (result.state === "reported") checkAuthor(result.value, { clusterId: member.clusterId, memberId: id });
+    else if (!member.cluster.connectionOf(id).isConnected) throw new Error("no peer connection");
+    return result.value;
   }
 
   async #report(): Promise<doctorpb.MemberReport> {
@@ -157,6 +146,7 @@ export class Doctor implements Service {
     const { commit, applied } = member.raftStatus();
     const parts = [...checked, ...this.#facts.map((read) => read())];
     const facts: Facts = Object.assign({}, ...parts);
+    const generation = member.membership.generations.at(-1);
     this.#runId ??= member.ports.random.uint64();
 
     return doctorpb.MemberReport.create({
@@ -167,6 +157,7 @@ export class Doctor implements Service {
       runId: this.#runId,
       version: member.options.version,
       ownVersion: member.options.ownVersion ?? "",
+      generation: generation === undefined ? "" : formatId(generation.id),
       isReadOnly: member.isReadOnly,
       compactRevision: member.store.compactRevision,
       // While a member starts, its server has not added the facts yet.

@@ -80,10 +80,18 @@ function faultOf({ message, command, loses, isCritical }: doctorpb.Problem, name
 /** Finds learners: one that cannot be promoted is stuck, and one that can adds no fault tolerance until it is. */
 export function* checkLearners(view: ClusterView): Iterable<Fault> {
   // Without a quorum no learner is current, and none can be promoted or removed.
-  if (!availabilityOf(view).hasQuorum) return;
+  const { hasQuorum, voters } = availabilityOf(view);
+  if (!hasQuorum) return;
+
+  // At the target size, a learner that has caught up is a standby.
+  const isAtTarget = reporting(voters).some(
+    ({ report }) => report.targetVoters > 0 && voters.length >= report.targetVoters,
+  );
 
   for (const learner of view.members.filter(({ isLearner, waiting }) => isLearner && waiting === undefined)) {
     const trouble = troubleOf(learner, view.members);
+    if (trouble === undefined && isAtTarget) continue;
+
     const promotion: Step = { action: { kind: "promoteMember", memberId: formatId(learner.id) } };
     const state = trouble === undefined ? "has caught up, but is not promoted" : `${trouble}. Check its log`;
 

@@ -1,14 +1,18 @@
 /**
  * Rehearses the part of a join that depends on the configuration: whether `--join` leads to another member, and whether each voter
- * would accept this member's token. The token itself is presented, as in a join, because a fingerprint in a report could be cracked offline.
+ * would accept this member's cluster name and token.
+ *
+ * The token itself is presented, as in a join, because a fingerprint in a report could be cracked offline.
  */
 import {
+  clusterNameOf,
   fieldsOf,
   type JoinConfig,
   type JoiningOptions,
   json,
   jsonResponse,
   PeerAuth,
+  requestStatus,
   surveyPeers,
 } from "../joining/index.ts";
 import { within } from "../lib/wait.ts";
@@ -40,7 +44,11 @@ export class RejoinCheck implements Service {
     const others = membership.voters.filter(({ id }) => id !== memberId);
     if (this.#join === undefined || this.#auth === undefined || others.length === 0) return [];
 
-    const found = await Promise.all([this.#checkList(this.#join, others), this.#checkToken(this.#auth, others)]);
+    const found = await Promise.all([
+      this.#checkList(this.#join, others),
+      this.#checkName(others),
+      this.#checkToken(this.#auth, others),
+    ]);
     return [...new Set(found.flat())];
   }
 
@@ -60,9 +68,10 @@ export class RejoinCheck implements Service {
     return jsonResponse(200, { refusal });
   }
 
-  async #checkList({ urls, isDerived }: JoinConfig, others: readonly ReadonlyMember[]): Promise<string[]> {
+  async #checkList({ urls, replicas }: JoinConfig, others: readonly ReadonlyMember[]): Promise<string[]> {
     const { clusterId, memberId, membership, ports } = this.#member;
-    if (isDerived === true) return [];
+    // A pod computes its list anew at each start.
+    if (replicas !== undefined) return [];
 
     const unknown = urls.filter((url) => !membership.members.some(({ peerUrls }) => peerUrls.includes(url)));
     const surveys = unknown.map((url) =>
@@ -79,6 +88,22 @@ export class RejoinCheck implements Service {
 
     const all = membership.voters.flatMap(({ peerUrls }) => peerUrls.slice(0, 1)).sort();
     return [`--join leads to no other member; restart with --join ${all.join(",")}`];
+  }
+
+  async #checkName(others: readonly ReadonlyMember[]): Promise<string[]> {
+    const { options, ports } = this.#member;
+    const own = clusterNameOf(options);
+    if (own === "") return [];
+
+    const urls = others.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));
+    const responses = await Promise.all(
+      urls.map((url) => within(ports.clock, responseMsMax, requestStatus(this.#client, { url, requester: {} }))),
+    );
+
+    // Voters that disagree leave the cluster unnamed.
+    const [name, ...more] = new Set(responses.flatMap((response) => response?.status?.clusterName || []));
+    if (name === undefined || name === own || more.length > 0) return [];
+    return [`the cluster's name is ${name}, but --initial-cluster-token is ${own}`];
   }
 
   /** Any voter may be the leader at the time of a join. */

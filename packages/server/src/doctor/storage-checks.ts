@@ -1,11 +1,9 @@
 /** The checks of the data: alarms, space, fsync latency and the backup. */
-import { type doctorpb, formatGoDuration } from "@etcd-ts/proto";
+import { formatGoDuration } from "@etcd-ts/proto";
 import { formatId } from "../membership/index.ts";
 import { inspect, runOn, type Step } from "./advice.ts";
 import { type ClusterView, endpointsOf } from "./cluster-view.ts";
 import { type Fault, nameOf, namesOf, type Reporting, reporting } from "./finding.ts";
-
-type Members = readonly doctorpb.ExaminedMember[];
 
 const mebibyte = 1024 * 1024;
 const quotaShareMax = 0.8;
@@ -16,7 +14,8 @@ const fsyncMsMax = 50;
 const backupLagMsMax = 60_000;
 
 /** Finds the alarms that any member knows of. */
-export function* checkAlarms({ members }: ClusterView): Iterable<Fault> {
+export function* checkAlarms(view: ClusterView): Iterable<Fault> {
+  const { members } = view;
   const reports = reporting(members).map(({ report }) => report);
   // A member that is behind may still hold an alarm that has been disarmed.
   const current = reports.filter(({ isCurrent }) => isCurrent);
@@ -35,7 +34,7 @@ export function* checkAlarms({ members }: ClusterView): Iterable<Fault> {
     const remedy = isFull
       ? "Raise --quota-backend-bytes, delete keys, or compact and defragment."
       : "Replace the member whose hash differs first.";
-    const steps = isFull ? reclaimSteps(members) : [inspect("endpoint hashkv --cluster")];
+    const steps = isFull ? reclaimSteps(view) : [inspect("endpoint hashkv --cluster")];
 
     const message = `The ${name} alarm is active${raised.length > 0 ? ` for ${namesOf(raised)}` : ""}, so writes are rejected. ${remedy}`;
     yield { check: "alarms", severity: "critical", message, steps: [...steps, disarm] };
@@ -43,7 +42,8 @@ export function* checkAlarms({ members }: ClusterView): Iterable<Fault> {
 }
 
 /** Finds stores that are near their quota, and disks that are nearly full. */
-export function* checkSpace({ members }: ClusterView): Iterable<Fault> {
+export function* checkSpace(view: ClusterView): Iterable<Fault> {
+  const { members } = view;
   const warning = { check: "space", severity: "warning" } as const;
   for (const member of reporting(members)) {
     if (member.report.space === undefined) continue;
@@ -51,7 +51,7 @@ export function* checkSpace({ members }: ClusterView): Iterable<Fault> {
     if (quotaBytes > 0 && usedBytes > quotaShareMax * quotaBytes) {
       const share = Math.floor((100 * usedBytes) / quotaBytes);
       const message = `${nameOf(member)} uses ${share} % of its quota of ${sizeOf(quotaBytes)}. Raise --quota-backend-bytes, delete keys, or compact and defragment.`;
-      yield { ...warning, message, steps: reclaimSteps(members) };
+      yield { ...warning, message, steps: reclaimSteps(view) };
     }
 
     // Defragmentation and an incoming snapshot need room for a second copy.
@@ -125,10 +125,17 @@ function backupSteps(member: Reporting, url: string): Step[] {
   ];
 }
 
-function reclaimSteps(members: Members): Step[] {
+function reclaimSteps(view: ClusterView): Step[] {
+  const { members } = view;
   const reports = reporting(members).map(({ report }) => report);
   const revision = Math.max(...reports.map((report) => report.revision));
-  const defragment: Step = { action: { kind: "defragment" } };
+
+  // `--cluster` would fail at a learner, and at a member that is down.
+  const voters = members.filter(({ error, isLearner }) => error === "" && !isLearner);
+  const defragment: Step = {
+    action: { kind: "defragment" },
+    endpoints: voters.flatMap((voter) => endpointsOf(view, voter)),
+  };
 
   // Compacting a revision twice is an error.
   if (reports.some(({ compactRevision }) => compactRevision >= revision)) return [defragment];

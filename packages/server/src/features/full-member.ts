@@ -81,10 +81,11 @@ export class FullMember extends Member {
 
     const rejoin = ports.peerClient && new RejoinCheck(this, ports.peerClient);
     this.doctor = new Doctor(this, ports.peerClient);
+    this.doctor.addFacts(() => ({ targetVoters: this.autopilot?.settings.targetVoters ?? 0 }));
     this.doctor.addCheck("witness", async () => ({ witness: await this.witness.checkedReport() }));
     this.doctor.addCheck("joining", async () => ({ rejoinObstacles: (await rejoin?.obstacles()) ?? [] }));
 
-    this.addServices([this.witness, this.autopilot, memory, this.replica, this.#backup, this.doctor, rejoin]);
+    this.addServices([this.witness, this.autopilot, memory, this.replica, this.#backup, rejoin]);
   }
 
   override get isReadOnly(): boolean {

@@ -30,8 +30,6 @@ export interface JoinConfig {
   readonly urls: readonly string[];
   /** 0 if this member never bootstraps a cluster. */
   readonly bootstrapExpect: number;
-  /** Whether each start computes the URLs anew, so that they cannot become outdated. */
-  readonly isDerived?: boolean;
   /** The size of the StatefulSet, for one of its pods. Such a member left only because of a scale-down, and so may join again. */
   readonly replicas?: number;
 }

@@ -1,3 +1,4 @@
+export { clusterNameOf } from "./cluster-name.ts";
 export type { JoinConfig } from "./first-start.ts";
 export { Joining, type JoiningOptions } from "./joining.ts";
 export { PeerAuth, type PeerAuthConfig } from "./peer-auth.ts";

@@ -18,7 +18,6 @@ import {
   type PeerConnection,
   PeerHashes,
   type PeerRelay,
-  type SpaceManager,
   servePeer,
   VersionMonitor,
 } from "../member/index.ts";
@@ -32,7 +31,6 @@ const transferPollMs = 10;
 /** Dependencies of `JournalCluster`: the member, its journal, and the other servers. */
 export interface JournalClusterParts {
   readonly member: MemberCore;
-  readonly space: SpaceManager;
   readonly ports: Pick<MemberPorts, "clock" | "log">;
   readonly journal: Pick<JournalLog, "claim">;
   readonly servers: Pick<LiveServers, "others">;
@@ -164,7 +162,7 @@ export class JournalCluster implements ClusterOperations {
     const { membership, store, v2, options } = member;
     const operations = { leases: this.#leaseCalls, changes: { promoteHere: noMembershipChange } };
     const linearizableRead = member.linearizableRead.bind(member);
-    const state = { membership, store, v2, version: options.version, spaceReport: () => this.#parts.space.report };
+    const state = { membership, store, v2, version: options.version };
     return (
       this.#served?.(request) ??
       this.#relayed?.(request) ??

@@ -12,7 +12,6 @@ import {
   type Replication,
   reloadState,
   requestTimeoutMs,
-  type SpaceManager,
   StoreContentError,
 } from "../member/index.ts";
 import type { OpenDigest } from "../ports/index.ts";
@@ -73,17 +72,17 @@ export function journalReplication(resources: JournalResources): CreateReplicati
       },
       onApplied: () => {},
       readEarlier: (wanted) => journal.readEarlier(wanted),
-      connect: (space) => {
+      connect: () => {
         const parts = { ...inputs, journal };
         member.applier.startAt(readPosition(member.state.backend)?.index ?? 0, emptyConfState());
-        peers = createPeers(parts, space);
+        peers = createPeers(parts);
         return connect({ ...parts, ...peers });
       },
     };
   };
 }
 
-function createPeers(parts: JournalParts, space: SpaceManager): Peers {
+function createPeers(parts: JournalParts): Peers {
   const { member, database, journal, membership } = parts;
   const { ports, options, memberId } = member;
   const { clock, random } = ports;
@@ -107,7 +106,7 @@ function createPeers(parts: JournalParts, space: SpaceManager): Peers {
   });
   const timeoutMs = requestTimeoutMs(options);
   const tokenDigests = createTokenDigests(parts.openDigest, servers);
-  const cluster = new JournalCluster({ member, space, ports, journal, servers, mailbox, tokenDigests, timeoutMs });
+  const cluster = new JournalCluster({ member, ports, journal, servers, mailbox, tokenDigests, timeoutMs });
   return { mailbox, servers, cluster };
 }
 

@@ -11,6 +11,13 @@ export {
 export { LeaseCalls } from "./cluster/lease-calls.ts";
 export { MemberCluster, type PeerConnection } from "./cluster/member-cluster.ts";
 export type { ChangeOutcome } from "./cluster/membership-changes.ts";
+export {
+  checkAuthor,
+  jsonSection,
+  type ReportSection,
+  requestSection,
+  type SectionResult,
+} from "./cluster/peer-report.ts";
 export { servePeer } from "./cluster/peer-requests.ts";
 export { LeaderHistory } from "./election/leader-history.ts";
 export { PeerHashes } from "./integrity/peer-hashes.ts";

@@ -7,6 +7,7 @@ import { CompactionRequest, etcdError } from "@etcd-ts/proto";
 import type { BasicStatus } from "@etcd-ts/raft";
 import { assert } from "../lib/assert.ts";
 import type { PeerRequest, PeerResponse, Timer } from "../ports/index.ts";
+import { PeerReport, type ReportSection, requestSection, type SectionResult } from "./cluster/peer-report.ts";
 import { CorruptionMonitor } from "./integrity/corruption-monitor.ts";
 import { AutoCompactor } from "./leader/auto-compactor.ts";
 import { LeaderTasks } from "./leader/leader-tasks.ts";
@@ -19,6 +20,7 @@ import { ApplyMonitor } from "./requests/apply-monitor.ts";
 import { CommitMonitor } from "./requests/commit-monitor.ts";
 import { SpaceAlarm } from "./requests/space-alarm.ts";
 import { SpaceManager } from "./space/space-manager.ts";
+import { spaceSection } from "./space/space-report.ts";
 
 /** Background work of a member. Each hook is called on all services, in the order in which they were added. */
 export interface Service {
@@ -49,6 +51,8 @@ export class Member extends MemberCore {
   readonly space: SpaceManager;
   readonly applyMonitor: ApplyMonitor;
   readonly commitMonitor: CommitMonitor;
+  /** The report that this member serves to its peers. Features add their sections to it. */
+  readonly report = new PeerReport(this);
   readonly #start: MemberStart;
   readonly #replication: Replication;
   readonly #spaceAlarm = new SpaceAlarm(this);
@@ -65,7 +69,8 @@ export class Member extends MemberCore {
     this.#start = start;
     this.applyMonitor = new ApplyMonitor(ports.log, 3 * electionTicks(options));
     this.space = new SpaceManager(this);
-    this.#replication = opened!.connect(this.space);
+    this.report.provide(spaceSection, () => this.space.report);
+    this.#replication = opened!.connect();
     this.cluster = this.#replication.cluster;
     this.commitMonitor = new CommitMonitor(this, this.cluster);
     this.cluster.serve((request) => this.#servePeer(request));
@@ -76,6 +81,7 @@ export class Member extends MemberCore {
       new LeaderTasks(this, this.cluster),
       this.space,
       this.commitMonitor,
+      this.report,
     ]);
     events.leaderElected.subscribe(() => this.cluster.leaders.elected());
     events.leaderChanged.subscribe(() => proposer.schedule());
@@ -118,6 +124,12 @@ export class Member extends MemberCore {
   /** Returns the leader, the term and the log indexes, for the Status RPC and metrics. */
   raftStatus(): BasicStatus {
     return this.#replication.status();
+  }
+
+  /** Requests one section of another member's report. Never rejects. */
+  reportOf<Value>(memberId: bigint, section: ReportSection<Value>): Promise<SectionResult<Value>> {
+    const send = (request: PeerRequest) => (this.cluster.relay ?? this.network).request!(memberId, request);
+    return requestSection(section, { clusterId: this.clusterId, memberId, send });
   }
 
   /** Defragments the store, and resolves when the new file has replaced the old one. */

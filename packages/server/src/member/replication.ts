@@ -19,7 +19,6 @@ import type { PeerHashes } from "./integrity/peer-hashes.ts";
 import type { MemberCore, MemberStart } from "./member-core.ts";
 import type { WitnessLink } from "./raft/witness-link.ts";
 import type { LogConsumer, OpenedLog } from "./replicated-log.ts";
-import type { SpaceManager } from "./space/space-manager.ts";
 
 /** Carries requests between members that have no peer ports. */
 export interface PeerRelay extends Pick<PeerNetwork, "request"> {
@@ -78,7 +77,4 @@ export interface Replication {
 }
 
 /** Opens a member's log. `connect` is called once the request path exists, and creates the rest of the replication. */
-export type CreateReplication = (
-  member: MemberCore,
-  start: MemberStart,
-) => OpenedLog & { connect(space: SpaceManager): Replication };
+export type CreateReplication = (member: MemberCore, start: MemberStart) => OpenedLog & { connect(): Replication };

@@ -5,12 +5,14 @@ import type { Member } from "../member/index.ts";
 import { formatId, parseId } from "../membership/index.ts";
 import type { PeerRequest, PeerResponse } from "../ports/index.ts";
 
-/** The routes on the peer port. Release 1.1 has only `check`. */
+/** The witness's sections of the peer report: `checked` checks the witness first, and `last` is as of the last check. */
+export const witnessSections = {
+  checked: { name: "witness", olderPath: "/raft/witness", codec: witnesspb.WitnessReport },
+  last: { name: "witness-last", codec: witnesspb.WitnessReport },
+} as const;
+
+/** The routes on the peer port. Release 1.1 has neither. */
 export const witnessRoutes = {
-  /** Checks the witness, and returns a `WitnessReport`. */
-  check: { method: "GET", path: "/raft/witness" },
-  /** Returns the `WitnessReport` as of the last check. */
-  report: { method: "GET", path: "/raft/witness/report" },
   /** Returns the checksum of the sender's token, as the receiver reads it from the store. */
   read: { method: "POST", path: "/raft/witness/read" },
   /** Announces the sender's shutdown to the leader. */
@@ -31,7 +33,7 @@ export async function askPeer(
   const { network, ports, memberId, membership } = member;
   const { method, path } = witnessRoutes[route];
   const sender = { witnessId: formatId(membership.witness?.id ?? 0n), memberId: formatId(memberId) };
-  const body = method === "POST" ? witnesspb.WitnessPeerRequest.encode(sender) : new Uint8Array(0);
+  const body = witnesspb.WitnessPeerRequest.encode(sender);
 
   return await within(ports.clock, timeoutMs, network.request!(id, { method, path, body })).catch(() => undefined);
 }
@@ -49,12 +51,6 @@ export function senderOf({ membership }: Member, { body }: PeerRequest): bigint 
   if (sender.witnessId !== formatId(membership.witness.id)) return undefined;
 
   return membership.member(parseId(sender.memberId) ?? 0n)?.id;
-}
-
-/** Returns the report in a response, or undefined if it has none. */
-export function reportIn(response: PeerResponse | undefined): witnesspb.WitnessReport | undefined {
-  if (response?.status !== statuses.ok) return undefined;
-  return unlessMalformed(() => witnesspb.WitnessReport.decode(response.body));
 }
 
 /** Returns the response to a peer's request. */

@@ -4,10 +4,11 @@
  * store does not fail a member that has used it since its start.
  */
 import type { witnesspb } from "@etcd-ts/proto";
+import { within } from "../lib/wait.ts";
 import type { Member } from "../member/index.ts";
 import { formatId } from "../membership/index.ts";
 import type { WitnessMonitor } from "./witness-monitor.ts";
-import { askPeer, connectedVoters, isInHalf, reportIn, statuses } from "./witness-peers.ts";
+import { connectedVoters, isInHalf, witnessSections } from "./witness-peers.ts";
 
 const peerTimeoutMs = 4_000;
 
@@ -68,10 +69,10 @@ export class WitnessReadiness {
 
   async #askLeader(): Promise<witnesspb.WitnessReport | undefined> {
     const member = this.#member;
-    const leader = { id: member.leaderId, timeoutMs: peerTimeoutMs };
+    const { leaderId, ports } = member;
 
-    const response = await askPeer(member, { ...leader, route: "report" });
-    if (response?.status !== statuses.unknownRoute) return reportIn(response);
-    return reportIn(await askPeer(member, { ...leader, route: "check" }));
+    const last = await within(ports.clock, peerTimeoutMs, member.reportOf(leaderId, witnessSections.last));
+    if (last?.state !== "unsupported") return last?.value;
+    return (await within(ports.clock, peerTimeoutMs, member.reportOf(leaderId, witnessSections.checked)))?.value;
   }
 }

@@ -211,9 +211,10 @@ test("one of two sites shuts down without a pause, and both members of the other
 
 test("a peer without the routes for comparison and handover is ready, and delays no shutdown", async () => {
   const { site, leader, follower } = await readySite();
-  const { witness } = leader.member!;
-  const servePeer = witness.servePeer.bind(witness);
-  witness.servePeer = (request) => (request.path === "/raft/witness" ? servePeer(request) : undefined);
+  const { witness, report } = leader.member!;
+  const servePeer = report.servePeer.bind(report);
+  witness.servePeer = () => undefined;
+  report.servePeer = (request) => (request.path === "/raft/witness" ? servePeer(request) : undefined);
   assert.equal(await site.statusAt(follower), "ready");
   assert.equal(await site.whyNotReady(follower), undefined);
 

@@ -11,7 +11,7 @@ import { witnessExtension } from "./witness-extension.ts";
 import { WitnessHandover } from "./witness-handover.ts";
 import { declareWitnessMetrics } from "./witness-metrics.ts";
 import { type OpenWitnessStore, placeOf, updateTimeoutMs, WitnessMonitor } from "./witness-monitor.ts";
-import { askPeer, reportIn, responseOf, routeOf, senderOf, type WitnessRoute } from "./witness-peers.ts";
+import { responseOf, routeOf, senderOf, type WitnessRoute, witnessSections } from "./witness-peers.ts";
 import { folderOf } from "./witness-place.ts";
 import { WitnessReadiness } from "./witness-readiness.ts";
 import { WitnessRecord } from "./witness-record.ts";
@@ -63,6 +63,8 @@ export class Witness implements Service {
       { timeoutMsMin: updateTimeoutMs },
     );
     this.#holderGuard = this.#link && new HolderGuard(member, { link: this.#link, monitor: () => this.#follow() });
+    member.report.provide(witnessSections.checked, () => this.checkedReport());
+    member.report.provide(witnessSections.last, () => this.report());
     declareWitnessMetrics(member.ports.metrics, () => this.report());
   }
 
@@ -133,11 +135,6 @@ export class Witness implements Service {
   }
 
   async #serve(route: WitnessRoute, request: PeerRequest): Promise<PeerResponse> {
-    if (route === "check" || route === "report") {
-      const report = route === "check" ? await this.checkedReport() : this.report();
-      return responseOf("ok", witnesspb.WitnessReport.encode(report));
-    }
-
     const monitor = this.#follow();
     const sender = senderOf(this.#member, request);
     if (monitor === undefined || sender === undefined) return responseOf("unable");
@@ -228,7 +225,9 @@ export class Witness implements Service {
 
   async #reportOf(id: bigint): Promise<witnesspb.WitnessReport | undefined> {
     if (id === this.#member.memberId) return await this.checkedReport();
-    return reportIn(await askPeer(this.#member, { id, route: "check", timeoutMs: reportMsMax }));
+
+    const request = this.#member.reportOf(id, witnessSections.checked);
+    return (await within(this.#member.ports.clock, reportMsMax, request))?.value;
   }
 
   #newSetting(url: string): WitnessSetting {

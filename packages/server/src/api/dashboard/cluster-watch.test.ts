@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmAction, AlarmRequest, AlarmType } from "@etcd-ts/proto";
+import { requestSection } from "../../member/index.ts";
 import { type ClusterHost, FakeCluster } from "../../member/testing/index.ts";
 import { clusterReport } from "./cluster-report.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
-import { parseReport, reportOf } from "./member-report.ts";
+import { dashboardSection, reportOf } from "./member-report.ts";
 import { ReportCollector } from "./report-collector.ts";
 
 /** A member's dashboard, whose questions the others answer at once; one that stands still never does. */
@@ -12,15 +13,20 @@ function watchOn(cluster: FakeCluster, host: ClusterHost) {
   const member = host.member!;
   const frozen = new Set<ClusterHost>();
   const client = {
-    ask: async (url: string) => {
+    ask: async (url: string, { path }: { path: string }) => {
       const asked = cluster.hosts.find((one) => one.url === url)!;
       if (frozen.has(asked)) return new Promise<never>(() => {});
       if (asked.member === undefined) throw new Error("connection refused");
+      if (path !== dashboardSection.olderPath) return { status: 404, headers: {}, body: new Uint8Array(0) };
       return { status: 200, headers: {}, body: new TextEncoder().encode(JSON.stringify(reportOf(asked.member))) };
     },
   };
   const { clock } = cluster;
-  const reports = new ReportCollector({ client: { ...client, addressesOf: ({ peerUrls }) => peerUrls }, clock });
+  const reports = new ReportCollector({
+    client: { ...client, addressesOf: ({ peerUrls }) => peerUrls },
+    clock,
+    clusterId: member.clusterId,
+  });
   const watch = new ClusterWatch({ member, clock, isSilent: (id) => reports.isSilent(id) });
   /** Asks as the page does, once a second. */
   const look = async () => {
@@ -101,7 +107,14 @@ test("alarms are told when they come and go", async () => {
   );
 });
 
-test("what is no report is taken for none", () => {
-  for (const text of ["", "null", "{}", '{"version":"3.7.1"}', "404 page not found"])
-    assert.equal(parseReport(new TextEncoder().encode(text)), undefined);
+test("a malformed report is ignored", async () => {
+  for (const text of ["", "null", "{}", '{"version":"3.7.1"}', "404 page not found"]) {
+    const body = new TextEncoder().encode(text);
+    const send = async ({ path }: { path: string }) => ({
+      status: path === dashboardSection.olderPath ? 200 : 404,
+      headers: {},
+      body,
+    });
+    assert.equal((await requestSection(dashboardSection, { clusterId: 1n, memberId: 1n, send })).value, undefined);
+  }
 });

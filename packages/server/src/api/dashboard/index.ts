@@ -5,6 +5,7 @@ export { createDashboardPages, type DashboardPages, dashboardRedirect, pageHeade
 export { FigureHistory } from "./figure-history.ts";
 export { errorResponse } from "./json-responses.ts";
 export { LeaseOwners } from "./lease-owners.ts";
+export { dashboardSection, reportOf } from "./member-report.ts";
 export { servePeer } from "./peer-pages.ts";
 export { type DashboardPeers, ReportCollector } from "./report-collector.ts";
 export type {

@@ -1,6 +1,7 @@
-/** The words of one member to another about itself, for the dashboard: JSON over the peer port. Members of other makes have none. */
+/** The section of the peer report that the dashboard shows. */
 
 import type { FullMember } from "../../features/index.ts";
+import { jsonSection, type ReportSection } from "../../member/index.ts";
 import { formatId } from "../../membership/index.ts";
 import type { MemberResources, WitnessHealth } from "./reports.ts";
 
@@ -66,15 +67,12 @@ function resourcesOf({ space, overload }: FullMember): MemberResources {
   };
 }
 
-/** Reads the report of another member; undefined for anything else. */
-export function parseReport(body: Uint8Array): MemberReport | undefined {
-  try {
-    const found: unknown = JSON.parse(new TextDecoder().decode(body));
-    return isReport(found) ? found : undefined;
-  } catch {
-    return undefined;
-  }
-}
+/** The section that holds a `MemberReport`. */
+export const dashboardSection: ReportSection<MemberReport> = {
+  name: "dashboard",
+  olderPath: "/dashboard/member",
+  codec: jsonSection((fields) => (isReport(fields) ? fields : undefined)),
+};
 
 function isReport(value: unknown): value is MemberReport {
   if (typeof value !== "object" || value === null) return false;

@@ -2,12 +2,11 @@
  * Polls the other members' reports while the dashboard is open: each at most twice a second and never a second time
  * before it has responded. One that stands still keeps its connections for seconds; here it shows by its silence.
  */
+import { requestSection } from "../../member/index.ts";
 import type { ReadonlyMember } from "../../membership/index.ts";
-import type { Clock, PeerClient } from "../../ports/index.ts";
-import { type MemberReport, parseReport } from "./member-report.ts";
+import type { Clock, PeerClient, PeerRequest } from "../../ports/index.ts";
+import { dashboardSection, type MemberReport } from "./member-report.ts";
 
-/** Path of the reports on the peer port. */
-export const reportPath = "/dashboard/member";
 const pauseMs = 450;
 /** Members of other implementations respond with 404, and are polled rarely. */
 const foreignPauseMs = 30_000;
@@ -49,9 +48,11 @@ const neverPolled: PollState = {
 export class ReportCollector {
   readonly #client: DashboardPeers;
   readonly #clock: Clock;
+  readonly #clusterId: bigint;
   readonly #asked = new Map<bigint, PollState>();
 
-  constructor({ client, clock }: { readonly client: DashboardPeers; readonly clock: Clock }) {
+  constructor({ client, clock, clusterId }: { client: DashboardPeers; clock: Clock; clusterId: bigint }) {
+    this.#clusterId = clusterId;
     this.#client = client;
     this.#clock = clock;
   }
@@ -98,14 +99,16 @@ export class ReportCollector {
     this.#asked.set(id, asked);
     asked.askedMs = nowMs;
     asked.isWaiting = true;
-    try {
-      const { body } = await this.#client.ask(url, { method: "GET", path: reportPath, body: new Uint8Array(0) });
-      asked.hasFailed = false;
-      asked.report = parseReport(body);
-      asked.answeredMs = this.#clock.nowMs();
-    } catch {
-      asked.hasFailed = true;
+
+    const send = (request: PeerRequest) => this.#client.ask(url, request);
+    const { state, value } = await requestSection(dashboardSection, { clusterId: this.#clusterId, memberId: id, send });
+
+    asked.hasFailed = state === "failed";
+    if (asked.hasFailed) {
       asked.urlAt++;
+    } else {
+      asked.report = value;
+      asked.answeredMs = this.#clock.nowMs();
     }
     asked.isWaiting = false;
   }

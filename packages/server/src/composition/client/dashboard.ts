@@ -10,11 +10,13 @@ import {
   DashboardApi,
   type DashboardPages,
   type DashboardPeers,
+  dashboardSection,
   FigureHistory,
   LeaseOwners,
   ReportCollector,
   RequestGuard,
   type RequestGuardParts,
+  reportOf,
   SlowRequests,
   servePeer,
 } from "../../api/dashboard/index.ts";
@@ -65,7 +67,8 @@ export class Dashboard {
     this.#changes = new ChangeStreams({ hub: member.watchHub, clock });
     member.auth.store.onEnabled(() => this.#changes.endOpen());
     this.#peers = this.#connect(peers);
-    this.#reports = new ReportCollector({ client: this.#peers, clock });
+    this.#reports = new ReportCollector({ client: this.#peers, clock, clusterId: member.clusterId });
+    member.report.provide(dashboardSection, () => reportOf(member, parts.auditFailure?.()));
     this.#watch = new ClusterWatch({ member, clock, isSilent: (id) => this.#reports.isSilent(id) });
     const levels = () => ({ ...processLoad(), leases: member.lessor.size, clients: clientCount() });
     const onSecond = () => {

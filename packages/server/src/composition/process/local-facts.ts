@@ -59,6 +59,7 @@ function settingsOf(config: ServerConfig): Record<string, string | number | bool
     "auth-token": config.authToken.kind,
     "client-cert-auth": config.clientTls.clientCertAuth,
     "dead-member-timeout": formatGoDuration(autopilot.deadMemberMs),
+    "target-voters": autopilot.targetVoters ?? "",
     "min-voters": autopilot.minVoters,
     "slow-disk-timeout": formatGoDuration(autopilot.slowDiskMs),
     ...(backup && { "backup-retention": retention(backup.retentionMs) }),

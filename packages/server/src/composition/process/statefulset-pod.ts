@@ -158,7 +158,7 @@ export class StatefulSetPod {
   #joining(size: number, { mayBootstrap = false } = {}): ServerConfig {
     return {
       ...this.#config,
-      join: { urls: this.#peerUrls(size), bootstrapExpect: mayBootstrap ? size : 0, isDerived: true, replicas: size },
+      join: { urls: this.#peerUrls(size), bootstrapExpect: mayBootstrap ? size : 0, replicas: size },
     };
   }
 

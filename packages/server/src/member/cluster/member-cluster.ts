@@ -24,7 +24,6 @@ import { WitnessLink } from "../raft/witness-link.ts";
 import { catchUp } from "../requests/catch-up.ts";
 import type { ReadDone } from "../requests/read-queue.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
-import type { SpaceManager } from "../space/space-manager.ts";
 import { ChangeProposals } from "./change-proposals.ts";
 import { confirmLeadership } from "./confirm-leadership.ts";
 import { Downgrades } from "./downgrades.ts";
@@ -43,7 +42,6 @@ const removalDelayMs = 1_000;
 /** Dependencies of `MemberCluster`: the member, the peer network, and Raft. */
 export interface MemberClusterParts {
   readonly member: MemberCore;
-  readonly space: SpaceManager;
   readonly network: PeerNetwork;
   readonly raftLog: IsolationParts["raftLog"];
   readonly wal: Wal;
@@ -133,7 +131,6 @@ export class MemberCluster {
       store: member.store,
       v2: member.v2,
       version: options.version,
-      spaceReport: () => parts.space.report,
       leases: this.leases,
       changes: this.changes,
       earlyElection: this.#earlyElection,

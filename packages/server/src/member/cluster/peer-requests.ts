@@ -11,7 +11,6 @@ import { hashKvPath, serveHashKv } from "../integrity/peer-hashes.ts";
 import { catchUp } from "../requests/catch-up.ts";
 import type { ReadDone } from "../requests/read-queue.ts";
 import { holdsV2Path } from "../snapshot/missing-v2.ts";
-import { type SpaceReport, serveSpaceReport, spaceReportPath } from "../space/space-report.ts";
 import type { LeaseCalls } from "./lease-calls.ts";
 import type { MembershipChanges } from "./membership-changes.ts";
 
@@ -22,7 +21,6 @@ export interface PeerResponseParts {
   readonly version: string;
   readonly store: MvccStore;
   readonly v2: V2Store;
-  spaceReport(): SpaceReport;
   linearizableRead(done: ReadDone): void;
   readonly leases: LeaseCalls;
   readonly changes: Pick<MembershipChanges, "promoteHere">;
@@ -50,7 +48,6 @@ export async function servePeer(parts: PeerResponseParts, request: PeerRequest):
       return { status: 200, headers: { "Content-Type": "text/plain" }, body: word };
     }
     if (path === holdsV2Path) return text(200, String(parts.v2.hasKeys));
-    if (path === spaceReportPath) return serveSpaceReport(parts.spaceReport());
     if (path === hashKvPath) return serveHashKv(parts.store, body);
     return text(404, "404 page not found");
   }

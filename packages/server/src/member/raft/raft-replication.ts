@@ -85,12 +85,12 @@ export function raftReplication(resources: RaftResources): CreateReplication {
         trimmer.trim();
       },
       readEarlier: (wanted) => readCommittedEntries(member.ports.disk, memberPaths(member.options).wal, wanted),
-      connect: (space) => {
+      connect: () => {
         const parts = { ...resources, ...core, snapshotter, trimmer, catchUps };
         const { raftLog } = resources.storage;
         member.applier.startAt(raftLog.firstIndex() - 1, raftLog.initialState().confState);
         snapshots = createSnapshotExchange(member, parts);
-        return connect(member, { ...parts, snapshots, space, onRemoved });
+        return connect(member, { ...parts, snapshots, onRemoved });
       },
     };
   };
@@ -98,7 +98,7 @@ export function raftReplication(resources: RaftResources): CreateReplication {
 
 function connect(
   member: MemberCore,
-  parts: RaftParts & Pick<MemberClusterParts, "snapshots" | "space" | "onRemoved">,
+  parts: RaftParts & Pick<MemberClusterParts, "snapshots" | "onRemoved">,
 ): Replication {
   const { storage, network, raft, snapshots } = parts;
   const { ports, options, events, memberId, membership } = member;

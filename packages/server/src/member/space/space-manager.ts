@@ -127,10 +127,12 @@ export class SpaceManager {
 
   /** Requests the peers' space reports. Returns none if there is no peer network; each member then decides alone. */
   async #requestPeers(): Promise<PeerSpace[]> {
-    const { network, state } = this.#member;
+    const { network, state, clusterId } = this.#member;
     const request = network.request?.bind(network);
     if (request === undefined) return [];
     const others = state.membership.members.filter(({ id }) => id !== this.#member.memberId);
-    return Promise.all(others.map(({ id }) => requestSpaceReport({ request }, id)));
+    return Promise.all(
+      others.map(({ id }) => requestSpaceReport({ clusterId, memberId: id, send: (sent) => request(id, sent) })),
+    );
   }
 }

@@ -1,9 +1,6 @@
-/** The report that members give each other about their stores, on the peer port. Go etcd and older releases respond with 404. */
+/** The section of the peer report about a member's store. */
 import { formatId } from "../../membership/index.ts";
-import type { PeerNetwork, PeerResponse } from "../../ports/index.ts";
-
-/** The peer endpoint that serves a `SpaceReport`. */
-export const spaceReportPath = "/raft/space";
+import { jsonSection, type ReportSection, type ReportTarget, requestSection } from "../cluster/peer-report.ts";
 
 /** The defragmentation and quota state of one member's store. */
 export interface SpaceReport {
@@ -20,25 +17,18 @@ export interface PeerSpace {
   readonly report: SpaceReport | "unsupported" | "unreachable";
 }
 
-/** Encodes a space report as the response to a peer. */
-export function serveSpaceReport(report: SpaceReport): PeerResponse {
-  const body = new TextEncoder().encode(JSON.stringify(report));
-  return { status: 200, headers: { "Content-Type": "application/json" }, body };
-}
+/** The section that holds a `SpaceReport`. */
+export const spaceSection: ReportSection<SpaceReport> = {
+  name: "space",
+  olderPath: "/raft/space",
+  codec: jsonSection(({ isDefragmenting, hasRoom }) => ({
+    isDefragmenting: isDefragmenting === true,
+    hasRoom: hasRoom === true,
+  })),
+};
 
 /** Requests a peer's space report. Never rejects. */
-export async function requestSpaceReport(network: Pick<PeerNetwork, "request">, member: bigint): Promise<PeerSpace> {
-  const id = formatId(member);
-  try {
-    const { status, body } = await network.request(member, {
-      method: "GET",
-      path: spaceReportPath,
-      body: new Uint8Array(0),
-    });
-    if (status !== 200) return { id, report: status === 404 ? "unsupported" : "unreachable" };
-    const { isDefragmenting, hasRoom } = JSON.parse(new TextDecoder().decode(body)) as Record<string, unknown>;
-    return { id, report: { isDefragmenting: isDefragmenting === true, hasRoom: hasRoom === true } };
-  } catch {
-    return { id, report: "unreachable" };
-  }
+export async function requestSpaceReport(target: ReportTarget): Promise<PeerSpace> {
+  const { state, value } = await requestSection(spaceSection, target);
+  return { id: formatId(target.memberId), report: value ?? (state === "unsupported" ? state : "unreachable") };
 }

@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { doctorpb, reportpb } from "@etcd-ts/proto";
+import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
+import { FakeCluster } from "../testing/index.ts";
+import { jsonSection, PeerReport, requestSection } from "./peer-report.ts";
+
+const author = { clusterId: 1n, memberId: 2n };
+const codec = jsonSection(({ count }) => (typeof count === "number" ? { count } : undefined));
+const section = { name: "counter", olderPath: "/raft/counter", codec };
+const response = (status: number, text = ""): PeerResponse => ({
+  status,
+  headers: {},
+  body: new TextEncoder().encode(text),
+});
+
+const report = new PeerReport(author);
+report.provide(section, () => ({ count: 7 }));
+report.provide({ name: "costly", codec }, () => assert.fail("a section is read only on request"));
+const send = async (request: PeerRequest) => report.servePeer(request) ?? response(404);
+
+test("a section is read from the report, or from the older route of a peer that has no report", async () => {
+  const older = async (request: PeerRequest) => (request.path === section.olderPath ? send(request) : response(404));
+
+  for (const way of [send, older])
+    assert.deepEqual(await requestSection(section, { ...author, send: way }), {
+      state: "reported",
+      value: { count: 7 },
+    });
+});
+
+test("a section that a peer lacks is unsupported", async () => {
+  assert.equal((await requestSection({ name: "later", codec }, { ...author, send })).state, "unsupported");
+  assert.equal((await requestSection(section, { ...author, send: async () => response(404) })).state, "unsupported");
+});
+
+test("a report of another member, a malformed one and an error are failures", async () => {
+  const targets = [
+    { ...author, memberId: 3n, send },
+    { ...author, clusterId: 3n, send },
+    { ...author, send: async () => response(200, "<html>") },
+    { ...author, send: async ({ path }: PeerRequest) => response(path === section.olderPath ? 200 : 404, "{}") },
+    { ...author, send: async () => response(503) },
+    { ...author, send: () => Promise.reject(new Error("refused")) },
+  ];
+  for (const target of targets) assert.equal((await requestSection(section, target)).state, "failed");
+});
+
+test("a member serves several sections at once and the routes of release 1.1, and writes no log entry for them", async () => {
+  const cluster = await FakeCluster.start(1);
+  const { member, url } = cluster.hosts[0]!;
+  await cluster.finish(member!.published());
+  const { appliedIndex, memberId } = member!;
+  const get = async (path: string) => {
+    const { status, body } = await cluster.finish(
+      cluster.network.client.ask(url, { method: "GET", path, body: new Uint8Array(0) }),
+    );
+    assert.equal(status, 200);
+    return body;
+  };
+
+  const { sections } = reportpb.PeerReport.decode(await get("/raft/report/space,health,witness,doctor"));
+  assert.deepEqual(sections.map(({ name }) => name).sort(), ["doctor", "health", "space", "witness"]);
+
+  assert.equal(new TextDecoder().decode(await get("/raft/space")), '{"isDefragmenting":false,"hasRoom":true}');
+  assert.ok(new TextDecoder().decode(await get("/raft/health")).includes(`"id":"${memberId.toString(16)}"`));
+  assert.equal((await get("/raft/witness")).length, 0);
+  assert.equal(doctorpb.MemberReport.decode(await get("/raft/doctor")).memberId, memberId);
+  assert.equal(member!.appliedIndex, appliedIndex);
+});

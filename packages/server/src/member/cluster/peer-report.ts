@@ -1,0 +1,142 @@
+/**
+ * The one report that members give each other about themselves. Each feature declares a typed section of it, and a request names the
+ * sections that it needs, because some take I/O to produce. A report changes no data, and holds no secret and no key.
+ *
+ * Release 1.1 has one route for each section instead. Those routes are still served, and are requested from a peer that lacks the report.
+ */
+import { reportpb } from "@etcd-ts/proto";
+import { assert } from "../../lib/assert.ts";
+import { formatId } from "../../membership/index.ts";
+import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
+
+const reportPrefix = "/raft/report/";
+const protobufType = "application/protobuf";
+
+/** Describes one section of the report. */
+export interface ReportSection<Value> {
+  readonly name: string;
+  /** The route at which release 1.1 serves the section, in the same encoding. */
+  readonly olderPath?: string;
+  readonly codec: SectionCodec<Value>;
+}
+
+/** Converts a section to and from bytes. Every protobuf message type is one. */
+export interface SectionCodec<Value> {
+  /** The media type at the older route, if it is not protobuf. */
+  readonly contentType?: string;
+  encode(value: Value): Uint8Array;
+  /** Throws or returns undefined if the bytes are malformed. */
+  decode(bytes: Uint8Array): Value | undefined;
+}
+
+/** The result of requesting a section. `unsupported`: the peer responds, but is Go etcd or lacks the feature. */
+export type SectionResult<Value> =
+  | { readonly state: "reported"; readonly value: Value }
+  | { readonly state: "unsupported"; readonly value?: undefined }
+  | { readonly state: "failed"; readonly value?: undefined; readonly error: string };
+
+/** The member that a report is about. */
+interface Author {
+  readonly clusterId: bigint;
+  readonly memberId: bigint;
+}
+
+/** The member whose report is wanted, and the way to it. */
+export interface ReportTarget extends Author {
+  send(request: PeerRequest): Promise<PeerResponse>;
+}
+
+interface Provider {
+  readonly olderPath: string | undefined;
+  readonly contentType: string;
+  read(): Promise<Uint8Array>;
+}
+
+/** Returns the codec of a JSON section. `validate` returns undefined if the fields are malformed. */
+export function jsonSection<Value>(
+  validate: (fields: Record<string, unknown>) => Value | undefined,
+): SectionCodec<Value> {
+  return {
+    contentType: "application/json",
+    encode: (value) => new TextEncoder().encode(JSON.stringify(value)),
+    decode: (bytes) => validate(JSON.parse(new TextDecoder().decode(bytes)) as Record<string, unknown>),
+  };
+}
+
+/** Serves this member's report from the sections that its features provide. */
+export class PeerReport {
+  readonly #author: Author;
+  readonly #providers = new Map<string, Provider>();
+
+  constructor(author: Author) {
+    this.#author = author;
+  }
+
+  /** Adds a section. `read` is called for each request that names it. */
+  provide<Value>({ name, olderPath, codec }: ReportSection<Value>, read: () => Value | Promise<Value>): void {
+    assert(!this.#providers.has(name), "a section has one provider");
+
+    const contentType = codec.contentType ?? protobufType;
+    this.#providers.set(name, { olderPath, contentType, read: async () => codec.encode(await read()) });
+  }
+
+  /** Handles a request for the report or for an older route. Returns undefined for any other. */
+  servePeer({ method, path }: PeerRequest): Promise<PeerResponse> | undefined {
+    if (method !== "GET") return undefined;
+    if (path.startsWith(reportPrefix)) return this.#serve(path.slice(reportPrefix.length).split(","));
+
+    const older = [...this.#providers.values()].find(({ olderPath }) => olderPath === path);
+    return older?.read().then((body) => ({ status: 200, headers: { "Content-Type": older.contentType }, body }));
+  }
+
+  async #serve(names: readonly string[]): Promise<PeerResponse> {
+    const wanted = [...this.#providers].filter(([name]) => names.includes(name));
+    const sections = await Promise.all(wanted.map(async ([name, provider]) => ({ name, body: await provider.read() })));
+
+    const { clusterId, memberId } = this.#author;
+    const body = reportpb.PeerReport.encode({ clusterId, memberId, sections });
+    return { status: 200, headers: { "Content-Type": protobufType }, body };
+  }
+}
+
+/** Requests one section of a peer's report. Never rejects, and has no timeout but that of `target.send`. */
+export async function requestSection<Value>(
+  section: ReportSection<Value>,
+  target: ReportTarget,
+): Promise<SectionResult<Value>> {
+  try {
+    const body = await requestBody(section, target);
+    if (body === undefined) return { state: "unsupported" };
+
+    const value = section.codec.decode(body);
+    return value === undefined ? { state: "failed", error: "its report is malformed" } : { state: "reported", value };
+  } catch (error) {
+    return { state: "failed", error: (error as Error).message || "no response" };
+  }
+}
+
+/** Throws unless a report is from the member that was asked. Addresses get reused. */
+export function checkAuthor({ clusterId, memberId }: Author, expected: Author): void {
+  if (clusterId === expected.clusterId && memberId === expected.memberId) return;
+  throw new Error(`its peer URL leads to member ${formatId(memberId)} of cluster ${formatId(clusterId)}`);
+}
+
+async function requestBody(
+  { name, olderPath }: Omit<ReportSection<unknown>, "codec">,
+  target: ReportTarget,
+): Promise<Uint8Array | undefined> {
+  const body = await get(target, reportPrefix + name);
+  if (body === undefined) return olderPath === undefined ? undefined : get(target, olderPath);
+
+  const report = reportpb.PeerReport.decode(body);
+  checkAuthor(report, target);
+  return report.sections.find((section) => section.name === name)?.body;
+}
+
+/** Resolves with undefined if the peer has no such route. */
+async function get(target: ReportTarget, path: string): Promise<Uint8Array | undefined> {
+  const { status, body } = await target.send({ method: "GET", path, body: new Uint8Array(0) });
+  if (status === 404) return undefined;
+  if (status !== 200) throw new Error(`its peer port responds with HTTP ${status}`);
+  return body;
+}
