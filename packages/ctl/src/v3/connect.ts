@@ -21,7 +21,7 @@ export interface Cluster {
 type Identity = { readonly username: string; readonly password: string } | { readonly token: string };
 
 interface Prompting {
-  /** Default: standard output. */
+  /** The stream for the password prompt. Default: standard output. */
   readonly promptStream?: "out" | "err";
 }
 

@@ -49,7 +49,7 @@ export function planImport(pair: KeyChange, { prunes, leased }: ImportPolicy): I
 
 /** Returns why a key of `prefix` may be absent from a file although it existed, which makes pruning unsafe. */
 export function pruneProblem(file: KeyFile, prefix: Uint8Array): string | undefined {
-  if (file.isPartial === true) return 'the file has only some of the keys that "get" found';
+  if (file.partialReason !== undefined) return file.partialReason;
 
   const exported = file.header?.prefix;
   if (exported === undefined || hasPrefix(prefix, exported)) return undefined;

@@ -48,7 +48,8 @@ export class ExportReader {
 
   /** Checks that the file was complete, and returns the facts about it. */
   finish(): FileFacts {
-    if (this.#header === undefined) return { warnings: [] };
+    if (this.#header === undefined)
+      return { partialReason: "the export lacks its first and last line, so it may be cut off", warnings: [] };
     if (this.#statedCount === undefined) {
       throw this.#error('the export is cut off: its last line, with "etcd_export_end", is missing; export it again');
     }

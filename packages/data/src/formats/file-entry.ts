@@ -14,8 +14,8 @@ export interface FileFacts {
   readonly header?: ExportHeader | undefined;
   /** Whether an export has another number of keys than it was written with. */
   readonly isEdited?: boolean;
-  /** Whether the file says that it holds only some of the keys that were requested. */
-  readonly isPartial?: boolean;
+  /** Says why keys may be missing from the file, if that is known. */
+  readonly partialReason?: string;
   /** Sentences to show to the user. */
   readonly warnings: readonly string[];
 }

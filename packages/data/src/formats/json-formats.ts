@@ -104,7 +104,7 @@ function readGetOutput(root: JsonNode): FileContent {
   const { more, count } = fieldsOf(root);
   const isPartial = more === true || Number(count) > entries.length;
   const warning = `the file has only ${entries.length} of the keys that "get" found`;
-  return { entries, isPartial, warnings: isPartial ? [warning] : [] };
+  return isPartial ? { entries, partialReason: warning, warnings: [warning] } : { entries, warnings: [] };
 }
 
 function keyValueOf(node: JsonNode): FileEntry {

@@ -5,7 +5,7 @@ const quotedLengthMax = 80;
 /** Names the line and the cause. The message has no control characters, whatever the file holds. */
 export class KeyFileError extends Error {
   override readonly name = "KeyFileError";
-  /** Counted from 1. */
+  /** The faulty line, counted from 1. */
   readonly line: number;
 
   constructor(line: number, reason: string) {

@@ -57,6 +57,8 @@ test("scalars stay as they were typed", async () => {
 test("a bad file is rejected with its line and the cause", async () => {
   const cases: [string | Uint8Array, RegExp][] = [
     ["\n", /line 1: the file is empty/],
+    ["```yaml\na: 1\n```", /line 1: the file is a Markdown code block/],
+    ['{"a":NaN}', /found "NaN"/],
     ["a=1\nb=2", /line 1: expected an export, JSON, or YAML/],
     ["a: 1\nb:\n  c: 2", /line 2: the value of "b" is a map/],
     ["a: 1\nb: 2\na: 3", /line 3: "a" is already defined on line 1/],

@@ -106,6 +106,7 @@ async function readDocument(chunks: Chunks, { format, name = "" }: KeyFileOption
 
   const text = lines.join("\n");
   if (text.trim() === "") throw new KeyFileError(1, "the file is empty");
+  if (text.startsWith("```")) throw new KeyFileError(1, "the file is a Markdown code block; remove the lines with ```");
 
   const looksLikeJson = /\.jsonl?$/i.test(name) || (/^\s*[[{]/.test(text) && !/\.ya?ml$/i.test(name));
   if (format === "yaml" || (format === undefined && !looksLikeJson)) return readYamlMap(text);

@@ -115,8 +115,9 @@ class JsonParser {
     const char = this.#text[this.#at];
     if (char === undefined) return new KeyFileError(this.#line, `the JSON is cut off: expected ${what}`);
 
+    const found = /^(NaN|-?Infinity|None|True|False|undefined)/.exec(this.#text.slice(this.#at))?.[0] ?? char;
     const codePoint = char > "~" ? ` (U+${char.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")})` : "";
     const hint = char === "/" || char === "#" ? "; JSON has no comments" : "";
-    return new KeyFileError(this.#line, `invalid JSON: expected ${what}, found ${quoted(char)}${codePoint}${hint}`);
+    return new KeyFileError(this.#line, `invalid JSON: expected ${what}, found ${quoted(found)}${codePoint}${hint}`);
   }
 }

@@ -55,7 +55,7 @@ export class ImportRun {
     });
   }
 
-  /** Imports the pairs of the cluster's and the source's keys. Ends the program if a planned change was not made. */
+  /** Imports the pairs of the cluster's and the source's keys. Ends the program after an error or a concurrent change. */
   async apply(pairs: AsyncIterable<KeyChange>): Promise<void> {
     const counts = this.#counts;
     try {
@@ -156,8 +156,10 @@ export class ImportRun {
     const tally = Object.entries(counts)
       .map(([name, count]) => `${count} ${name}`)
       .join(", ");
-    const manner = atomic ? "atomically" : `in ${transactions} transactions, not atomically`;
-    if (transactions === 0) return `Nothing to import: ${tally}.`;
+    const manner = atomic
+      ? "atomically"
+      : `in ${transactions} transaction${transactions === 1 ? "" : "s"}, not atomically`;
+    if (transactions === 0) return `Nothing ${counts.skipped > 0 ? "was imported" : "to import"}: ${tally}.`;
     if (this.#isDryRun) return `Dry run, nothing was changed. It would import ${manner}: ${tally}.`;
     return `Imported ${manner}, ${atomic ? "at" : "up to"} revision ${revision}: ${tally}.`;
   }

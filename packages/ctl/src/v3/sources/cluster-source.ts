@@ -14,7 +14,7 @@ export interface ClusterChoice {
   readonly readableKey: Uint8Array;
   /** Default: the endpoints of the global flags. */
   readonly endpoint?: string | undefined;
-  /** Default: the current one. */
+  /** Default: the cluster's current revision. */
   readonly revision?: number | undefined;
   /** Whether, without `revision`, each request may read the latest revision, where counting is fastest. */
   readonly followsLatest?: boolean | undefined;
