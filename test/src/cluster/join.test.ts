@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { bin, EtcdProcess, endAll, freePorts, runProgram } from "../harness/index.ts";
+import { bin, EtcdProcess, endAll, eventually, freePorts, runProgram } from "../harness/index.ts";
 import { freshDirectory } from "../process/index.ts";
 
 after(endAll);
@@ -85,4 +85,37 @@ test("with authentication on, joining needs the token", async (t) => {
   await joiner.serving();
   assert.match(await etcdctl(first, "--user=root:secret", "member", "list"), /started, m1,/);
   await Promise.all([joiner.stop(), server.stop()]);
+});
+
+test("a member that was restored alone waits, says why on its client port, and rejoins without a restart", async (t) => {
+  const directory = freshDirectory(t);
+  const nodes = (await nodesIn(directory, 3)) as [Node, Node, Node];
+  const flags = ["--join", nodes.map(({ peerUrl }) => peerUrl).join(","), "--bootstrap-expect", "3"];
+  const processes = nodes.map((node) => node.start(...flags));
+  await Promise.all(processes.map((one) => one.serving()));
+
+  const { dataDir, peerUrl, clientUrl } = nodes[0];
+  const snapshot = join(directory, "snapshot.db");
+  await etcdctl(nodes[0], "snapshot", "save", snapshot);
+  await processes[0]!.stop();
+  await etcdctl(nodes[1], "put", "key", "later");
+  rmSync(dataDir, { recursive: true });
+  const alone = ["--name=m0", `--initial-cluster=m0=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`];
+  await runProgram(bin("etcdutl"), ["snapshot", "restore", snapshot, "--data-dir", dataDir, ...alone]);
+
+  processes[0] = nodes[0].start(...flags);
+  await processes[0].logged("waiting for an operator");
+  assert.doesNotMatch(processes[0].stderr, /starting local member/);
+  const readiness = await eventually("the client port opens", () => fetch(`${clientUrl}/readyz`));
+  assert.equal(readiness.status, 503);
+  assert.equal((await fetch(`${clientUrl}/livez`)).status, 200);
+
+  const [program, ...args] = JSON.parse(await readiness.text()).waiting.command.split(" ");
+  assert.match((await runProgram(bin(program), args)).stdout, /joins as a new member/);
+  await processes[0].serving();
+  assert.equal(await etcdctl(nodes[0], "get", "key", "--consistency=s"), "key\nlater\n");
+
+  const pages = await Promise.all(nodes.map(async (node) => (await fetch(`${node.clientUrl}/metrics`)).text()));
+  assert.match(pages.join(""), /^etcd_ts_automatic_actions_total\{action="replace",result="ok"\} 1$/m);
+  await Promise.all(processes.map((one) => one.stop()));
 });

@@ -116,11 +116,17 @@ export class IncarnationGuard implements PeerGuard {
   #examine(id: bigint, candidate: Process): void {
     if (this.#checking.has(id)) return;
 
+    const known = this.#known.get(formatId(id));
+    if (known !== undefined && isOutdated(candidate, known)) return this.#refuse(candidate, "reverted");
+
     const recorded = this.#parts.membership.member(id)?.peerUrls ?? [];
     const hasMoved = !hasSameItems(recorded, candidate.peerUrls);
-    if (!hasMoved && !this.#parts.isConnected(id)) return this.#admitUnlessOutdated(id, candidate);
+    const previous = this.#admitted.get(id);
+    // This may be a late request of a process that has exited, which must not displace its successor.
+    const mustRespond = previous?.ancestors.includes(candidate.token) === true;
+    if (!hasMoved && !mustRespond && !this.#parts.isConnected(id)) return this.#admitUnlessOutdated(id, candidate);
 
-    const urls = new Set(hasMoved ? [...recorded, ...(this.#admitted.get(id)?.peerUrls ?? [])] : recorded);
+    const urls = new Set(hasMoved ? [...recorded, ...(previous?.peerUrls ?? [])] : recorded);
     const requests = [...urls].map((url) => requestStatus(this.#parts.client, { url, requester: {} }));
 
     this.#checking.add(id);
@@ -128,19 +134,18 @@ export class IncarnationGuard implements PeerGuard {
       this.#checking.delete(id);
       const running = responses.flatMap(({ status }) => (status?.self?.id === formatId(id) ? status : []));
       if (running.some(({ incarnation }) => incarnation !== candidate.token)) this.#refuse(candidate, "copy");
-      else this.#admitUnlessOutdated(id, candidate);
+      else if (running.length > 0 || !mustRespond) this.#admitUnlessOutdated(id, candidate);
     });
   }
 
   #admitUnlessOutdated(id: bigint, candidate: Process): void {
     assert(!this.#refused.has(candidate.token), "a refused incarnation is never admitted");
 
+    // The known incarnation may have changed during the check. The next request is then refused.
     const known = this.#known.get(formatId(id));
-    if (known !== undefined && isOutdated(candidate, known)) return this.#refuse(candidate, "reverted");
+    if (known !== undefined && isOutdated(candidate, known)) return;
 
-    // A late request of a process that has exited must not displace its successor.
     const previous = this.#admitted.get(id);
-    if (previous?.ancestors.includes(candidate.token)) return;
     if (previous !== undefined && isOutdated(candidate, previous)) this.#refuse(previous, "copy");
 
     this.#admitted.set(id, candidate);
