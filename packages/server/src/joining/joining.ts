@@ -27,6 +27,7 @@ import type {
   PeerResponse,
 } from "../ports/index.ts";
 import { type AfterRemoval, decideAfterRemoval, reportedCause } from "./after-removal.ts";
+import { withAttemptMetrics } from "./attempt-metrics.ts";
 import { Callers } from "./callers.ts";
 import { FirstStart, type JoinConfig, pauseMsAfter } from "./first-start.ts";
 import { GenerationGuard } from "./generation-guard.ts";
@@ -49,7 +50,14 @@ import {
   surveyPeers,
   withTimeout,
 } from "./protocol.ts";
-import { awaitDecision, endQuarantine, type Quarantine, QuarantineError, writeQuarantine } from "./quarantine.ts";
+import {
+  awaitDecision,
+  endQuarantine,
+  type Quarantine,
+  QuarantineError,
+  rejoinCommand,
+  writeQuarantine,
+} from "./quarantine.ts";
 import { copyQuarantine, mismatchQuarantine, removalQuarantine } from "./quarantine-causes.ts";
 import { QuorumRecovery } from "./quorum-recovery.ts";
 import { recoveryPath } from "./recovery-peers.ts";
@@ -60,6 +68,8 @@ import { Waiting } from "./waiting.ts";
 export interface JoiningOptions extends MemberOptions {
   readonly join: JoinConfig | undefined;
   readonly peerAuth: PeerAuthConfig;
+  /** The data directory as printed commands name it, so that they work in any working directory. Default: `dataDir`. */
+  readonly absoluteDataDir?: string;
 }
 
 type StartMember<Ports, Started> = (
@@ -111,7 +121,11 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     this.waiting = new Waiting(ports.log);
     this.#callers = new Callers(ports.clock);
     this.#start = (memberPorts, memberOptions, callbacks) =>
-      this.#generation.follow((onLogOpened) => start(memberPorts, memberOptions, { ...callbacks, onLogOpened }));
+      withAttemptMetrics(ports.metrics, (metrics) =>
+        this.#generation.follow((onLogOpened) =>
+          start({ ...memberPorts, metrics }, memberOptions, { ...callbacks, onLogOpened }),
+        ),
+      );
     this.#ports = ports;
     this.#options = options;
     this.#auth = new PeerAuth(ports.disk, options.peerAuth);
@@ -262,11 +276,18 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
   /** Waits for the operator's decision if the data is quarantined, and carries it out. */
   async #leaveQuarantine(): Promise<void> {
-    const { dataDir, join } = this.#options;
-    const decided = await awaitDecision(this.#ports, { dataDir, canJoin: join !== undefined, waiting: this.waiting });
+    const { dataDir, join, absoluteDataDir = dataDir } = this.#options;
+    const command = rejoinCommand(absoluteDataDir);
+    const decided = await awaitDecision(this.#ports, {
+      dataDir,
+      command,
+      canJoin: join !== undefined,
+      waiting: this.waiting,
+    });
     if (decided === undefined) return;
 
-    if (decided.decision === "rejoin") return this.#setAside("member", decided.reason);
+    if (decided.decision === "rejoin")
+      return this.#setAside("member", decided.code === "removed" ? decided.reason : "etcdutl rejoin was run");
 
     assert(decided.decision === "keepData", "only a decision ends a quarantine");
     await this.#identity.overrule(decided);

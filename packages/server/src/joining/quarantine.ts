@@ -85,7 +85,7 @@ export async function requestRejoin(
 /** Waits without a limit for the operator's decision. Returns the decided quarantine, or undefined if there is no quarantine. */
 export async function awaitDecision(
   { disk, clock }: Pick<MemberPorts, "disk" | "clock">,
-  { dataDir, canJoin, waiting }: { readonly dataDir: string; readonly canJoin: boolean; readonly waiting: Waiting },
+  { dataDir, command, canJoin, waiting }: { dataDir: string; command: string; canJoin: boolean; waiting: Waiting },
 ): Promise<Quarantine | undefined> {
   for (; ; await waitMs(clock, pollMs)) {
     const quarantine = await readQuarantine(disk, dataDir);
@@ -99,7 +99,7 @@ export async function awaitDecision(
 
     const { code, loses } = quarantine;
     const reason = canJoin ? quarantine.reason : `${quarantine.reason}; to rejoin, also restart it with --join`;
-    await waiting.set({ code, reason, loses, command: rejoinCommand(dataDir) });
+    await waiting.set({ code, reason, loses, command });
   }
 }
 

@@ -7,6 +7,7 @@
 
 import type { ByteStream } from "@etcd-ts/wire";
 import {
+  absolutePath,
   BcryptPasswords,
   declareCommitTimes,
   LmdbBackend,
@@ -189,7 +190,13 @@ function memberOptions(config: ServerConfig): JoiningOptions {
   const { compat, reportedVersion } = config;
   // Report the real version to peers, which would reject a release before 3.0 as too old.
   const version = compat === "3.4" || compat === "3.7" ? reportedVersion : reportedVersions["3.7"];
-  return { ...config, version, bootstrapsLegacy: isLegacy(compat), unknownDeadlines: compat === "3.4" };
+  return {
+    ...config,
+    version,
+    absoluteDataDir: absolutePath(config.dataDir),
+    bootstrapsLegacy: isLegacy(compat),
+    unknownDeadlines: compat === "3.4",
+  };
 }
 
 /** Starts the member with its backend and peer transport. Closes the peer listeners if the start fails. */
