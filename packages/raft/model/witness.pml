@@ -182,7 +182,7 @@ inline recover() {
   follow(me, BEYOND);
   at = (node[me].epoch != 0 -> node[me].epoch : node[me].commit + 1);
   isPermitted = ERROR == RECOVERY_IGNORES_HOLDER || record.epoch < at || (record.epoch == at && (record.type != HOLD || record.from == me));
-  lossless = (isPermitted && node[me].next == UNCHANGED && count(node[me].voters) <= 2 -> node[me].voters & bit_(me) : 0);
+  lossless = (isPermitted && node[me].next == UNCHANGED && count(node[me].voters) <= (node[me].epoch != 0 -> 2 : 1) -> node[me].voters & bit_(me) : 0);
   record.epoch = (ERROR == SKIPS_FENCE -> record.epoch : BEYOND)
 }
 

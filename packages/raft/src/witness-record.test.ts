@@ -1,7 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { noBytes } from "./types.ts";
-import { decodeWitnessRecord, isGranted, stepWitness, type WitnessRequest } from "./witness-record.ts";
+import {
+  decodeWitnessRecord,
+  fenceWitness,
+  isGranted,
+  mayLackCommits,
+  stepWitness,
+  type WitnessRequest,
+} from "./witness-record.ts";
 
 const hold: WitnessRequest = { type: "hold", from: 1n, epoch: 7, term: 5, sequence: 2, supporters: [] };
 const vote: WitnessRequest = { type: "vote", from: 2n, epoch: 7, term: 6, sequence: 1, supporters: [2n] };
@@ -49,5 +56,31 @@ test("a corrupt payload grants nothing", () => {
   for (const payload of [held.subarray(1), held.with(0, 2), held.with(1, 2), held.with(10, 255)]) {
     assert.equal(decodeWitnessRecord(payload), undefined);
     assert.throws(() => stepWitness(payload, vote), /corrupt/);
+  }
+});
+
+test("a fenced record refuses every request, and remembers whether the survivor may lack commits", () => {
+  const held = { epoch: 5, term: 3, sequence: 1, writer: 2n, isHeld: true };
+  const survivor = { from: 1n, epoch: 5 };
+  const cases = [
+    { record: held, mayLack: true },
+    { record: { ...held, writer: 1n }, mayLack: false },
+    { record: { ...held, isHeld: false }, mayLack: false },
+    { record: { ...held, epoch: 4 }, mayLack: false },
+    { record: { ...held, epoch: 6, isHeld: false }, mayLack: true },
+  ];
+
+  for (const { record, mayLack } of cases) {
+    const payload = fenceWitness(record, survivor);
+    const fenced = decodeWitnessRecord(payload)!;
+    assert.equal(mayLackCommits(record, survivor), mayLack);
+    assert.equal(mayLackCommits(fenced, survivor), mayLack);
+    assert.equal(mayLackCommits(fenced, { from: 2n, epoch: 5 }), true);
+
+    for (const type of ["vote", "hold", "release"] as const)
+      assert.equal(
+        stepWitness(payload, { type, from: 2n, epoch: 99, term: 99, sequence: 1, supporters: [1n, 2n] }),
+        undefined,
+      );
   }
 });

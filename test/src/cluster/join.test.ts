@@ -52,6 +52,10 @@ test("three members bootstrap, replace a wiped one, and recover from quorum loss
   const returning = nodes[1].start(...flags);
   await returning.logged("starting local member");
   const recover = ["recover-quorum", "--data-dir", nodes[0].dataDir, "--once", "1"];
+  const report = await runProgram(bin("etcdutl"), [...recover, "--dry-run"]);
+  assert.match(report.stdout, /Loses: any write .* after index \d+.*Nothing was changed/s);
+  await runProgram(bin("etcdutl"), recover.slice(0, 3));
+  assert.match((await runProgram(bin("etcdutl"), [...recover, "--cancel"])).stdout, /Canceled/);
   assert.match((await runProgram(bin("etcdutl"), recover)).stdout, /only member/);
   assert.match((await runProgram(bin("etcdutl"), recover)).stdout, /Nothing to do/);
   const audit = join(directory, "audit.log");

@@ -31,6 +31,7 @@ import {
   writeRequest,
 } from "../recovery/index.ts";
 import type { StatusResponse } from "./protocol.ts";
+import { readQuarantine } from "./quarantine.ts";
 import { findRecoveryPeers } from "./recovery-peers.ts";
 
 /** The time for which a survivor looks for peers that make its recovery needless or harmful. */
@@ -103,7 +104,11 @@ export class QuorumRecovery {
     const path = flagMarkPath(options);
     if (options.forceNewCluster === true) await replaceTextFile(disk, { path, text: dataDir });
     else if ((await disk.stat(path)) !== undefined) await disk.remove(path);
-    await recordLocations(disk, dataDir, { walDir, backupUrl: backup?.url ?? backup?.store.url });
+
+    // A member must start on a full disk, and the tool has flags for these.
+    await recordLocations(disk, dataDir, { walDir, backupUrl: backup?.url ?? backup?.store.url }).catch(
+      (error: Error) => ports.log.warn("failed to record the WAL and backup locations", { error: error.message }),
+    );
   }
 
   /** Makes this an ordinary start, and removes the request. */
@@ -149,11 +154,19 @@ export class QuorumRecovery {
 
     const hasMoved = this.#hasMoved(survivor);
     const isRepeated = !hasMoved && (await readTextFile(ports.disk, flagMarkPath(options))) === options.dataDir;
-    const peers = isRepeated ? await findRecoveryPeers(ports, { survivor, timeoutMs: peerSearchMs }) : [];
-    if (peers.length > 0)
-      return "--force-new-cluster is left over from the last start, and other members are running: remove the flag, or use etcdutl recover-quorum";
+    if (isRepeated && (await this.#isLeftOver(survivor)))
+      return "--force-new-cluster is left over from the last start: remove the flag, or use etcdutl recover-quorum";
 
     return this.#begin({ survivor, request: undefined, hasMoved }, ports.random.uint64() | 1n);
+  }
+
+  /** Returns whether to ignore a flag that the last start had too. Supervisors of Go etcd repeat it on purpose, when all peers are down. */
+  async #isLeftOver(survivor: Survivor): Promise<boolean> {
+    const { ports, options } = this.#parts;
+    if (survivor.witness !== undefined || (await readQuarantine(ports.disk, options.dataDir)) !== undefined)
+      return true;
+
+    return (await findRecoveryPeers(ports, { survivor, timeoutMs: peerSearchMs })).length > 0;
   }
 
   /** Returns the reason if a peer shows that the recovery would split the cluster, or lose writes needlessly. */

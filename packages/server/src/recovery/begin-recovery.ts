@@ -28,7 +28,9 @@ export interface ForcedRecovery {
 }
 
 /** The loss that the new generation records, or the reason why the recovery must not happen. */
-export type Clearance = { readonly loss: Generation["loss"]; readonly isFenceDue: boolean } | { readonly refusal: string };
+export type Clearance =
+  | { readonly loss: Generation["loss"]; readonly isFenceDue: boolean }
+  | { readonly refusal: string };
 
 /** Logs the plan of the recovery and, unless it is refused, fences the witness if that is reachable. */
 export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRecovery): Promise<Clearance> {

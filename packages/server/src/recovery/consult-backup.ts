@@ -22,5 +22,7 @@ export async function consultBackup(
     (point) => point ?? new Error(`${store.url} has nothing of timeline ${timeline}`),
     (error: Error) => error,
   );
-  return (await within(clock, timeoutMs, end)) ?? new Error(`${store.url} did not respond within ${timeoutMs / 1_000} s`);
+  return (
+    (await within(clock, timeoutMs, end)) ?? new Error(`${store.url} did not respond within ${timeoutMs / 1_000} s`)
+  );
 }

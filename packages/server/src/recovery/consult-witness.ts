@@ -1,7 +1,8 @@
 /** Asks the witness of a survivor whether another member has gone on alone, and whether that member is still running. */
+
+import { AssertionError } from "../lib/assert.ts";
 import { waitMs } from "../lib/wait.ts";
 import { type MemberPorts, memberPaths } from "../member/index.ts";
-import { AssertionError } from "../lib/assert.ts";
 import { type WitnessEvidence, WitnessFence, type WitnessOptions } from "../witness/index.ts";
 import type { Survivor } from "./survivor.ts";
 

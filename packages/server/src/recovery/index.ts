@@ -1,6 +1,6 @@
 export { beginRecovery, type ForcedRecovery, type ForcedStartPorts, fenceLater } from "./begin-recovery.ts";
 export { type RecoveryPlan, stateOf } from "./plan-recovery.ts";
-export { RecoveryTrigger } from "./recovery-trigger.ts";
 export { type RecoveryRequest, readRequest, recordLocations, removeRequest, writeRequest } from "./recovery-files.ts";
+export { RecoveryTrigger } from "./recovery-trigger.ts";
 export { type RecoveryOptions, type RecoveryResult, type RequestPorts, requestRecovery } from "./request-recovery.ts";
 export { readSurvivor, type Survivor } from "./survivor.ts";

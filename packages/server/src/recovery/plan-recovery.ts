@@ -49,6 +49,8 @@ export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPl
     `Removes: ${others.join(", ") || "no member"}.`,
     `Loses: ${lossTexts[loss]}`,
   ];
+  if (loss === "possible" && survivor.isInEveryMajority && findings.witness === undefined)
+    lines.push("With two voters there is no such write, unless the voters changed just before the failure.");
   if (findings.witness !== undefined) lines.push(`Witness: ${describeWitness(survivor, findings.witness)}`);
   lines.push(`Backup: ${describeBackup(survivor, findings.backup)}`);
 
@@ -59,7 +61,11 @@ function lossOf(survivor: Survivor, { witness, backup }: Findings): RecoveryPlan
   if (backup !== undefined && !(backup instanceof Error) && backup.index > survivor.index) return "likely";
   if (witness instanceof Error) return "possible";
   if (witness?.mayLackCommits === true) return "likely";
-  return survivor.isInEveryMajority && witness?.isCopy !== true ? "none" : "possible";
+  if (!survivor.isInEveryMajority || witness?.isCopy === true) return "possible";
+
+  // A leader commits with the earlier voters until it has applied their change. Only the entry that begins an epoch proves that it has.
+  const areVotersInForce = survivor.membership.voters.length === 1 || (survivor.witness?.epoch ?? 0) !== 0;
+  return areVotersInForce ? "none" : "possible";
 }
 
 function refusalOf(survivor: Survivor, { witness, acceptsLoss }: Findings): string | undefined {
@@ -94,8 +100,10 @@ function describeBackup({ index, commit }: Survivor, backup: BackupFinding | und
   if (backup instanceof Error) return `may have more, but was not checked (${backup.message}).`;
 
   const end = `index ${backup.index} (revision ${backup.revision}, ${new Date(backup.timeMs).toISOString()})`;
-  if (backup.index > index) return `HAS MORE, up to ${end}. To keep those writes, use etcdutl snapshot restore instead.`;
-  if (backup.index > commit) return `ends at ${end}. It has more only if a later leader replaced the entries after ${commit}.`;
+  if (backup.index > index)
+    return `HAS MORE, up to ${end}. To keep those writes, use etcdutl snapshot restore instead.`;
+  if (backup.index > commit)
+    return `ends at ${end}. It has more only if a later leader replaced the entries after ${commit}.`;
   return `has nothing more. It ends at ${end}.`;
 }
 

@@ -6,7 +6,14 @@ import { Wal } from "../wal/index.ts";
 import { consultBackup } from "./consult-backup.ts";
 import { consultWitness, type RecoveryPorts } from "./consult-witness.ts";
 import { planRecovery, type RecoveryPlan, stateOf } from "./plan-recovery.ts";
-import { isTokenUsed, type Locations, type RecoveryRequest, readLocations, spendToken, writeRequest } from "./recovery-files.ts";
+import {
+  isTokenUsed,
+  type Locations,
+  type RecoveryRequest,
+  readLocations,
+  spendToken,
+  writeRequest,
+} from "./recovery-files.ts";
 import { readSurvivor, type Survivor } from "./survivor.ts";
 
 /** The I/O interfaces of the command. */

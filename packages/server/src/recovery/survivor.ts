@@ -3,7 +3,14 @@ import { etcdserverpb } from "@etcd-ts/proto";
 import { EntryType, emptyConfState, MemoryStorage, noBytes } from "@etcd-ts/raft";
 import { decodeCommittedChange } from "../apply/index.ts";
 import { readTimelineRecord } from "../backup/index.ts";
-import { entriesAfter, type Identity, type MemberOptions, type MemberPorts, memberPaths, type OwnHistory } from "../member/index.ts";
+import {
+  entriesAfter,
+  type Identity,
+  type MemberOptions,
+  type MemberPorts,
+  memberPaths,
+  type OwnHistory,
+} from "../member/index.ts";
 import { Membership } from "../membership/index.ts";
 import { readAppliedIndex, readAppliedTerm } from "../mvcc/index.ts";
 import type { Backend } from "../ports/index.ts";
@@ -25,7 +32,7 @@ export interface Survivor extends Identity, Directories {
   readonly membership: Membership;
   /** The last witness in the log, unless its removal is known to be committed. */
   readonly witness: Membership["witness"];
-  /** Whether the log is intact, and no majority could have committed a later entry without this member. */
+  /** Whether the log is intact, no membership change is pending, and every majority of the voters includes this member. */
   readonly isInEveryMajority: boolean;
   /** The timeline of the continuous backup, if the cluster has one. */
   readonly timeline: string | undefined;
@@ -43,7 +50,8 @@ export async function readSurvivor(
   const { metadata, snapshot, hardState, entries, isEndLost } = await inspectWal(disk, paths.wal);
   const { nodeId: memberId, clusterId } = etcdserverpb.Metadata.decode(metadata);
   const raftLog = new MemoryStorage();
-  if (snapshot.index > 0) raftLog.applySnapshot({ data: noBytes, metadata: { ...snapshot, confState: emptyConfState() } });
+  if (snapshot.index > 0)
+    raftLog.applySnapshot({ data: noBytes, metadata: { ...snapshot, confState: emptyConfState() } });
   raftLog.setHardState(hardState);
   if (entries.length > 0) raftLog.append(entries);
 
