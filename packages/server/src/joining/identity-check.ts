@@ -39,7 +39,7 @@ export interface OpenedMember extends Identity {
   readonly isForced: boolean;
 }
 
-const rivalCheckMs = 1_000;
+const tickMs = 1_000;
 
 /** The checks of one server with `--join`. Use it as a peer guard, and call `beforeRun` and then `watch`. */
 export class IdentityCheck implements PeerGuard {
@@ -104,16 +104,18 @@ export class IdentityCheck implements PeerGuard {
     });
   }
 
-  /** Examines the other clusters that dial the running member, until it stops. */
+  /** Records the peers' incarnations, and examines the other clusters that dial the running member, until it stops. */
   async watch(member: Member, placement: Placement | undefined): Promise<void> {
     const { ports, client } = this.#parts;
     this.#member = member;
-    member.events.membersChanged.subscribe(() => this.#guard?.update());
 
-    for (; !member.lifetime.isOver; await waitMs(ports.clock, rivalCheckMs)) {
+    for (; !member.lifetime.isOver; await waitMs(ports.clock, tickMs)) {
       // Without a leader it commits nothing, and may be the first of several members to be restored.
+      if (member.leaderId === 0n) continue;
+      this.#guard?.tick();
+
       const urls = this.#foreignUrls();
-      if (urls.length === 0 || member.leaderId === 0n) continue;
+      if (urls.length === 0) continue;
 
       const { voters } = member.membership;
       const isLoneBootstrap = placement?.isBootstrap === true && placement.members.length === 1 && voters.length === 1;

@@ -17,7 +17,7 @@ function guarded() {
     known: new Map([["2", run("1,a")]]),
     membership: { members: [peer], member: () => peer },
     client: { ask: async (url) => jsonResponse(responses.has(url) ? 200 : 503, responses.get(url) ?? {}) },
-    isConnected: () => false,
+    isConnected: () => true,
     onKnown: (known) => void stored.push(known.get("2")),
     onRefused: (verdict) => void verdicts.push(verdict),
   });
@@ -32,7 +32,10 @@ function guarded() {
     for (let turn = 0; turn < 20 && guard.refusal(2n, headers)?.startsWith("checking"); turn++) await Promise.resolve();
     return guard.refusal(2n, headers);
   };
-  return { guard, stored, verdicts, responses, call };
+  const tick = (count: number) => {
+    for (let i = 0; i < count; i++) guard.tick();
+  };
+  return { tick, guard, stored, verdicts, responses, call };
 }
 
 test("a lineage is outdated if it is behind the known run or forks from it, but not if it is too far ahead to tell", () => {
@@ -50,11 +53,13 @@ test("a peer without a valid incarnation is admitted, as Go etcd and earlier rel
 });
 
 test("an original that returns before its clone's address is committed keeps its place", async () => {
-  const { stored, call } = guarded();
+  const { stored, call, tick } = guarded();
   assert.equal(await call("2,c,a", { host: "clone" }), undefined);
+  tick(3);
   assert.equal(stored.length, 0);
 
   assert.equal(await call("2,b,a"), undefined);
+  tick(3);
   assert.equal(stored[0]?.token, "b");
   assert.match((await call("2,c,a", { host: "clone" })) ?? "", /another process/);
 });
@@ -77,4 +82,14 @@ test("only an admitted peer can make this member quarantine itself", async () =>
 
   await call("1,a", { refused: "f=copy" });
   assert.equal(verdicts[0], "copy");
+});
+
+test("a brief run on the wrong volume does not lock the right one out, but a longer one does", async () => {
+  const { call, tick } = guarded();
+  await call("2,c,a");
+  tick(2);
+  assert.equal(await call("2,b,a"), undefined);
+
+  tick(3);
+  assert.match((await call("3,d,c,a")) ?? "", /older than its last run/);
 });

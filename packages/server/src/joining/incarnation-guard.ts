@@ -2,7 +2,8 @@
  * Admits one incarnation of each peer to Raft traffic, and names the refused ones in a header, so that they quarantine themselves.
  *
  * A refusal needs proof: a lineage that lacks a known run, or a response from another process with the same ID. A new address is none.
- * An incarnation becomes the known one only at the URLs in the member list, so until a move is committed, the original can return.
+ * An incarnation becomes the known one only after it has taken part at the URLs in the member list. Until then the original can
+ * return, after a clone has won a race or the wrong volume was mounted.
  */
 import { assert } from "../lib/assert.ts";
 import { formatId, type Membership } from "../membership/index.ts";
@@ -47,11 +48,13 @@ const refusalTexts = {
 } as const;
 
 const refusedMax = 16;
+/** By then, the leader's heartbeats have stopped a member whose log is too short. */
+const probationTicks = 3;
 
 /** The peer guard of one running member. */
 export class IncarnationGuard implements PeerGuard {
   readonly #parts: IncarnationGuardParts;
-  readonly #admitted = new Map<bigint, Process>();
+  readonly #admitted = new Map<bigint, Process & { connectedTicks: number }>();
   /** The members for which a new incarnation is being checked. */
   readonly #checking = new Set<bigint>();
   /** By token, oldest first. */
@@ -95,15 +98,20 @@ export class IncarnationGuard implements PeerGuard {
     return verdict && refusalTexts[verdict];
   }
 
-  /** Records the admitted incarnations that run at their members' URLs. Call it when the member list changes. */
-  update(): void {
+  /** Records the admitted incarnations that run at their members' URLs. Call it every second while there is a leader. */
+  tick(): void {
     const { membership } = this.#parts;
-    for (const id of this.#admitted.keys()) if (membership.member(id) === undefined) this.#admitted.delete(id);
+    for (const [id, admitted] of this.#admitted) {
+      admitted.connectedTicks = this.#parts.isConnected(id) ? admitted.connectedTicks + 1 : 0;
+      if (membership.member(id) === undefined) this.#admitted.delete(id);
+    }
 
     const known = new Map<string, Incarnation>();
     for (const { id, peerUrls } of membership.members) {
       const admitted = this.#admitted.get(id);
-      const newest = admitted && hasSameItems(admitted.peerUrls, peerUrls) ? admitted : this.#known.get(formatId(id));
+      const hasTakenPart =
+        admitted && admitted.connectedTicks >= probationTicks && hasSameItems(admitted.peerUrls, peerUrls);
+      const newest = hasTakenPart ? admitted : this.#known.get(formatId(id));
       if (newest !== undefined) known.set(formatId(id), newest);
     }
     if ([...known].every(([id, { token }]) => this.#known.get(id)?.token === token)) return;
@@ -146,10 +154,11 @@ export class IncarnationGuard implements PeerGuard {
     if (known !== undefined && isOutdated(candidate, known)) return;
 
     const previous = this.#admitted.get(id);
-    if (previous !== undefined && isOutdated(candidate, previous)) this.#refuse(previous, "copy");
+    const recorded = this.#parts.membership.member(id)?.peerUrls ?? [];
+    const isDisplaced = previous !== undefined && isOutdated(candidate, previous);
+    if (isDisplaced && !hasSameItems(previous.peerUrls, recorded)) this.#refuse(previous, "copy");
 
-    this.#admitted.set(id, candidate);
-    this.update();
+    this.#admitted.set(id, { ...candidate, connectedTicks: 0 });
   }
 
   #refuse({ token }: Incarnation, verdict: Verdict): void {
