@@ -56,7 +56,7 @@ interface Group {
   readonly submission?: Submission | undefined;
 }
 
-/** The batch in flight. */
+/** A batch that is being appended, with its source. */
 interface Batch {
   readonly groups: readonly Group[];
   /** The version that was sent last. */
