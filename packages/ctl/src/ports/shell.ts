@@ -2,7 +2,7 @@
  * The world as a command sees it: what it was called with, what it reads and prints, programs it starts, files it writes. Commands
  * touch nothing else, so that tests run them in memory.
  */
-import type { Transport } from "@etcd-ts/client";
+import type { ClientPorts, Transport } from "@etcd-ts/client";
 import type { ArchiveReading, UseArchive } from "./archive-reading.ts";
 import type { InputFile } from "./data-files.ts";
 
@@ -92,6 +92,8 @@ export interface Shell {
    * Without this method, a client reads the files once, through `readFile`.
    */
   openTransport?(tls: PageTls): Transport;
+  /** Replaces the clock and the random source of clients, as a simulation must. */
+  readonly clientPorts?: Pick<ClientPorts, "clock" | "random">;
 }
 
 /** A request for a page. */

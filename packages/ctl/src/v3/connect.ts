@@ -107,7 +107,7 @@ export async function connectTo(
     connectTimeoutMs: patience.dialTimeoutMs,
     keepaliveIntervalMs: patience.keepaliveIntervalMs,
     keepaliveTimeoutMs: patience.keepaliveTimeoutMs,
-    ...(transport && { ports: { transport } }),
+    ports: { ...shell.clientPorts, ...(transport && { transport }) },
     ...(isSecure && { tls }),
     ...(auth && { auth }),
     // Go's etcdctl prints nothing for TLS flags with an http:// endpoint, and scripts read stderr.
