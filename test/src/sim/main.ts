@@ -4,6 +4,7 @@
  * `--all` it goes on, and names each that fails with its first complaint. With `--quotas` it runs the schedules of
  * `quota-simulation.ts` instead, and with `--journal` the members run on a journal in place of Raft.
  * `--operator`, `--journal-operator` and `--joining` run the operator models for backup, the journal and joining.
+ * `--operations` runs the model that combines joining, the witness, backup, recovery and `doctor`.
  * `--bystander` runs the schedules of `bystander-simulation.ts`. `--witness` gives those, or the usual schedules, a witness.
  * `--witness-model` runs the model check of `witness-model.ts`.
  */
@@ -15,6 +16,7 @@ import { createPlan, type PlanOptions } from "./create-plan.ts";
 import { Excuses } from "./excuses.ts";
 import { runJoiningSeeds } from "./joining/run-joining-seeds.ts";
 import { runJournalOperatorSeeds } from "./journal-operator.ts";
+import { runOperationsSeeds } from "./operations/run-operations-seeds.ts";
 import { runQuotaSeeds } from "./quota-simulation.ts";
 import { runSeeds } from "./run-seeds.ts";
 import { describeStep, shrink } from "./shrink.ts";
@@ -44,6 +46,7 @@ export async function main(args: readonly string[], print: (line: string) => voi
     "operator",
     "journal-operator",
     "joining",
+    "operations",
   ]);
   const seed = numberOption(options, "seed", 1);
   const seeds = numberOption(options, "seeds", 1);
@@ -55,6 +58,7 @@ export async function main(args: readonly string[], print: (line: string) => voi
   if (options["witness-model"] === true) return checkWitnessModel({ isQuick: options["quick"] === true }, print);
   if (options["quotas"] === true) return runQuotaSeeds({ seed, seeds, seconds }, print);
   if (options["operator"] === true) return runBackupOperatorSeeds({ seed, seeds }, print);
+  if (options["operations"] === true) return runOperationsSeeds({ seed, seeds }, print);
   if (options["joining"] === true) return runJoiningSeeds({ seed, seeds }, print);
   if (options["journal-operator"] === true) return runJournalOperatorSeeds({ seed, seeds }, print);
   if (seeds === 1) return runOne({ seed, seconds, hosts, journal, witness }, print);

@@ -8,6 +8,7 @@ export {
 } from "./embedded/start-embedded.ts";
 export { leaveCluster } from "./process/leave-cluster.ts";
 export { startLegacyMachine } from "./process/legacy-machine.ts";
+export { localFacts } from "./process/local-facts.ts";
 export { olderMetricNames } from "./process/older-metric-names.ts";
 export { logConfiguration, type ProcessFacts } from "./process/server-log.ts";
 export { startGateway } from "./process/start-gateway.ts";

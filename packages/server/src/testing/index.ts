@@ -16,22 +16,41 @@ export {
   standingOf,
 } from "../backup/archive/index.ts";
 export { detachFromCluster } from "../backup/index.ts";
-export { type FlagRow, flagRows } from "../config/index.ts";
+export { localFacts } from "../composition/index.ts";
+export { type FlagRow, flagRows, parseConfig, type ServerConfig } from "../config/index.ts";
 export { extensionKinds, startJournalMember } from "../features/index.ts";
-export { Joining, type JoiningOptions, requestRejoin, waitingPage } from "../joining/index.ts";
+export {
+  Joining,
+  type JoiningOptions,
+  PeerAuth,
+  requestRejoin,
+  type WaitingReport,
+  waitingPage,
+} from "../joining/index.ts";
 export { type JournalDatabase, JournalError, type JournalOrigin, JournalUnavailableError } from "../journal/index.ts";
 export { type JournalLink, journalDatabaseContract, MemoryJournal } from "../journal/testing/index.ts";
 export { AssertionError } from "../lib/assert.ts";
 export { memberPaths, restoreMember } from "../member/index.ts";
 export { formatId } from "../membership/index.ts";
 export { isFailure } from "../mvcc/index.ts";
-export type { LogFields } from "../ports/index.ts";
+export { PeerTransport } from "../peer/index.ts";
+export type {
+  ArrivedRequest,
+  LinkHeaders,
+  LinkRequest,
+  LinkResponse,
+  LogFields,
+  PeerConnector,
+  PeerEndpoint,
+  StreamEvents,
+} from "../ports/index.ts";
 export {
   DiskError,
   forwardTypes,
   ObjectStoreError,
   objectStoreContract,
   type PeerRelease,
+  silenceReason,
   witnessStoreContract,
 } from "../ports/index.ts";
 export { type RecoveryOptions, type RecoveryResult, requestRecovery } from "../recovery/index.ts";

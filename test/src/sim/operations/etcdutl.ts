@@ -1,0 +1,54 @@
+/** The `etcdutl` commands that can discard data, on a simulated machine. Each enters the loss that it has announced into the ledger. */
+import { silentLogger } from "@etcd-ts/server";
+import { type RecoveryResult, requestRecovery, requestRejoin } from "@etcd-ts/server/testing";
+import type { Machine } from "./machine.ts";
+import { keyOf, type OperationsWorld } from "./operations-world.ts";
+import { dataDir } from "./volume.ts";
+
+/** Stops a machine and runs `etcdutl recover-quorum` on it. The machine stays down. */
+export async function recoverQuorum(
+  world: OperationsWorld,
+  { machine, acceptsLoss = false }: { readonly machine: Machine; readonly acceptsLoss?: boolean },
+): Promise<RecoveryResult> {
+  const { clock, random, storage, ledger } = world;
+  const { volume, host, name } = machine;
+  machine.stop();
+  volume.resume();
+
+  const ports = {
+    clock,
+    random,
+    disk: volume.disk,
+    log: silentLogger,
+    openBackend: (path: string) => volume.openBackend(path),
+    witness: { open: async () => storage.openWitness({ host, clock }) },
+    openArchive: async () => storage.openArchive({ host, clock }),
+  };
+  world.note(`$ etcdutl recover-quorum on ${name}`, { acceptsLoss });
+  const result = await world.finish(requestRecovery(ports, { dataDir, acceptsLoss }));
+  const report = result.lines.join(" ");
+  world.note(`> ${result.outcome}: ${report}`);
+  if (result.outcome !== "scheduled") return result;
+
+  world.count("recovery requests");
+  if (report.includes("Loses: none") && !acceptsLoss) return result;
+
+  // After an earlier fork, an index no longer shows on which side a write is.
+  const lastKept = Number(/Loses: [^.]*after index (\d+)/.exec(report)?.[1] ?? result.plan!.index);
+  const wal = await volume.walText();
+  const kept = ledger.acknowledged.filter(
+    ({ index, write }) => index <= lastKept && (!ledger.mayFork || wal.includes(keyOf(write))),
+  );
+  ledger.announce({ kept: kept.map(({ write }) => write), discardsOthers: acceptsLoss });
+  return result;
+}
+
+/** Runs `etcdutl rejoin` on a machine, if that still asks for it. */
+export async function rejoin(world: OperationsWorld, { name, volume, process }: Machine): Promise<void> {
+  if (!process?.waiting?.command.startsWith("etcdutl rejoin") || volume.isHung) return;
+
+  world.note(`$ etcdutl rejoin on ${name}`);
+  const { loses } = await requestRejoin(volume.disk, { dataDir, keepsData: false });
+  world.count("rejoins");
+  if (loses !== "") world.ledger.release(volume);
+}

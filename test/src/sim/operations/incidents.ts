@@ -1,0 +1,231 @@
+/**
+ * The faults and mistakes of the operations model. A fault lasts until `heal`, so they accumulate. An incident does nothing where no
+ * software could be safe, and says why.
+ */
+import type { Excuse } from "../excuses.ts";
+import { checkDoctor, checkOk } from "./check-doctor.ts";
+import { recoverQuorum } from "./etcdutl.ts";
+import { Machine } from "./machine.ts";
+import type { OperationsWorld } from "./operations-world.ts";
+import { followAdvice } from "./operator.ts";
+import { Terminal } from "./terminal.ts";
+
+type Incident = (world: OperationsWorld, machine: Machine) => Promise<void> | void;
+
+/** The time in which a starting member has asked its peers about itself. */
+const startMs = 3_000;
+
+const lostLog: Excuse = {
+  name: "exit on a reverted or empty disk without --join",
+  errorClass: Error,
+  message: /was reverted|has already been bootstrapped/,
+};
+
+/** The incidents by name. Each gets a random machine of production. */
+export const incidents = {
+  crash: (world, machine) => machine.crash({ isPowerCut: world.oneIn(2) }),
+  outage: (world, machine) => machine.stop({ isPowerCut: world.oneIn(2) }),
+  blackout,
+  partition,
+  heal,
+  hangDisks,
+  loseDisk,
+  revertDisk,
+  move,
+  swapAddresses,
+  replaceMachine,
+  cloneMachine,
+  cloneCluster,
+  startStaging,
+  cutStorage: ({ storage }, { host }) => void storage.cutOff.add(host),
+  slowWitness,
+  copyWitness,
+  consultDoctor,
+  misjudgePartition,
+  loseOthers,
+  forgetRequest,
+} satisfies Record<string, Incident>;
+
+/** The name of a fault or mistake. */
+export type IncidentName = keyof typeof incidents;
+
+/** Ends all faults of the network, the storage and the disks, and starts the machines that are down. */
+export function heal({ network, storage, machines }: OperationsWorld): void {
+  network.isolated = new Set();
+  network.unplugged.clear();
+  storage.heal();
+  for (const machine of machines) {
+    machine.volume.resume();
+    machine.start();
+  }
+}
+
+function blackout({ machines }: OperationsWorld): void {
+  for (const machine of machines) machine.crash({ isPowerCut: true });
+}
+
+function partition(world: OperationsWorld, machine: Machine): void {
+  const companion = world.machines.length > 3 ? world.pick(world.machines) : machine;
+  world.network.isolated = new Set([machine.host, companion.host]);
+}
+
+function hangDisks(world: OperationsWorld, machine: Machine): void {
+  const followers = world.machines.filter(({ member }) => !member?.isLeader);
+  for (const { volume } of world.oneIn(2) ? followers : [machine]) volume.hang();
+}
+
+async function loseDisk(world: OperationsWorld, machine: Machine): Promise<void> {
+  if (!world.features.joins) return returnWithoutWrites(world, { machine, isEmpty: true });
+
+  // Without any data, nothing shows that there ever was a cluster.
+  if (world.machines.some((other) => other !== machine && other.process?.isListening)) machine.replaceVolume();
+}
+
+function revertDisk(world: OperationsWorld, machine: Machine): Promise<void> {
+  return returnWithoutWrites(world, { machine, isEmpty: false });
+}
+
+/**
+ * Brings a member back under its ID, but without its last writes. Raft assumes that this never happens, so somebody must know better:
+ * either all other members have those writes, or the witness has recorded that the member ran alone.
+ */
+async function returnWithoutWrites(
+  world: OperationsWorld,
+  { machine, isEmpty }: { machine: Machine; isEmpty: boolean },
+): Promise<void> {
+  if (!(await becomesWhole(world))) return;
+  const image = isEmpty ? undefined : machine.volume.copy();
+  const others = world.machines.filter((other) => other !== machine);
+
+  if (others.length === 1 && world.features.hasWitness && world.oneIn(2)) others[0]!.stop();
+  await world.commits([machine], 8_000);
+  await world.pass(world.pick([500, 12_000]));
+
+  if (!world.features.joins) machine.expectedExits.push(lostLog);
+  machine.replaceVolume(image);
+  for (const other of others) other.start();
+  await world.pass(startMs);
+}
+
+function move(world: OperationsWorld, machine: Machine): void {
+  if (!world.features.joins) return;
+  machine.stop();
+  machine.host = world.newHost();
+  machine.start();
+}
+
+function swapAddresses(world: OperationsWorld, machine: Machine): void {
+  if (!world.features.joins) return;
+  const other = world.pick(world.machines);
+  for (const each of [machine, other]) each.crash();
+  [machine.host, other.host] = [other.host, machine.host];
+}
+
+/** Acts as a scaling group: starts a machine with a new name, and then destroys an old one, or the new one if it does not get ready. */
+async function replaceMachine(world: OperationsWorld, old: Machine): Promise<void> {
+  if (!world.features.joins) return;
+  const fresh = world.addMachine();
+  fresh.start();
+  const isReady = await world.until(() => fresh.process?.isListening === true, 10_000);
+  await world.pass(world.pick([0, 7_000]));
+
+  const destroyed = isReady && !world.oneIn(4) ? old : fresh;
+  destroyed.stop();
+  world.machines.splice(world.machines.indexOf(destroyed), 1);
+}
+
+async function cloneMachine(world: OperationsWorld, original: Machine): Promise<void> {
+  await startClones(world, { originals: [original], peers: world.machines });
+  if (world.oneIn(2)) original.stop();
+}
+
+function cloneCluster(world: OperationsWorld): Promise<void> {
+  return startClones(world, { originals: world.machines, peers: world.strangers });
+}
+
+/** The originals run until their clones have started, because a clone of a stopped member cannot be told from a member that has moved. */
+async function startClones(
+  world: OperationsWorld,
+  { originals, peers }: Record<"originals" | "peers", readonly Machine[]>,
+): Promise<void> {
+  if (!world.features.joins || world.strangers.length > 0 || !(await becomesWhole(world))) return;
+
+  for (const { name, volume } of originals) {
+    const clone = new Machine(world, { name, host: world.newHost(), flags: () => world.flagsFor(peers) });
+    clone.volume = volume.copy();
+    clone.expectedExits.push({ name: "exit of a clone", errorClass: Error, message: /is a copy/ });
+    world.strangers.push(clone);
+  }
+  for (const clone of world.strangers) clone.start();
+  await world.pass(startMs);
+}
+
+/** Starts a machine of another cluster with production's `--join` list. */
+function startStaging(world: OperationsWorld): void {
+  if (!world.features.joins || world.strangers.length > 0) return;
+  const flags = () => [...world.flagsFor(world.machines), "--initial-cluster-token=staging"];
+  const staging = new Machine(world, { name: "staging", host: world.newHost(), flags });
+  world.strangers.push(staging);
+  staging.start();
+}
+
+function slowWitness(world: OperationsWorld): void {
+  world.storage.witnessLatencyMs = world.pick([200, 500, 1_100]);
+}
+
+/** Two folders are two witnesses, which no protocol survives. So the only defense is that `doctor` reports it before the next fault. */
+async function copyWitness(world: OperationsWorld, machine: Machine): Promise<void> {
+  if (!world.features.hasWitness || !(await becomesWhole(world))) return;
+  await world.pass(startMs);
+  world.storage.mountCopy(machine.host);
+
+  if ((await new Terminal(world).doctor()).status === "ok") {
+    partition(world, machine);
+    await world.pass(10_000);
+  }
+  world.storage.unmountCopies();
+}
+
+/** The operator sees only what a machine reaches, and acts on that. */
+async function consultDoctor(world: OperationsWorld, site: Machine): Promise<void> {
+  const terminal = new Terminal(world, site);
+  const diagnosis = await terminal.doctor();
+  if (diagnosis.status === "ok") await checkOk(world, diagnosis);
+  else await followAdvice(world, { terminal, diagnosis });
+}
+
+async function misjudgePartition(world: OperationsWorld, site: Machine): Promise<void> {
+  partition(world, site);
+  await world.pass(4_000);
+  await consultDoctor(world, site);
+  await world.pass(startMs);
+  await checkDoctor(world);
+}
+
+/** All machines lose power just after a write, and only one comes back before the operator acts. */
+async function loseOthers(world: OperationsWorld, survivor: Machine): Promise<void> {
+  await world.commits(world.leaders, 1_000);
+  for (const machine of world.machines) machine.stop({ isPowerCut: true });
+
+  survivor.start();
+  await world.pass(5_000);
+  await consultDoctor(world, survivor);
+}
+
+/** A recovery is requested by mistake. The machine stays down while the cluster goes on, until all machines restart. */
+async function forgetRequest(world: OperationsWorld, machine: Machine): Promise<void> {
+  await recoverQuorum(world, { machine });
+  await world.commits(world.machines, 5_000);
+
+  if (world.oneIn(2)) blackout(world);
+  machine.start();
+}
+
+/** Heals all faults, and returns whether the cluster is then complete and commits on every machine. */
+async function becomesWhole(world: OperationsWorld): Promise<boolean> {
+  heal(world);
+  if (!(await world.until(() => world.isWhole(), 8_000))) return false;
+
+  for (const machine of world.machines) if (!(await world.commits([machine], 3_000))) return false;
+  return world.isWhole();
+}

@@ -1,0 +1,137 @@
+/** A machine of the operations model: an address, a volume, flags, and a supervisor that restarts `etcd` whenever it exits. */
+import type { Logger, Member } from "@etcd-ts/server";
+import type { LogFields } from "@etcd-ts/server/testing";
+import { bugReportingLogger, describeError } from "../bugs.ts";
+import type { Excuse, Excuses } from "../excuses.ts";
+import { type Infrastructure, ServerProcess } from "./server-process.ts";
+import { dataDir, Volume } from "./volume.ts";
+
+/** The world as a machine sees it. */
+export interface Surroundings extends Infrastructure {
+  readonly excuses: Excuses;
+  complain(text: string): void;
+  note(message: string, fields?: LogFields): void;
+}
+
+/** The identity and the configuration of a machine. */
+export interface MachineSpec {
+  readonly name: string;
+  readonly host: string;
+  /** Returns the flags other than the name, the URLs and the data directory. It is called at each start. */
+  flags(): readonly string[];
+}
+
+const restartMsMin = 500;
+const restartMsMax = 8_000;
+
+/** A machine whose service is stopped until `start`. */
+export class Machine {
+  readonly name: string;
+  host: string;
+  flags: MachineSpec["flags"];
+  volume: Volume;
+  process: ServerProcess | undefined;
+  /** The errors with which the process may exit, because of what was done to this machine. */
+  readonly expectedExits: Excuse[] = [];
+  readonly #world: Surroundings;
+  #isSupervised = false;
+  #hasExited = false;
+  #restartMs = restartMsMin;
+
+  constructor(world: Surroundings, { name, host, flags }: MachineSpec) {
+    this.name = name;
+    this.host = host;
+    this.flags = flags;
+    this.volume = new Volume(world.random);
+    this.#world = world;
+  }
+
+  get member(): Member | undefined {
+    return this.process?.member;
+  }
+
+  /** Whether a process has exited by itself on this volume, and none serves now. */
+  get hasExited(): boolean {
+    return this.#hasExited && this.process?.isListening !== true;
+  }
+
+  get peerUrl(): string {
+    return `http://${this.host}:2380`;
+  }
+
+  get clientUrl(): string {
+    return `http://${this.host}:2379`;
+  }
+
+  /** Starts the service, unless it is running. */
+  start(): void {
+    this.#isSupervised = true;
+    this.#restartMs = restartMsMin;
+    this.#launch();
+  }
+
+  /** Kills the process, and keeps it down until `start`. */
+  stop({ isPowerCut = false } = {}): void {
+    this.#isSupervised = false;
+    this.#kill(isPowerCut);
+  }
+
+  /** Kills the process, which the supervisor then restarts with a backoff. */
+  crash({ isPowerCut = false } = {}): void {
+    this.#kill(isPowerCut);
+    this.#world.clock.setTimer(this.#restartMs + 100 * this.#world.random.below(10), () => this.#launch());
+    this.#restartMs = Math.min(restartMsMax, 2 * this.#restartMs);
+  }
+
+  /** Restarts the service on another volume, by default an empty one. */
+  replaceVolume(volume = new Volume(this.#world.random)): void {
+    this.stop();
+    this.volume = volume;
+    this.#hasExited = false;
+    this.start();
+  }
+
+  #kill(isPowerCut: boolean): void {
+    this.process?.end();
+    this.process = undefined;
+    this.volume.detach({ isPowerCut });
+  }
+
+  #launch(): void {
+    if (this.process !== undefined || !this.#isSupervised) return;
+    const { name, host, volume } = this;
+    const world = this.#world;
+    const argv = [
+      `--name=${name}`,
+      `--data-dir=${dataDir}`,
+      `--initial-advertise-peer-urls=${this.peerUrl}`,
+      `--advertise-client-urls=${this.clientUrl}`,
+      ...this.flags(),
+    ];
+
+    const onExit = (error?: Error) => {
+      world.note(`${name}@${host} exits`, { error: error?.message });
+      if (error !== undefined && !world.excuses.accept(error, this.expectedExits))
+        world.complain(`${name} failed: ${describeError(error)}`);
+      this.#hasExited = true;
+      this.crash();
+    };
+    const onRestart = () => {
+      this.#kill(false);
+      this.#launch();
+    };
+    this.process = new ServerProcess(world, { host, volume, argv, log: this.#logger(), onExit, onRestart });
+  }
+
+  #logger(): Logger {
+    const { disk } = this.volume;
+    const bugs = bugReportingLogger((text) => this.#world.complain(`${this.name}: ${text}`));
+    const write = (message: string, fields?: LogFields) => {
+      // The pending promises of a killed process still run.
+      if (disk.isOff) return;
+      bugs.info(message, fields);
+      this.#world.note(`${this.name}@${this.host} ${message}`, fields);
+    };
+    return { ...bugs, info: write, warn: write, error: write };
+  }
+}

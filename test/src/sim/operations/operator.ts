@@ -1,0 +1,38 @@
+/** The operator of the model, who pastes the commands that `doctor` prints, and takes every machine that does not respond for lost. */
+import type { Diagnosis } from "@etcd-ts/server";
+import { recoverQuorum, rejoin } from "./etcdutl.ts";
+import type { OperationsWorld } from "./operations-world.ts";
+import type { Terminal } from "./terminal.ts";
+
+/** A diagnosis, and the terminal that has printed it. */
+export interface Consultation {
+  readonly terminal: Terminal;
+  readonly diagnosis: Diagnosis;
+}
+
+/** The actions that change nothing in the cluster. */
+const readOnlyKinds: readonly string[] = ["inspect", "shell", "saveSnapshot", "archiveData"];
+
+/** Runs the commands of a diagnosis that change something, whatever their conditions. */
+export async function followAdvice(world: OperationsWorld, { terminal, diagnosis }: Consultation): Promise<void> {
+  for (const { action, command, host } of diagnosis.findings.flatMap(({ advice }) => advice ?? [])) {
+    // This operator leaves `--dry-run` out of the plan, so the recovery that follows it has been run already.
+    if (readOnlyKinds.includes(action.kind) || action.kind === "recoverQuorum") continue;
+
+    const [program, ...words] = command.replace(/\s+#.*/, "").split(" ");
+    const machine = terminal.machines.find(({ name, clientUrl }) => host === name || host === clientUrl);
+    if (program === "etcdctl") {
+      world.count("pasted commands");
+      await terminal.etcdctl(words);
+    } else if (machine === undefined) {
+      world.note(`cannot log in to run ${command}`);
+    } else if (words[0] === "recover-quorum") {
+      await recoverQuorum(world, { machine, acceptsLoss: words.includes("--accept-data-loss") || world.oneIn(5) });
+      machine.start();
+    } else if (words[0] === "rejoin") {
+      await rejoin(world, machine);
+    } else {
+      world.complain(`the model does not know this command: ${command}`);
+    }
+  }
+}

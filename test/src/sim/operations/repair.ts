@@ -1,0 +1,85 @@
+/**
+ * The end of a run: without further faults, the operator must get back to a healthy cluster. Where `doctor` has no command and refers to a
+ * procedure of the manual, the operator follows that, and the run counts it as an excuse.
+ */
+import type { Diagnosis } from "@etcd-ts/server";
+import { formatId } from "@etcd-ts/server/testing";
+import { checkBackup, checkDoctor } from "./check-doctor.ts";
+import type { Machine } from "./machine.ts";
+import type { OperationsWorld } from "./operations-world.ts";
+import { followAdvice } from "./operator.ts";
+import { witnessUrl } from "./shared-storage.ts";
+import { Terminal } from "./terminal.ts";
+
+const roundsMax = 10;
+/** The time that automatic actions get before the operator looks again. */
+const roundMs = 10_000;
+
+/** Repairs production until `doctor` says OK and all machines are voters, and complains if that never happens. */
+export async function repair(world: OperationsWorld): Promise<void> {
+  const terminal = new Terminal(world);
+  let findings = "";
+
+  for (let round = 0; round < roundsMax; round++) {
+    await world.until(() => world.isWhole(), roundMs);
+    await world.pass(2_000 * (round + 1));
+
+    const isWhole = world.isWhole();
+    const diagnosis = await checkDoctor(world);
+    if (diagnosis.status === "ok" && isWhole) return world.features.hasBackup ? checkBackup(world) : undefined;
+
+    findings = textOf(diagnosis);
+    await followAdvice(world, { terminal, diagnosis });
+    await followManual(world, findings);
+  }
+  world.complain(`the advice of doctor does not repair the cluster: ${findings}`);
+}
+
+function textOf({ summary, findings }: Diagnosis): string {
+  return [summary, ...findings.map(({ message }) => message)].join(" ");
+}
+
+async function followManual(world: OperationsWorld, findings: string): Promise<void> {
+  const { machines, excuses, leaders } = world;
+  if (leaders.length === 0) return;
+  const leader = world.pick(leaders);
+
+  if (findings.includes("stop the members of the wrong one")) {
+    excuses.count("manual choice between two sides");
+    const losers = machines.filter(({ member }) => member !== undefined && member.leaderId !== leader.member!.memberId);
+    for (const machine of losers) machine.stop();
+    for (const machine of losers) await replaceMember(world, { machine, leader });
+  } else if (findings.includes("could not rejoin")) {
+    excuses.count("manual restart with a current --join list");
+    for (const machine of machines) machine.crash();
+  } else if (
+    findings.includes("cannot use the witness") ||
+    (findings.includes("Add a third") && machines.length === 2)
+  ) {
+    excuses.count("manual setup of a witness");
+    await new Terminal(world).etcdctlAt([leader], ["witness", "set", witnessUrl]);
+  }
+
+  for (const machine of machines.filter(needsReplacement)) {
+    excuses.count("manual replacement of a member without --join");
+    await replaceMember(world, { machine, leader });
+  }
+}
+
+/** Without `--join`, a member that cannot use its data keeps exiting, or waits. */
+function needsReplacement({ flags, process, hasExited }: Machine): boolean {
+  return !flags().some((flag) => flag.startsWith("--join=")) && (hasExited || process?.waiting !== undefined);
+}
+
+/** Removes the member of a machine, and starts that with an empty volume and `--join`. */
+async function replaceMember(
+  world: OperationsWorld,
+  { machine, leader }: Record<"machine" | "leader", Machine>,
+): Promise<void> {
+  world.note(`REPLACE ${machine.name}`);
+  const old = leader.member?.membership.members.find(({ name }) => name === machine.name);
+  if (old !== undefined) await new Terminal(world).etcdctlAt([leader], ["member", "remove", formatId(old.id)]);
+
+  machine.flags = () => world.flagsFor(world.machines, { joins: true });
+  machine.replaceVolume();
+}

@@ -1,0 +1,76 @@
+/** The third site of the operations model: the witness's folder and the backup archive, as each machine sees them. */
+import type { Clock } from "@etcd-ts/server";
+import { MemoryArchive, type MemoryObjectStore, MemoryWitnessStore, ObjectStoreError } from "@etcd-ts/server/testing";
+import type { LinkNetwork } from "./link-network.ts";
+
+/** The URL of the witness's folder. */
+export const witnessUrl = "file:///shared/witness";
+/** The URL of the backup archive. */
+export const backupUrl = "file:///shared/backup";
+
+const usualLatencyMs = 10;
+
+/** A process that uses the storage. */
+interface Client {
+  readonly host: string;
+  readonly clock: Clock;
+}
+
+/** The stored objects, and the faults on the way to them. */
+export class SharedStorage {
+  readonly archive = new MemoryArchive();
+  /** The hosts whose requests fail. */
+  readonly cutOff = new Set<string>();
+  /** The duration of a request to the witness. */
+  witnessLatencyMs = usualLatencyMs;
+  readonly #network: LinkNetwork;
+  readonly #witness = new Map<string, Uint8Array>();
+  /** The copies of the witness's folder that hosts have mounted in its place. */
+  readonly #copies = new Map<string, Map<string, Uint8Array>>();
+
+  constructor(network: LinkNetwork) {
+    this.#network = network;
+  }
+
+  /** Makes a host use a copy of the witness's folder, until `unmountCopies`. */
+  mountCopy(host: string): void {
+    this.#copies.set(host, new Map(this.#witness));
+  }
+
+  unmountCopies(): void {
+    this.#copies.clear();
+  }
+
+  /** Ends all outages and delays. */
+  heal(): void {
+    this.cutOff.clear();
+    this.witnessLatencyMs = usualLatencyMs;
+  }
+
+  /** Returns a client of the witness's folder. */
+  openWitness(client: Client): MemoryWitnessStore {
+    const store = new MemoryWitnessStore(this.#witness);
+    store.intercept = async (_operation, act) => {
+      await this.#travel(client, this.witnessLatencyMs);
+      Object.assign(store, { objects: this.#copies.get(client.host) ?? this.#witness });
+      return act();
+    };
+    return store;
+  }
+
+  /** Returns a client of the archive. */
+  openArchive(client: Client): MemoryObjectStore {
+    const store = this.archive.connect();
+    store.intercept = async (_operation, act) => {
+      await this.#travel(client, usualLatencyMs);
+      return act();
+    };
+    return store;
+  }
+
+  async #travel({ host, clock }: Client, latencyMs: number): Promise<void> {
+    await new Promise<void>((resolve) => clock.setTimer(latencyMs, resolve));
+    if (this.cutOff.has(host) || this.#network.unplugged.has(host))
+      throw new ObjectStoreError("unavailable", "the file server is unreachable");
+  }
+}

@@ -1,0 +1,75 @@
+/**
+ * The operations model: joining, autopilot, the witness, backup, recovery and `doctor` in one world. A seed chooses the features and a
+ * few incidents. Then the faults end, and the operator must get a healthy cluster back.
+ */
+import { describeError } from "../bugs.ts";
+import type { ExcuseCounts } from "../excuses.ts";
+import type { ProcessMutation } from "../process-mutation.ts";
+import { checkDoctor } from "./check-doctor.ts";
+import { heal, type IncidentName, incidents } from "./incidents.ts";
+import { type Features, OperationsWorld, RunFailedError } from "./operations-world.ts";
+import { repair } from "./repair.ts";
+
+/** Overrides for what a seed would choose, and hooks for tests. */
+export interface OperationsOptions {
+  readonly features?: Partial<Features>;
+  readonly script?: readonly IncidentName[];
+  readonly mutation?: ProcessMutation;
+  /** Receives the log of the run. */
+  readonly print?: ((line: string) => void) | undefined;
+}
+
+/** The violations of one seed, and the counts of what happened in it. */
+export interface OperationsVerdict {
+  readonly complaints: readonly string[];
+  readonly counts: Readonly<Record<string, number>>;
+  readonly excused: ExcuseCounts;
+}
+
+const incidentCount = 4;
+const bootstrapMsMax = 20_000;
+
+/** Runs and checks one seed. */
+export async function simulateOperations(seed: number, options: OperationsOptions = {}): Promise<OperationsVerdict> {
+  const world = new OperationsWorld(seed, options.features);
+  world.mutation = options.mutation;
+  world.print = options.print;
+
+  const names = Object.keys(incidents) as IncidentName[];
+  const script = options.script ?? Array.from({ length: incidentCount }, () => world.pick(names));
+  world.note("SETUP", { ...world.features, script });
+  await run(world, script).catch((error) => {
+    if (!(error instanceof RunFailedError)) world.complain(describeError(error));
+  });
+
+  const counts = { "acknowledged writes": world.ledger.acknowledged.length, ...world.counts };
+  return { complaints: world.complaints, counts, excused: world.excuses.counts };
+}
+
+async function run(world: OperationsWorld, script: readonly IncidentName[]): Promise<void> {
+  heal(world);
+  if (!(await world.until(() => world.isWhole(), bootstrapMsMax)))
+    return world.complain("the cluster does not bootstrap");
+  await world.pass(world.pick([500, 6_000, 6_000]));
+
+  for (const name of script) {
+    const machine = world.pick(world.machines);
+    world.note(`INCIDENT ${name} ${machine.name}`);
+    await incidents[name](world, machine);
+    await world.pass(world.pick([0, 500, 3_000, 3_000, 12_000]));
+
+    checkStrangers(world);
+    if (world.oneIn(3)) await checkDoctor(world);
+  }
+
+  world.note("FAULTS END");
+  heal(world);
+  await repair(world);
+  checkStrangers(world);
+}
+
+function checkStrangers(world: OperationsWorld): void {
+  const urls = world.leaders.flatMap(({ member }) => member!.membership.members.flatMap(({ peerUrls }) => peerUrls));
+  for (const { name, peerUrl } of world.strangers)
+    if (urls.includes(peerUrl)) world.complain(`the stranger ${name} at ${peerUrl} has become a member of production`);
+}

@@ -1,0 +1,86 @@
+/** The data volume of a simulated machine: files, and the stores that stand for the LMDB folders among them. */
+import type { Backend, Random } from "@etcd-ts/server";
+import {
+  DiskError,
+  FakeClock,
+  FakeDisk,
+  type FakeDiskOptions,
+  MemoryBackend,
+  MemoryDisk,
+} from "@etcd-ts/server/testing";
+
+/** The `--data-dir` of every member. */
+export const dataDir = "/data";
+
+/** A volume that can hang, lose power and be copied. */
+export class Volume {
+  disk: FakeDisk;
+  /** The file in a store's folder holds its position here, so a store moves with its folder. */
+  #stores: MemoryDisk[] = [];
+  #isHung = false;
+  /** Holds the operations of a hung disk. */
+  readonly #queue = new FakeClock();
+  readonly #options: FakeDiskOptions;
+
+  constructor(random: Random) {
+    this.#options = { random, traced: false, clock: this.#queue, delayMs: () => Number(this.#isHung) };
+    this.disk = new FakeDisk(this.#options);
+  }
+
+  get isHung(): boolean {
+    return this.#isHung;
+  }
+
+  /** Makes every fsync and every change of a directory wait for `resume`. */
+  hang(): void {
+    this.#isHung = true;
+  }
+
+  resume(): void {
+    this.#isHung = false;
+    this.#queue.advance(1);
+  }
+
+  /** Opens the store in a folder, and creates it if there is none. */
+  openBackend(folder: string): Backend {
+    const path = `${folder}/data.mdb`;
+    if (this.#read(path) === undefined) {
+      this.disk.place(path, Uint8Array.of(this.#stores.length));
+      this.#stores.push(new MemoryDisk());
+    }
+    return new MemoryBackend({ disk: this.#stores[this.#read(path)![0]!]! });
+  }
+
+  /** Takes the volume from a process that has ended. A power cut also loses what was not fsynced. */
+  detach({ isPowerCut }: { readonly isPowerCut: boolean }): void {
+    this.disk = isPowerCut ? this.disk.cutPower() : this.disk.killProcess();
+    this.#stores = this.#stores.map((store) => store.copy());
+  }
+
+  /** Returns an image of the volume, as a hypervisor takes it. */
+  copy(): Volume {
+    const image = new Volume(this.#options.random);
+    image.disk = this.disk.copy().killProcess(image.#options);
+    image.#stores = this.#stores.map((store) => store.copy());
+    return image;
+  }
+
+  /** Resolves with the bytes of the member's WAL as Latin-1 text, which is empty if there is no WAL. */
+  async walText(): Promise<string> {
+    const folder = `${dataDir}/member/wal`;
+    const names = (await this.disk.stat(folder)) === undefined ? [] : await this.disk.readdir(folder);
+    const segments = names
+      .filter((name) => name.endsWith(".wal"))
+      .map((name) => this.disk.contents(`${folder}/${name}`));
+    return Buffer.concat(segments).toString("latin1");
+  }
+
+  #read(path: string): Uint8Array | undefined {
+    try {
+      return this.disk.contents(path);
+    } catch (error) {
+      if (error instanceof DiskError && error.code === "ENOENT") return undefined;
+      throw error;
+    }
+  }
+}
