@@ -106,6 +106,7 @@ export class Membership {
     this.#generations = removed
       .flatMap(({ value }) => parseGeneration(decodeText(value)) ?? [])
       .sort((left, right) => left.index - right.index);
+    for (const { id } of this.#generations) this.#removed.delete(id);
     this.#hadWitness =
       this.#witness !== undefined || removed.some(({ value }) => decodeText(value) === removedWitnessMark);
     const members = this.#entries(buckets.members).map(({ id, key, value }) => {
@@ -171,9 +172,8 @@ export class Membership {
 
   /** Applies the entry that begins a generation. A repeated one does nothing. */
   applyGeneration(generation: Generation): void {
-    if (this.#removed.has(generation.id)) return;
+    if (this.#generations.some(({ id }) => id === generation.id)) return;
 
-    this.#removed.set(generation.id, undefined);
     this.#generations = [...this.#generations, generation];
     const key = encodeText(formatId(generation.id));
     this.#backend.put(buckets.membersRemoved, key, encodeText(formatGeneration(generation)));
