@@ -157,9 +157,12 @@ function createCore(member: MemberCore, { storage, network }: RaftResources): Ra
   const { clock, log } = ports;
   const { raftLog, wal, identity } = storage;
   const { memberId } = identity;
-  // If the disk hangs, the event loop must still run to pass on lease renewals and send watchers to another member.
-  wal.mayBlock = () =>
-    state.membership.members.length === 1 || (state.lessor.size === 0 && state.watchHub.watchedAtMost(0).others === 0);
+  // If the disk hangs, the event loop must still run: to pass on lease renewals, to send watchers to another member and, if there
+  // is none, to serve probes and serializable reads.
+  const isDispensable = () =>
+    state.membership.members.length > 1 && state.lessor.size === 0 && state.watchHub.watchedAtMost(0).others === 0;
+  if (options.walTuning?.syncMode !== "direct") wal.mayBlock = isDispensable;
+
   const { term } = raftLog.initialState().hardState;
   const leader = new CurrentLeader(member, term);
   const stalls = new StallGuard({

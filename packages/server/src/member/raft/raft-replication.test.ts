@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FakeHost, put } from "../testing/index.ts";
+
+test("a single member never syncs on the event loop, where a disk that hangs would silence it", async () => {
+  const host = new FakeHost();
+  const { disk } = host;
+  let blockingSyncs = 0;
+
+  const open = disk.open.bind(disk);
+  disk.open = async (...args) => {
+    const file = await open(...args);
+    const datasyncNow = file.datasyncNow.bind(file);
+    file.datasyncNow = () => {
+      blockingSyncs++;
+      datasyncNow();
+    };
+    return file;
+  };
+
+  const member = await host.start({ walTuning: { syncMode: "adaptive" } });
+  blockingSyncs = 0;
+  for (let count = 0; count < 20; count++) await put(host, member, `key${count}`);
+
+  assert.equal(blockingSyncs, 0);
+});
