@@ -70,9 +70,9 @@ export {
   examinationMsMax,
   findSplit,
   shellWord,
+  waitingProblem,
 } from "./doctor/index.ts";
 export { FullMember as Member, type FullMemberPorts as MemberPorts, startMember } from "./features/index.ts";
-export { decodeWaitingReport } from "./joining/index.ts";
 export type { MemberOptions } from "./member/index.ts";
 export {
   type Backend,

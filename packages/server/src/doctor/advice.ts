@@ -5,7 +5,7 @@
 
 /** One step for an operator. Member IDs are hexadecimal. */
 export type Action =
-  /** A read-only `etcdctl` command. */
+  /** An `etcdctl` command that changes nothing. */
   | { readonly kind: "inspect"; readonly words: readonly string[] }
   /** Another program, which changes no data of the cluster. */
   | { readonly kind: "shell"; readonly words: readonly string[] }

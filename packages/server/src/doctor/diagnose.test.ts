@@ -5,6 +5,7 @@ import { backuppb, doctorpb, witnesspb } from "@etcd-ts/proto";
 import fc from "fast-check";
 import { plainAccess } from "./advice.ts";
 import { diagnose, diagnoseEndpoints } from "./diagnose.ts";
+import { waitingProblem } from "./waiting-problem.ts";
 
 type Member = doctorpb.ExaminedMember;
 
@@ -199,4 +200,12 @@ test("a learner that has caught up is no problem once the voters have reached th
   const learner = member(4, {}, { isLearner: true });
   const statusAt = (targetVoters: number) => examine(member(1, { targetVoters }), member(2), member(3), learner).status;
   assert.deepEqual([0, 3, 5].map(statusAt), ["warning", "ok", "warning"]);
+});
+
+test("a waiting server is critical if it may have writes that the cluster lacks", () => {
+  const statusOf = (code: string) => {
+    const waiting = waitingProblem({ code, reason: "r", command: "etcdutl rejoin", loses: "its data" });
+    return diagnoseEndpoints([resultAt(1, [member(1)]), { endpoint: "m2:2379", error: "closed", waiting }]).status;
+  };
+  assert.deepEqual(["generation", "removed"].map(statusOf), ["critical", "warning"]);
 });

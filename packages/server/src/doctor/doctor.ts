@@ -10,6 +10,7 @@ import { checkAuthor, type Member, memberPaths } from "../member/index.ts";
 import { formatId, type ReadonlyMember } from "../membership/index.ts";
 import type { PeerClient } from "../ports/index.ts";
 import { type CheckName, catchUpMsMax, reportMsMax } from "./finding.ts";
+import { waitingProblem } from "./waiting-problem.ts";
 
 const doctorSection = { name: "doctor", olderPath: "/raft/doctor", codec: doctorpb.MemberReport };
 const pollMs = 20;
@@ -105,8 +106,7 @@ export class Doctor {
     if (url === undefined || this.#peerClient === undefined) return undefined;
 
     const request = requestStatus(this.#peerClient, { url, requester: {} });
-    const waiting = (await within(this.#member.ports.clock, waitingMsMax, request))?.status?.waiting;
-    return waiting && { message: waiting.reason, command: waiting.command, loses: waiting.loses, isCritical: false };
+    return waitingProblem((await within(this.#member.ports.clock, waitingMsMax, request))?.status?.waiting);
   }
 
   #runChecks(): Promise<Facts[]> {

@@ -53,7 +53,7 @@ export interface MemberSummary {
   readonly role: "leader" | "voter" | "learner";
   /** The etcd version that it reports. */
   readonly version: string;
-  /** Its etcd-ts version. */
+  /** The etcd-ts version that it runs. */
   readonly ownVersion: string;
   readonly generation: string;
 }

@@ -4,7 +4,7 @@
  */
 import { EtcdError, services } from "@etcd-ts/client";
 import { AlarmAction, doctorpb, grpcCodes } from "@etcd-ts/proto";
-import { catchUpMsMax, decodeWaitingReport, type EndpointResult, examinationMsMax } from "@etcd-ts/server";
+import { catchUpMsMax, type EndpointResult, examinationMsMax, waitingProblem } from "@etcd-ts/server";
 import type { Session } from "../session.ts";
 import { type Contact, Contacts, isReached, type Reached, reasonOf } from "./contacts.ts";
 import { probeMember, timedPage } from "./probe-member.ts";
@@ -70,8 +70,7 @@ async function waitingAt(session: Session, endpoint: string): Promise<doctorpb.P
   if (page?.status !== 503) return undefined;
 
   try {
-    const waiting = decodeWaitingReport((JSON.parse(page.text) as { waiting?: unknown }).waiting);
-    return waiting && { message: waiting.reason, command: waiting.command, loses: waiting.loses, isCritical: false };
+    return waitingProblem((JSON.parse(page.text) as { waiting?: unknown }).waiting);
   } catch {
     // A member that is merely not ready responds with text.
     return undefined;
