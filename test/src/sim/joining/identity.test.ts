@@ -1,0 +1,302 @@
+/** Clones, reverted disks, second clusters and changing machines, on the real peer transport of the operations model. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { requestRejoin } from "@etcd-ts/server/testing";
+import { Machine } from "../operations/machine.ts";
+import { type Features, OperationsWorld } from "../operations/operations-world.ts";
+import { dataDir } from "../operations/volume.ts";
+
+const plain = { size: 3, joins: true, hasWitness: false, hasBackup: false, removesDeadMembers: false };
+
+/** A running cluster with `--join`, and the steps that the tests share. */
+class Site extends OperationsWorld {
+  readonly log: string[] = [];
+
+  static async start(features: Partial<Features> = {}): Promise<Site> {
+    const site = new Site(1, { ...plain, ...features });
+    site.print = (line) => void site.log.push(line);
+    await site.converge();
+    await site.pass(6_000);
+    return site;
+  }
+
+  get leader(): Machine {
+    return this.leaders[0]!;
+  }
+
+  get followers(): [Machine, Machine] {
+    return this.machines.filter((machine) => machine !== this.leader) as [Machine, Machine];
+  }
+
+  async expect(condition: () => boolean, limitMs = 60_000): Promise<void> {
+    const holds = await this.until(condition, limitMs).catch(() => false);
+    assert.ok(
+      holds,
+      [...this.log.filter((line) => !line.includes("acknowledges")).slice(-20), ...this.complaints].join("\n"),
+    );
+  }
+
+  async converge(): Promise<void> {
+    for (const machine of this.machines) machine.start();
+    await this.expect(() => this.isWhole());
+  }
+
+  /** Waits until the machine reports, from now on, that it waits with this code. */
+  async waits(machine: Machine, code: string): Promise<void> {
+    const from = this.log.length;
+    const report = `@${machine.host} waiting for an operator {"code":"${code}"`;
+    await this.expect(() => this.log.slice(from).some((line) => line.includes(report)));
+    assert.equal(machine.member, undefined);
+  }
+
+  rejoin({ volume }: Machine, { keepsData = false } = {}): Promise<unknown> {
+    return requestRejoin(volume.disk, { dataDir, keepsData });
+  }
+
+  /** Returns a stopped machine at a new address, with production's flags and then these. */
+  stranger(name: string, flags: readonly string[] = []): Machine {
+    return new Machine(this, { name, host: this.newHost(), flags: () => [...this.flagsFor(this.machines), ...flags] });
+  }
+
+  clone(original: Machine): Machine {
+    const clone = this.stranger(original.name);
+    clone.volume = original.volume.copy();
+    clone.expectedExits.push({ name: "refused copy", errorClass: Error, message: /is a copy/ });
+    return clone;
+  }
+
+  retire(machine: Machine): void {
+    machine.stop();
+    this.machines.splice(this.machines.indexOf(machine), 1);
+  }
+
+  ids(): (bigint | undefined)[] {
+    return this.machines.map(({ member }) => member?.memberId);
+  }
+}
+
+test("a new member with another cluster name waits, and one without a name joins", async () => {
+  const site = await Site.start();
+  const staging = site.stranger("staging", ["--initial-cluster-token=staging"]);
+  staging.start();
+  await site.waits(staging, "cluster-name");
+  assert.ok(site.isWhole());
+
+  site.addMachine().flags = () => [`--join=${site.leader.peerUrl}`];
+  await site.converge();
+});
+
+test("a refused clone stays out while its original is down", async () => {
+  const site = await Site.start();
+  const original = site.leader;
+  const clone = site.clone(original);
+  clone.start();
+  await site.waits(clone, "copy");
+
+  original.stop();
+  clone.crash({ isPowerCut: true });
+  await site.waits(clone, "copy");
+  await site.converge();
+});
+
+test("peers refuse a clone that advertises its original's URL", async () => {
+  const site = await Site.start();
+  const [original] = site.followers;
+  const { process } = original;
+  const clone = site.clone(original);
+  clone.flags = () => [...original.flags(), `--initial-advertise-peer-urls=${original.peerUrl}`];
+
+  clone.start();
+  await site.waits(clone, "copy");
+  await site.converge();
+  assert.equal(original.process, process);
+});
+
+test("--keep-data makes a refused copy the member, and its original is refused from then on", async () => {
+  const site = await Site.start();
+  const [original] = site.followers;
+  const clone = site.clone(original);
+  clone.start();
+  await site.waits(clone, "copy");
+
+  // A new leader does not expect the entries that the original has acknowledged since.
+  site.retire(original);
+  site.leader.crash();
+  site.machines.push(clone);
+  await site.rejoin(clone, { keepsData: true });
+  await site.converge();
+
+  await site.pass(5_000);
+  clone.stop();
+  original.start();
+  await site.waits(original, "reverted");
+});
+
+test("the clones of a whole cluster stay away from it, including one whose original is down", async () => {
+  const site = await Site.start();
+  const clones = site.machines.map((machine) => site.clone(machine));
+  site.machines[0]!.stop();
+
+  for (const clone of clones) {
+    clone.flags = () => site.flagsFor(clones);
+    clone.start();
+  }
+  await site.waits(clones[0]!, "unlisted-cluster");
+  await site.converge();
+  assert.ok(clones.every(({ member }) => member === undefined));
+});
+
+for (const evidence of ["the leader's heartbeat", "a run that it has missed"]) {
+  test(`a reverted disk is recognized by ${evidence}, and rejoins on command`, async () => {
+    const site = await Site.start();
+    const [machine] = site.followers;
+    const snapshot = machine.volume.copy();
+    assert.ok(await site.commits([machine], 5_000));
+
+    if (evidence !== "the leader's heartbeat") {
+      machine.stop();
+      await site.converge();
+      await site.pass(5_000);
+      for (const each of site.machines) each.crash({ isPowerCut: true });
+    }
+    machine.replaceVolume(snapshot);
+    await site.waits(machine, "reverted");
+
+    await site.rejoin(machine);
+    await site.converge();
+  });
+}
+
+/** Returns a cluster that grew from one member, whose flags still list only itself. That member is stopped. */
+async function grownCluster() {
+  const site = await Site.start({ size: 1 });
+  const first = site.leader;
+  first.flags = () => site.flagsFor([first]);
+  const others = [site.addMachine(), site.addMachine()];
+  await site.converge();
+
+  site.retire(first);
+  return { site, first, others };
+}
+
+test("an empty member does not bootstrap while its former peers dial it", async () => {
+  const { site, first } = await grownCluster();
+  first.replaceVolume();
+  await site.waits(first, "second-cluster");
+  assert.equal(await first.volume.disk.stat(`${dataDir}/member/wal`), undefined);
+});
+
+test("a member that bootstrapped while its former peers were down stops when one of them returns", async () => {
+  const { site, first, others } = await grownCluster();
+  for (const other of others) other.stop();
+  first.replaceVolume();
+  await site.expect(() => first.member?.isLeader === true);
+
+  others[0]!.start();
+  await site.waits(first, "second-cluster");
+
+  await site.rejoin(first, { keepsData: true });
+  await site.pass(10_000);
+  assert.ok(first.member?.isLeader);
+});
+
+test("a cluster of one that reuses the address of another cluster's dead member keeps serving", async () => {
+  const site = await Site.start();
+  const other = site.stranger("other");
+  other.flags = () => [`--join=${other.peerUrl}`, "--bootstrap-expect=1"];
+  other.start();
+  await site.expect(() => other.member?.isLeader === true);
+
+  const [dead] = site.followers;
+  site.retire(dead);
+  other.stop();
+  other.host = dead.host;
+  other.start();
+  await site.pass(10_000);
+  assert.ok(other.member?.isLeader);
+});
+
+test("a dead learner gives its slot to a member that has lost its disk", async () => {
+  const site = await Site.start();
+  const learner = site.stranger("learner");
+  learner.start();
+  await site.expect(() => learner.member !== undefined);
+  learner.stop();
+
+  site.followers[0].replaceVolume();
+  await site.converge();
+});
+
+test("replacing all machines one by one leaves at most one dead voter", async () => {
+  const site = await Site.start();
+  for (const old of [...site.machines]) {
+    const added = site.addMachine();
+    added.start();
+    await site.expect(() => added.member?.membership.voters.some(({ name }) => name === added.name) === true);
+    site.retire(old);
+  }
+
+  assert.ok(await site.commits(site.machines, 10_000));
+  assert.deepEqual(site.leader.member!.membership.voters.map(({ name }) => name).sort(), ["m2", "m3", "m4", "m5"]);
+});
+
+test("with --target-voters, a further member stands by until a voter fails", async () => {
+  const site = await Site.start();
+  const standby = site.addMachine();
+  for (const machine of site.machines) {
+    machine.flags = () => [...site.flagsFor(site.machines), "--target-voters=3"];
+    machine.stop();
+    machine.start();
+  }
+  await site.pass(20_000);
+  assert.ok(standby.member?.isLearner);
+
+  site.retire(site.leader);
+  await site.converge();
+});
+
+test("a member that was removed automatically joins again without exiting", async () => {
+  const site = await Site.start({ size: 4, removesDeadMembers: true });
+  const [absent] = site.followers;
+  site.network.unplugged.add(absent.host);
+  await site.expect(() => site.leader.member!.membership.members.length === 3);
+
+  site.network.unplugged.clear();
+  await site.converge();
+  assert.ok(!site.log.some((line) => line.includes(" exits")));
+});
+
+for (const how of ["while it runs", "while it is down", "with etcd leave"]) {
+  test(`a member that a person removes ${how} stays out until etcdutl rejoin`, async () => {
+    const site = await Site.start();
+    const [removed] = site.followers;
+    const { memberId } = removed.member!;
+    const { cluster, autopilot } = site.leader.member!;
+    await assert.rejects(site.rejoin(removed), /is not quarantined/);
+
+    if (how === "while it is down") removed.stop();
+    if (how === "with etcd leave") autopilot!.askToLeave([memberId]);
+    else await site.finish(cluster.changes.remove(memberId));
+    removed.start();
+    await site.waits(removed, "removed");
+
+    await assert.rejects(site.rejoin(removed, { keepsData: true }), /cannot use --keep-data/);
+    await site.rejoin(removed);
+    await site.converge();
+  });
+}
+
+for (const count of [2, 3]) {
+  test(`${count} members that exchange their addresses keep their IDs and update their URLs`, async () => {
+    const site = await Site.start();
+    const ids = site.ids();
+    const hosts = site.machines.map(({ host }) => host);
+
+    for (const [at, machine] of site.machines.slice(0, count).entries()) {
+      machine.stop();
+      machine.host = hosts[(at + 1) % count]!;
+    }
+    await site.converge();
+    assert.deepEqual(site.ids(), ids);
+  });
+}
