@@ -1,7 +1,8 @@
 /**
- * `POST /cluster/recovery`: a survivor names its branch point, and a peer responds whether it has committed a client's write beyond
+ * `POST /cluster/recovery`: a survivor names its branch point, and a peer responds whether it has a client's write beyond
  * it. The request changes nothing. A member responds as soon as its WAL is open, so also while it waits for the survivor.
  */
+import { assert } from "../lib/assert.ts";
 import { waitMs, within } from "../lib/wait.ts";
 import { hasWritesBeyond, type Identity, type MemberPorts, type OwnHistory } from "../member/index.ts";
 import { formatId, type ReadonlyMember } from "../membership/index.ts";
@@ -31,8 +32,13 @@ export function respondToSurvivor(
     return jsonResponse(joinStatuses.malformed, { error: "the request needs an index, a term and a commit index" });
   if (own === undefined) return jsonResponse(joinStatuses.retry, { error: "the member is starting" });
 
-  // Only known commits count: two survivors with different uncommitted entries would each defer to the other.
-  const hasMore = hasWritesBeyond(own, { index, term, commit, loss: "none" });
+  // Logs are ordered as in an election. Otherwise two survivors with different last entries would each defer to the other.
+  const lastIndex = own.raftLog.lastIndex();
+  const lastTerm = own.raftLog.term(lastIndex);
+  assert(typeof lastTerm === "number", "a log knows the term of its last entry");
+  const isAhead = lastTerm === term ? lastIndex > index : lastTerm > term;
+
+  const hasMore = isAhead && hasWritesBeyond(own, { index, term, commit, loss: "unknown" });
   return jsonResponse(joinStatuses.ok, { id: formatId(own.identity.memberId), hasMore });
 }
 

@@ -54,7 +54,7 @@ export {
   witnessStoreContract,
 } from "../ports/index.ts";
 export { type RecoveryOptions, type RecoveryResult, requestRecovery } from "../recovery/index.ts";
-export { WalCorruptionError } from "../wal/index.ts";
+export { WalCorruptionError, WalFailedError } from "../wal/index.ts";
 export { baseOptions } from "./base-options.ts";
 export { DatagramReceiver } from "./datagram-receiver.ts";
 export type { DiskFault, DiskOperation } from "./disk-operation.ts";

@@ -1,0 +1,180 @@
+/** Recovery requests, and the members that a recovery leaves behind. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { requestRejoin, WalFailedError } from "@etcd-ts/server/testing";
+import { dataDir } from "../operations/volume.ts";
+import { addForceFlag, RecoverySite } from "./recovery-site.ts";
+
+const requestPath = `${dataDir}/member/RECOVER_QUORUM`;
+
+/** Recovers a follower that is cut off, while the others have written the key `new`. */
+async function splitCluster({ joins = true, acceptsLoss = false, usesFlag = false } = {}) {
+  const cluster = await RecoverySite.start({ joins });
+  const { site, leader, follower } = cluster;
+  site.isolate(follower);
+  follower.stop();
+  await site.put(leader, "new");
+
+  if (usesFlag) addForceFlag(follower);
+  else assert.equal((await site.recover(follower, { acceptsLoss })).plan?.loss, "possible");
+  await site.startAlone(follower);
+  return cluster;
+}
+
+for (const setup of [{ joins: true }, { joins: false }, { joins: false, usesFlag: true }]) {
+  test(`a live majority keeps its writes and waits, until the operator chooses it (${JSON.stringify(setup)})`, async () => {
+    const { site, leader, follower, second } = await splitCluster(setup);
+    site.isolate();
+    for (const machine of [leader, second]) await site.waits(machine, "generation");
+
+    follower.stop();
+    for (const { volume } of [leader, second]) await requestRejoin(volume.disk, { dataDir, keepsData: true });
+    await site.put(leader, "later");
+    assert.ok(site.has(leader, "new"));
+  });
+}
+
+test("restarted members wait even if they forgot the commit of their last write, and join on the operator's command", async () => {
+  const { site, leader, follower, second } = await RecoverySite.start();
+  follower.stop();
+  await site.put(leader, "new");
+  site.stopAll();
+  await site.recover(follower);
+  await site.startAlone(follower);
+
+  for (const machine of [leader, second]) {
+    machine.start();
+    await site.waits(machine, "generation");
+    await requestRejoin(machine.volume.disk, { dataDir, keepsData: false });
+  }
+  await site.startAll();
+  assert.equal(site.has(leader, "new"), false);
+  assert.equal(leader.member!.membership.generations.length, 1);
+});
+
+test("members follow by themselves if the recovery accepted the loss", async () => {
+  const { site, leader } = await splitCluster({ acceptsLoss: true });
+  site.isolate();
+  await site.startAll();
+  assert.equal(site.has(leader, "new"), false);
+});
+
+test("members without further writes follow one recovery after another", async () => {
+  const { site, leader, follower, second } = await RecoverySite.start();
+  for (const survivor of [follower, second]) {
+    await site.put(leader, survivor.name);
+    await site.pass(100);
+    site.stopAll();
+    await site.recover(survivor);
+    await site.startAll();
+    assert.ok(site.has(leader, survivor.name));
+  }
+  assert.equal(leader.member!.membership.generations.length, 2);
+});
+
+test("a recovered member ignores its removal by the old generation", async () => {
+  const { site, leader, follower } = await splitCluster();
+  await site.put(follower, "recovered");
+  await site.pass(6_000);
+  const outcome = await site.finish(leader.member!.cluster.changes.remove(follower.member!.memberId));
+  assert.ok(!(outcome instanceof Error));
+
+  follower.stop();
+  site.isolate();
+  await site.startAlone(follower);
+  assert.ok(site.has(follower, "recovered"));
+});
+
+test("of two members that were recovered separately, the returning one waits", async () => {
+  const { site, leader, follower } = await RecoverySite.start();
+  for (const survivor of [leader, follower]) {
+    site.stopAll();
+    await site.recover(survivor);
+    await site.startAlone(survivor);
+  }
+  leader.start();
+  await site.waits(leader, "generation");
+});
+
+test("a request is void for a later log position, for another member, and if it is unreadable", async () => {
+  const { site, leader, follower, second } = await RecoverySite.start();
+  await site.recover(follower);
+  const request = follower.volume.disk.contents(requestPath);
+  await site.startAll();
+  await site.put(follower, "new");
+
+  site.stopAll();
+  for (const { volume } of [follower, second]) volume.disk.place(requestPath, request);
+  leader.volume.disk.place(requestPath, request.slice(0, 9));
+  await site.startAll();
+  assert.equal(site.log.filter((line) => /canceled the quorum recovery.*was requested for/.test(line)).length, 3);
+  assert.deepEqual(leader.member!.membership.generations, []);
+});
+
+test("a forgotten request is canceled by peers that start with it and have more", async () => {
+  const { site, leader, follower } = await RecoverySite.start();
+  await site.recover(follower);
+  await site.put(leader, "new");
+  site.stopAll();
+
+  await site.startAll();
+  await site.logged(/canceled the quorum recovery.*has writes that this one lacks/);
+  assert.ok(site.has(follower, "new"));
+});
+
+test("a power cut at any step of a recovery leads to exactly one generation", async () => {
+  const { site, follower } = await RecoverySite.start({ size: 2 });
+  site.stopAll();
+  await site.recover(follower, { acceptsLoss: true });
+  const image = follower.volume;
+  follower.expectedExits.push({ name: "power cut", errorClass: WalFailedError });
+
+  let isCut = true;
+  for (let step = 1; isCut; step++) {
+    follower.volume = image.copy();
+    const { disk } = follower.volume;
+    disk.cutPowerAt(disk.operationCount + step);
+    follower.start();
+    await site.until(() => disk.isOff || follower.member !== undefined);
+    isCut = follower.member === undefined;
+
+    follower.stop({ isPowerCut: true });
+    await site.startAlone(follower);
+    assert.deepEqual(
+      follower.member!.membership.generations.map(({ loss }) => loss),
+      ["accepted"],
+    );
+    follower.stop();
+  }
+});
+
+test("--force-new-cluster that is left over does not remove the members that have joined since", async () => {
+  const { site, leader, follower } = await RecoverySite.start({ size: 2, joins: false });
+  site.stopAll();
+  addForceFlag(leader);
+  await site.startAlone(leader);
+  follower.flags = () => [`--join=${leader.peerUrl}`, "--initial-cluster-token=production"];
+  await site.startAll();
+
+  leader.stop();
+  await site.startAll();
+  await site.logged(/--force-new-cluster is left over/);
+  assert.equal(leader.member!.membership.generations.length, 1);
+});
+
+test("a dry run reports whether the backup has more, and requests nothing", async () => {
+  const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
+  await site.pass(10_000);
+  follower.stop();
+  await site.put(leader, "new");
+  await site.pass(10_000);
+  site.stopAll();
+
+  const behind = await site.recover(follower, { isDryRun: true });
+  assert.equal(behind.plan?.loss, "likely");
+  assert.match(behind.lines.join("\n"), /Backup: HAS MORE, up to index \d+ \(revision 3,/);
+  assert.equal(await follower.volume.disk.stat(requestPath), undefined);
+
+  const current = await site.recover(leader, { isDryRun: true });
+  assert.match(current.lines.join("\n"), /Backup: has nothing more/);
+});

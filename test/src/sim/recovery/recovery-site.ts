@@ -1,0 +1,136 @@
+/** A cluster on the machines of the operations model, for scripted recoveries. It has no writes other than those of the script. */
+import assert from "node:assert/strict";
+import { PutRequest, RangeRequest } from "@etcd-ts/proto";
+import { isFailure, type RecoveryOptions, type RecoveryResult, requestRecovery } from "@etcd-ts/server/testing";
+import { bugReportingLogger } from "../bugs.ts";
+import type { Machine } from "../operations/machine.ts";
+import { type Features, OperationsWorld } from "../operations/operations-world.ts";
+import { dataDir } from "../operations/volume.ts";
+
+const stepMs = 10;
+const waitMsMax = 90_000;
+const plain = { size: 3, joins: true, hasWitness: false, hasBackup: false, removesDeadMembers: false };
+
+/** The machines of one scenario. Every wait fails on a violation or a timeout. */
+export class RecoverySite {
+  readonly world: OperationsWorld;
+  readonly log: string[] = [];
+
+  private constructor(features: Partial<Features>) {
+    this.world = new OperationsWorld(1, { ...plain, ...features });
+    this.world.print = (line) => void this.log.push(line);
+  }
+
+  /** Starts a cluster that has the key `old`. `second` is undefined for a pair. */
+  static async start(features: Partial<Features> = {}) {
+    const site = new RecoverySite(features);
+    await site.startAll();
+    if (features.hasWitness === true) await site.logged(/the witness is ready/);
+
+    const leader = site.world.leaders[0]!;
+    await site.put(leader, "old");
+    await site.pass(3_000);
+
+    const [follower, second] = site.world.machines.filter((one) => one !== leader) as [Machine, Machine];
+    return { site, leader, follower, second };
+  }
+
+  /** Starts all machines, and waits until they are one cluster and have caught up. */
+  async startAll(): Promise<void> {
+    for (const machine of this.world.machines) machine.start();
+    await this.until(() => this.world.isWhole());
+    await this.pass(1_000);
+  }
+
+  /** Cuts the power of all machines. */
+  stopAll(): void {
+    for (const machine of this.world.machines) machine.stop({ isPowerCut: true });
+  }
+
+  /** Cuts these machines off from the others. Without any, it heals the network. */
+  isolate(...machines: Machine[]): void {
+    this.world.network.isolated = new Set(machines.map(({ host }) => host));
+  }
+
+  /** Stops a machine, and runs `etcdutl recover-quorum` on it. */
+  recover(machine: Machine, options: Omit<RecoveryOptions, "dataDir"> = {}): Promise<RecoveryResult> {
+    const { clock, random, storage } = this.world;
+    const { host, volume } = machine;
+    machine.stop();
+
+    const ports = {
+      disk: volume.disk,
+      clock,
+      random,
+      log: bugReportingLogger((text) => this.world.complain(text)),
+      openBackend: (path: string) => volume.openBackend(path),
+      witness: { open: async () => storage.openWitness({ host, clock }) },
+      openArchive: async () => storage.openArchive({ host, clock }),
+    };
+    return this.finish(requestRecovery(ports, { ...options, dataDir }));
+  }
+
+  /** Starts a machine, and waits until it serves as the only member. */
+  async startAlone(machine: Machine): Promise<void> {
+    machine.start();
+    await this.until(() => machine.member?.serving === true && machine.member.membership.members.length === 1);
+  }
+
+  /** Writes a key, and returns at the moment of its acknowledgement. */
+  async put(machine: Machine, key: string): Promise<void> {
+    await this.until(() => machine.member?.serving === true);
+
+    const request = PutRequest.encode(PutRequest.create({ key: new TextEncoder().encode(key) }));
+    assert.ifError(await this.finish(new Promise((resolve) => machine.member!.propose("put", request, resolve))));
+  }
+
+  /** Returns whether the running member of a machine has a key. */
+  has({ member }: Machine, key: string): boolean {
+    const result = member!.store.range(RangeRequest.create({ key: new TextEncoder().encode(key) }));
+    return !isFailure(result) && result.count > 0;
+  }
+
+  /** Waits until a line of the log matches. */
+  logged(pattern: RegExp): Promise<void> {
+    return this.until(() => this.log.some((line) => pattern.test(line)));
+  }
+
+  /** Waits until a machine has stopped its member for this cause. */
+  async waits(machine: Machine, code: string): Promise<void> {
+    await this.logged(new RegExp(`${machine.name}@\\S+ waiting for an operator .*"code":"${code}"`));
+    assert.ok(machine.member === undefined);
+  }
+
+  pass(durationMs: number): Promise<void> {
+    const { clock } = this.world;
+    const endMs = clock.nowMs() + durationMs;
+    return this.until(() => clock.nowMs() >= endMs);
+  }
+
+  async until(condition: () => boolean): Promise<void> {
+    const { world } = this;
+    for (let leftMs = waitMsMax; leftMs > 0 && !condition(); leftMs -= stepMs)
+      await world.runUntil(world.clock.nowMs() + stepMs);
+
+    assert.deepEqual(world.complaints, []);
+    assert.ok(condition(), this.log.slice(-20).join("\n"));
+  }
+
+  /** Lets time pass until the work has settled. */
+  async finish<Result>(work: Promise<Result>): Promise<Result> {
+    let isSettled = false;
+    const settle = () => {
+      isSettled = true;
+    };
+    work.then(settle, settle);
+
+    await this.until(() => isSettled);
+    return work;
+  }
+}
+
+/** Adds `--force-new-cluster` to every later start of a machine. */
+export function addForceFlag(machine: Machine): void {
+  const flags = machine.flags();
+  machine.flags = () => [...flags, "--force-new-cluster"];
+}

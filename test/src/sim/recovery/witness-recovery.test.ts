@@ -1,0 +1,145 @@
+/** Recoveries of a pair with a witness, and holders that return without their data. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Machine } from "../operations/machine.ts";
+import { Volume } from "../operations/volume.ts";
+import { addForceFlag, RecoverySite } from "./recovery-site.ts";
+
+const pair = { size: 2, hasWitness: true, joins: false };
+
+/** Returns a pair whose leader holds the witness, and alone has the key `new`. The follower is stopped and cut off. */
+async function degradedPair() {
+  const cluster = await RecoverySite.start(pair);
+  const { site, leader, follower } = cluster;
+  follower.stop();
+  site.isolate(follower);
+  await site.put(leader, "new");
+  return cluster;
+}
+
+for (const way of ["tool", "flag"]) {
+  test(`the ${way} keeps the last write of a pair after a power cut and the loss of the witness`, async () => {
+    const { site, leader, follower } = await RecoverySite.start(pair);
+    await site.put(leader, "last");
+    site.stopAll();
+    site.world.storage.cutOff.add(follower.host);
+
+    if (way === "flag") addForceFlag(follower);
+    else assert.equal((await site.recover(follower)).plan?.loss, "possible");
+    await site.startAlone(follower);
+    assert.ok(site.has(follower, "last"));
+  });
+}
+
+test("after a recovery without loss, the other member can neither use the witness nor recover", async () => {
+  const { site, leader, follower } = await RecoverySite.start(pair);
+  site.stopAll();
+  assert.equal((await site.recover(follower)).plan?.loss, "none");
+  await site.startAlone(follower);
+
+  site.isolate(follower);
+  leader.start();
+  await site.pass(20_000);
+  assert.equal(leader.member!.leaderId, 0n);
+  assert.match((await site.recover(leader)).plan!.refusal!, /already recovered on member/);
+});
+
+test("a recovery that promised no loss is canceled if the other member has run alone since", async () => {
+  const { site, leader, follower } = await RecoverySite.start(pair);
+  site.stopAll();
+  await site.recover(follower);
+  leader.start();
+  await site.put(leader, "new");
+  leader.stop();
+
+  follower.start();
+  await site.logged(/canceled the quorum recovery/);
+  await site.startAll();
+  assert.ok(site.has(follower, "new"));
+});
+
+test("the tool and the flag refuse a recovery while the holder is running", async () => {
+  const { site, leader, follower } = await degradedPair();
+  assert.equal((await site.recover(follower)).outcome, "refused");
+
+  addForceFlag(follower);
+  follower.start();
+  await site.logged(/canceled the quorum recovery.*is running and holds the witness/);
+  await site.put(leader, "later");
+
+  await site.pass(1_000);
+  site.stopAll();
+  follower.start();
+  await site.logged(/--force-new-cluster is left over/);
+});
+
+test("a recovery that accepts the loss stops a running holder before it serves", async () => {
+  const { site, leader, follower } = await degradedPair();
+  await site.recover(follower, { acceptsLoss: true });
+  await site.startAlone(follower);
+  assert.ok(leader.member === undefined);
+  await site.waits(leader, "fenced");
+});
+
+test("a witness that was unreachable during a recovery is fenced when it returns", async () => {
+  const { site, leader, follower } = await degradedPair();
+  site.world.storage.cutOff.add(follower.host);
+  await site.recover(follower);
+  await site.startAlone(follower);
+
+  site.world.storage.heal();
+  await site.waits(leader, "fenced");
+});
+
+test("the loss of a stopped holder's writes is announced, and the holder keeps them", async () => {
+  const { site, leader, follower } = await degradedPair();
+  leader.stop();
+  assert.equal((await site.recover(follower)).plan?.loss, "likely");
+  await site.startAlone(follower);
+
+  site.isolate();
+  leader.start();
+  await site.waits(leader, "generation");
+});
+
+test("a forced start on a fresh copy of the holder leaves the original and its witness alone", async () => {
+  const { site, leader } = await degradedPair();
+  const drill = new Machine(site.world, { name: "drill", host: "drill", flags: () => ["--force-new-cluster"] });
+  drill.volume = leader.volume.copy();
+  await site.startAlone(drill);
+
+  await site.pass(20_000);
+  await site.put(leader, "later");
+});
+
+for (const state of ["empty", "reverted"]) {
+  test(`a holder that returns ${state} elects nobody, until it has its data back`, async () => {
+    const { site, leader, follower } = await degradedPair();
+    const image = state === "empty" ? new Volume(site.world.random) : leader.volume.copy();
+    await site.pass(12_000);
+    await site.put(leader, "last");
+
+    const { volume } = leader;
+    leader.replaceVolume(image);
+    await site.pass(8_000);
+    site.isolate();
+    follower.start();
+    await site.pass(20_000);
+    assert.equal(site.world.leaders.length, 0);
+    await site.logged(/cannot elect a leader/);
+
+    leader.replaceVolume(volume);
+    await site.startAll();
+    assert.ok(site.has(follower, "last"));
+  });
+}
+
+test("a pair that restarts elects a leader although the witness hangs", async () => {
+  const { site, follower } = await degradedPair();
+  site.stopAll();
+  site.isolate();
+  site.world.storage.witnessLatencyMs = 1e9;
+
+  await site.startAll();
+  assert.ok(site.has(follower, "new"));
+});
