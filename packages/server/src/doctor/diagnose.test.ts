@@ -203,9 +203,9 @@ test("a learner that has caught up is no problem once the voters have reached th
 });
 
 test("a waiting server is critical if it may have writes that the cluster lacks", () => {
-  const statusOf = (code: string) => {
-    const waiting = waitingProblem({ code, reason: "r", command: "etcdutl rejoin", loses: "its data" });
+  const statusOf = (loses: string) => {
+    const waiting = waitingProblem({ code: "c", reason: "r", command: "etcdutl rejoin", loses });
     return diagnoseEndpoints([resultAt(1, [member(1)]), { endpoint: "m2:2379", error: "closed", waiting }]).status;
   };
-  assert.deepEqual(["generation", "removed"].map(statusOf), ["critical", "warning"]);
+  assert.deepEqual(["its writes", ""].map(statusOf), ["critical", "warning"]);
 });
