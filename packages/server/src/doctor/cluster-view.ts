@@ -62,7 +62,10 @@ function byKnowledge(left: Examined, right: Examined): number {
 /** Adds what a member said at its own endpoint: that it runs, and which peers did not respond to it. */
 function withOwnWord(member: Member, results: readonly EndpointResult[]): Member {
   const seen = results.find(({ memberId }) => memberId === member.id)?.examination?.members ?? [];
-  const report = member.report ?? seen.find(({ id }) => id === member.id)?.report;
+  const own = seen.find(({ id }) => id === member.id)?.report;
+
+  // A member of release 1.1 passes a report on without its newer fields.
+  const report = member.report?.version ? member.report : (own ?? member.report);
   if (report === undefined) return member;
 
   // A connection that silently drops packets counts as established until it times out.

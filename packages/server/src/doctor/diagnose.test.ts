@@ -209,3 +209,13 @@ test("a waiting server is critical if it may have writes that the cluster lacks"
   };
   assert.deepEqual(["its writes", ""].map(statusOf), ["critical", "warning"]);
 });
+
+test("a member's own report is preferred to one that an earlier release has passed on", () => {
+  const own = [member(1), member(2), member(3, { version: "3.7.1", ownVersion: "1.2.0" })];
+  assert.equal(diagnoseEndpoints([resultAt(1, healthy), resultAt(3, own)]).members[2]!.ownVersion, "1.2.0");
+});
+
+test("an endpoint of no member gets the current list for --join", () => {
+  const { findings } = diagnoseEndpoints([resultAt(1, [member(1)]), { endpoint: "new:2379", error: "refused" }]);
+  assert.match(findings[0]!.message, /no member advertises it.*--join http:\/\/m1:2380\.$/);
+});

@@ -55,8 +55,14 @@ function troubleAt({ endpoint, error, memberId, examination }: EndpointResult, v
     const owner = view.members.find(({ clientUrls }) => clientUrls.map(addressOf).includes(addressOf(endpoint)));
     if (owner !== undefined && owner.error !== "") return undefined;
 
-    const although = owner === undefined ? "" : `, although ${nameOf(owner)} runs`;
-    return `does not respond (${error})${although}. Check the firewall, --listen-client-urls and the certificates`;
+    const remedy = "Check the firewall, --listen-client-urls and the certificates";
+    if (owner !== undefined) return `does not respond (${error}), although ${nameOf(owner)} runs. ${remedy}`;
+
+    // A server opens its client port only after it has joined.
+    const urls = view.members.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));
+    const joining =
+      urls.length === 0 ? "" : `. If its server waits to join, read its log, or restart with --join ${urls.join(",")}`;
+    return `does not respond (${error}), and no member advertises it. ${remedy}${joining}`;
   }
 
   if (memberId !== undefined && !view.members.some(({ id }) => id === memberId))

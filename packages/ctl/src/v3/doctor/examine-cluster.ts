@@ -7,7 +7,7 @@ import { AlarmAction, doctorpb, grpcCodes } from "@etcd-ts/proto";
 import { catchUpMsMax, type EndpointResult, examinationMsMax, waitingProblem } from "@etcd-ts/server";
 import type { Session } from "../session.ts";
 import { type Contact, Contacts, isReached, type Reached, reasonOf } from "./contacts.ts";
-import { probeMember, timedPage } from "./probe-member.ts";
+import { probeMember, timedPage, versionsAt } from "./probe-member.ts";
 
 /** The cluster could not be examined at all. */
 export class NoExaminationError extends Error {
@@ -158,6 +158,9 @@ class Examiner {
     member: doctorpb.ExaminedMember,
     { contact, timed }: { readonly contact: Reached; readonly timed: Timed },
   ): Promise<doctorpb.ExaminedMember> {
+    // The report of release 1.1 has no versions.
+    if (member.report?.version === "" && member.id === contact.status.header?.memberId)
+      return { ...member, report: { ...member.report, ...(await versionsAt(this.#session, contact)) } };
     if (member.report !== undefined) return member;
 
     const find = (list: readonly Contact[]) =>
