@@ -128,19 +128,13 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
     clock.setTimer(2 * failGraceMs, () => process.exit(1));
     void stop({ graceMs: failGraceMs, exitCode: 1 });
   };
+
   const serve = async (): Promise<void> => {
     const start = isLegacy(config.compat) ? startLegacyMachine : startServer;
     const callbacks = { onFatal, onRemoved: shutDown, onRestart: () => void restart().catch(failStart) };
+    const versions = { runtime: process.version, ownVersion: build.version };
     try {
-      server = await start({
-        config,
-        ports: { ...ports, metrics },
-        log,
-        metrics,
-        runtime: process.version,
-        ownVersion: build.version,
-        ...callbacks,
-      });
+      server = await start({ config, ports: { ...ports, metrics }, log, metrics, ...versions, ...callbacks });
     } catch (error) {
       if (error instanceof RestartError) return restart();
       throw error;

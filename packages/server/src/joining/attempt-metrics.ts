@@ -1,5 +1,5 @@
 /** Lets a server try several times to start its member, although a series can have only one function that reads it. */
-import type { Metrics } from "../ports/index.ts";
+import type { MetricOptions, Metrics } from "../ports/index.ts";
 
 /** Runs an attempt with metrics that declare such functions only once the attempt has succeeded. */
 export async function withAttemptMetrics<Result>(
@@ -8,18 +8,18 @@ export async function withAttemptMetrics<Result>(
 ): Promise<Result> {
   const deferred: (() => void)[] = [];
   let hasSucceeded = false;
-  const onSuccess = (declare: () => void) => {
-    if (hasSucceeded) declare();
-    else deferred.push(declare);
+  const onSuccess = (method: "gaugeOf" | "counterOf") => (options: MetricOptions, read: () => number) => {
+    if (hasSucceeded) metrics[method](options, read);
+    else deferred.push(() => metrics[method](options, read));
   };
 
   const result = await attempt({
-    counter: (options) => metrics.counter(options),
-    gauge: (options) => metrics.gauge(options),
-    histogram: (options) => metrics.histogram(options),
-    declareLater: (declare) => metrics.declareLater(declare),
-    gaugeOf: (options, read) => onSuccess(() => metrics.gaugeOf(options, read)),
-    counterOf: (options, read) => onSuccess(() => metrics.counterOf(options, read)),
+    counter: metrics.counter.bind(metrics),
+    gauge: metrics.gauge.bind(metrics),
+    histogram: metrics.histogram.bind(metrics),
+    declareLater: metrics.declareLater.bind(metrics),
+    gaugeOf: onSuccess("gaugeOf"),
+    counterOf: onSuccess("counterOf"),
   });
 
   hasSucceeded = true;

@@ -36,7 +36,7 @@ export class Callers {
     return this.#clock.nowMs() >= this.#openedMs + listenMs;
   }
 
-  /** Resolves once `hasListened` holds. */
+  /** Resolves once every such member has had time to call. */
   listen(): Promise<void> {
     return waitMs(this.#clock, Math.max(0, this.#openedMs + listenMs - this.#clock.nowMs()));
   }

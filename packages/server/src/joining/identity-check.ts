@@ -21,7 +21,7 @@ import type { Waiting } from "./waiting.ts";
 export interface IdentityCheckParts {
   readonly ports: MemberPorts;
   readonly options: MemberOptions;
-  /** The URLs of `--join`. */
+  /** The peer URLs that `--join` lists. */
   readonly listed: readonly string[];
   /** Must have a short timeout, so that peers that are down do not delay a start. */
   readonly client: PeerClient;

@@ -57,7 +57,7 @@ export class IncarnationGuard implements PeerGuard {
   readonly #admitted = new Map<bigint, Process & { connectedTicks: number }>();
   /** The members for which a new incarnation is being checked. */
   readonly #checking = new Set<bigint>();
-  /** By token, oldest first. */
+  /** The verdicts by token, oldest first. */
   readonly #refused = new Map<string, Verdict>();
   #known: ReadonlyMap<string, Incarnation>;
 

@@ -19,7 +19,7 @@ export interface Incarnation {
   readonly ancestors: readonly string[];
 }
 
-/** The content of `member/incarnation.json`. */
+/** The incarnations that a data directory stores. */
 export interface IncarnationRecord {
   readonly own: Incarnation | undefined;
   /** The newest known incarnation of each peer, by member ID. */

@@ -6,13 +6,13 @@
 const marks = {
   /** A client called the membership API. */
   operator: "removed by an operator",
-  /** Somebody ran `etcd leave`. */
+  /** A person or an orchestrator ran `etcd leave`. */
   leave: "removed by etcd leave",
   /** The leader found the member dead, or replaced it. */
   automatic: "removed automatically",
 } as const;
 
-/** Who removed a member. It is unknown if Go etcd, an earlier release or a quorum recovery did. */
+/** The cause of a removal. Go etcd, earlier releases and quorum recoveries record none. */
 export type RemovalCause = keyof typeof marks;
 
 /** All the causes of a removal. */

@@ -156,16 +156,9 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
     declareVersionMetrics(metrics, { ...versions, memberId: member.memberId });
     await Promise.race([publish(member, parts), removal.asError(member), listeners.openWhenIsolated()]);
     await recordLegacyMachine(member, { config, ...ports });
-    const release = options.version;
-    peers.showPages(
-      createPeerPages(config, {
-        ...v2,
-        ops: opsFor(config.compat),
-        release,
-        dashboard: clients.dashboard,
-        access: clients.access,
-      }),
-    );
+    const { dashboard, access } = clients;
+    const pages = { ...v2, ops: opsFor(config.compat), release: options.version, dashboard, access };
+    peers.showPages(createPeerPages(config, pages));
     await listeners.open();
     keeper?.start();
     removal.endStart(member);
