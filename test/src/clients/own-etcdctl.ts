@@ -32,6 +32,9 @@ const masks: readonly (readonly [RegExp, string])[] = [
   [/ +(?=.*\u2502)/g, " "],
   // Commands that only ours has.
   [/^ {2}(diff|export|history|import|ls|replica|rollback|top) .*\n/gm, ""],
+  // Flags of `get` that only ours has, which also widen the first column of its usage.
+  [/^ {6}--(backup-key-file|decode|format|from|show-secrets|timeline) .*\n/gm, ""],
+  [/^( +(?:-\w, )?--[\w-]+(?: \w+)?) {2,}/gm, "$1  "],
   [/^.*shadowed by corresponding.*\n/gm, ""],
   [/127\.0\.0\.1:\d+/g, "<endpoint>"],
   [/\b[\d.]+(?:[\u00b5mn]?s)\b(?! \(default)/g, "<time>"],
