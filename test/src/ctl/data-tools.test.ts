@@ -125,10 +125,10 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
 
     test("an interrupted import is finished by running it again", async (t) => {
       const file = numberedMap("r/", 300);
-      beforeRequest(t, { ...services.KV.Txn, skips: 1 }, () => Promise.reject(new Error("connection lost")));
+      beforeRequest(t, { ...services.KV.Txn, skips: 2 }, () => Promise.reject(new Error("connection lost")));
 
-      assert.match((await etcd.run("import -", file)).stderr, /stopped after 128 keys; run it again/);
-      assert.match(await etcd.ctl("import -", file), /172 created, 0 updated, 0 deleted, 128 unchanged/);
+      assert.match((await etcd.run("import -", file)).stderr, /stopped after 256 keys; run it again/);
+      assert.match(await etcd.ctl("import -", file), /44 created, 0 updated, 0 deleted, 256 unchanged/);
     });
 
     test("a leased key becomes permanent only on request", async () => {

@@ -45,7 +45,7 @@ export class GuardedWriter {
     }
 
     const half = Math.ceil(batch.length / 2);
-    if (outcome === "tooLarge") this.#batchKeysMax = half;
+    if (outcome === "tooLarge") this.#batchKeysMax = Math.min(this.#batchKeysMax, half);
     await this.write(batch.slice(0, half));
     await this.write(batch.slice(half));
   }
@@ -104,7 +104,7 @@ export class GuardedWriter {
   }
 
   #recordWrite(batch: readonly KeyChange[], revision: number): void {
-    this.revision = revision;
+    this.revision = Math.max(this.revision, revision);
     this.transactionCount++;
     for (const change of batch) this.#onOutcome(change, "written");
   }

@@ -1,4 +1,4 @@
-/** Plans, writes and reports an import one batch at a time, so that memory use does not grow with the number of keys. */
+/** Plans, writes and reports an import a few batches at a time, so that memory use does not grow with the number of keys. */
 import { type EtcdClient, services } from "@etcd-ts/client";
 import {
   actionOf,
@@ -24,6 +24,9 @@ interface ImportParts {
   readonly prefix: Uint8Array;
   readonly file: KeyFile | undefined;
 }
+
+/** Lets the server write some batches while the next are planned. They have no keys in common. */
+const batchesInFlightMax = 4;
 
 const failureReasons = {
   conflicts: "another client changed it meanwhile",
@@ -59,7 +62,7 @@ export class ImportRun {
   async apply(pairs: AsyncIterable<KeyChange>): Promise<void> {
     const counts = this.#counts;
     try {
-      for await (const batch of batchChanges(this.#plan(pairs))) await this.#write(batch);
+      await this.#writeAll(batchChanges(this.#plan(pairs)));
     } catch (error) {
       if (this.#writer.transactionCount === 0) throw error;
 
@@ -108,6 +111,26 @@ export class ImportRun {
       this.#grantedLeases.set(target.lease, lease);
     }
     return { ...change, target: { ...target, lease } };
+  }
+
+  /** Stops at the first error, but waits for the batches in flight, so that the counts are final. */
+  async #writeAll(batches: AsyncIterable<ChangeBatch>): Promise<void> {
+    const inFlight: Promise<unknown>[] = [];
+    const errors: unknown[] = [];
+
+    try {
+      for await (const batch of batches) {
+        if (errors.length > 0) break;
+        inFlight.push(this.#write(batch).catch((error: unknown) => errors.push(error)));
+
+        // The first batch goes alone, because it may find that nothing must be written.
+        if (this.#batchCount === 1 || inFlight.length === batchesInFlightMax) await inFlight.shift();
+      }
+    } finally {
+      await Promise.all(inFlight);
+    }
+
+    if (errors.length > 0) throw errors[0];
   }
 
   async #write({ changes, isOnly }: ChangeBatch): Promise<void> {
