@@ -152,6 +152,8 @@ export class BackupMachine {
       if (this.#state.name === "choosing") await this.#findTimeline(this.#state, isLast);
       if (this.#state.name !== "choosing") await this.#watch(this.#state, isLast);
       if (this.#state.name === "standby") await this.#standBy(this.#state, isLast);
+      // Taking over may have created the folder, which is protected before the backup reports success.
+      if (this.#mount.isNew) await this.#checkMount();
       if (this.#state.name === "uploading") await this.#upload(this.#state, isLast);
     } catch (error) {
       if (error instanceof DisplacedError) return;

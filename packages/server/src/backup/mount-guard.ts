@@ -28,6 +28,11 @@ export class MountGuard {
     this.#context = context;
   }
 
+  /** Whether this is a folder archive in which the cluster's folder has not existed yet. */
+  get isNew(): boolean {
+    return this.#context.options.store.pinFolder !== undefined && this.#pinnedPath === undefined;
+  }
+
   /** Rejects with an `ObjectStoreError` while the cluster's folder is missing after it has existed. Resolves with `returned` when that ends. */
   async check(): Promise<"returned" | "unchanged"> {
     const { member, options } = this.#context;
