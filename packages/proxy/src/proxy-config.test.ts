@@ -48,6 +48,8 @@ for (const [words, name, value] of [
   [["--dial-keepalive-time=1h30m"], "dial-keepalive-time", 5_400_000],
   [["--dial-keepalive-time=.5s500us"], "dial-keepalive-time", 500.5],
   [["--endpoints=a:1", "--endpoints=b:2,c:3"], "endpoints", ["a:1", "b:2", "c:3"]],
+  [['--endpoints="a:1",,b:2,', "stray"], "endpoints", ["a:1", "b:2"]],
+  [["--max-recv-bytes=10_000"], "max-recv-bytes", 10_000],
   [["--namespace", "-h"], "namespace", "-h"],
 ] as const) {
   test(`\`${words.join(" ")}\` is parsed as Go parses it`, () => {

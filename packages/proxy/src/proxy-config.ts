@@ -2,7 +2,7 @@
  * The flags of `etcd grpc-proxy start`, with the names and defaults of etcd 3.7. Only `--max-send-bytes` has no limit by default.
  */
 
-import { type FlagKind, parseFlagValue, parseSubcommandLine } from "@etcd-ts/server";
+import { type FlagKind, parseFlagValue, parseSubcommandLine, splitListFlag } from "@etcd-ts/server";
 
 /** The type of each kind of flag once it is parsed; durations are milliseconds. */
 interface Values {
@@ -73,6 +73,8 @@ export type ParsedFlags = { readonly flags: ProxyFlags } | { readonly help: stri
 /** Parses a value with the server's parser, and so by Go's rules: `True` is true, `0x10` is sixteen, `1.5h` is a duration. */
 function parseValue(name: FlagName, text: string): ReturnType<typeof parseFlagValue> {
   const [kind, value] = table[name];
+  if (kind === "list") return { ok: true, value: splitListFlag(text) };
+
   return parseFlagValue({ name, kind, value, help: "", status: "ready" }, text, "3.7");
 }
 
@@ -94,12 +96,13 @@ export function proxyUsage(): string {
 }
 
 /** Parses the words after `etcd grpc-proxy`. Flags may precede the command, and a repeated list flag adds to the list, as in etcd. */
-export function parseProxyFlags(words: readonly string[]): ParsedFlags {
+export function parseProxyFlags(words: readonly string[], warn?: (line: string) => void): ParsedFlags {
   const given: Record<string, unknown> = {};
   const asked = parseSubcommandLine(words, {
     command: "etcd grpc-proxy",
     isFlag: isFlagName,
     isSwitch: (name) => table[name][0] === "switch",
+    warn,
     set(name, text) {
       const parsed = parseValue(name, text);
       if (!parsed.ok) return `invalid argument ${JSON.stringify(text)} for "--${name}" flag: ${parsed.error}`;

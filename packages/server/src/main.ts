@@ -244,14 +244,14 @@ async function runLeave(config: ServerConfig, members: readonly string[]): Promi
 
 /** Runs `etcd gateway …`, which needs no data directory and no member. */
 async function runGateway(words: readonly string[]): Promise<void> {
-  const parsed = parseGatewayCommand(words);
+  const log = new PinoLogger({ level: "info", format: "json", outputs: ["stderr"] });
+  const parsed = parseGatewayCommand(words, (line) => log.warn(line));
   if (!parsed.ok) {
     process.stderr.write(`Error: ${parsed.error}\n${gatewayUsage}`);
     process.exitCode = 1;
     return;
   }
   if (parsed.value === "help") return void process.stdout.write(gatewayUsage);
-  const log = new PinoLogger({ level: "info", format: "json", outputs: ["stderr"] });
   const tell = (state: ServiceState) => notifyServiceManager(state, { socket: process.env["NOTIFY_SOCKET"], log });
   handleDaemonSignals();
   try {

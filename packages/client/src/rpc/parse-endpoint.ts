@@ -1,4 +1,4 @@
-/** Parses endpoints: `http://host:port`, `https://…`, `host:port`, `unix:///path` and `unixs:///path`. */
+/** Parses endpoints: `http://host:port`, `https://…`, `host:port`, `:port`, `unix:path`, `unix:///path` and `unixs:///path`. */
 import type { Target } from "../ports/index.ts";
 
 const defaultPort = 2379;
@@ -7,7 +7,7 @@ const hostAndPort = /^(?:\[(?<address>[0-9a-f:.%a-z]+)\]|(?<host>[^:/[\]\s]*))(?
 
 /** Parses an endpoint, or throws a RangeError. `isSecure` applies only to an endpoint without a scheme. */
 export function parseEndpoint(text: string, isSecure: boolean): Target {
-  const { scheme = "", rest = "" } = form.exec(text.trim())?.groups ?? {};
+  const { scheme = "", rest = "" } = form.exec(expandShortForm(text.trim()))?.groups ?? {};
   const kind = scheme.toLowerCase();
   if (kind === "unix" || kind === "unixs") {
     // Both `unix://name` and `unix:///path` are in use.
@@ -22,6 +22,11 @@ export function parseEndpoint(text: string, isSecure: boolean): Target {
     throw new RangeError(`endpoint ${JSON.stringify(text)} is no URL of a host and a port`);
   }
   return { url: text, host, port, path: undefined, isSecure: kind === "" ? isSecure : kind === "https" };
+}
+
+/** Expands the forms that Go's client also accepts. `unix:2379` stays a host and a port. */
+function expandShortForm(text: string): string {
+  return text.replace(/^(https?:\/\/)?(?=:\d+\/*$)/i, "$1localhost").replace(/^unixs?:(?!\/\/|\d*$)/i, "$&//");
 }
 
 /** Returns the `:authority` of requests to a member. */

@@ -34,10 +34,12 @@ const int32Max = 2 ** 31 - 1;
 
 /** Runs the command with the words behind `etcd grpc-proxy`. */
 async function main(words: readonly string[]): Promise<void> {
-  const parsed = parseProxyFlags(words);
+  const warnings: string[] = [];
+  const parsed = parseProxyFlags(words, (line) => warnings.push(line));
   if ("help" in parsed) return void process.stdout.write(parsed.help);
   if ("error" in parsed) throw new Error(`${parsed.error}\n${proxyUsage()}`);
   const log = new PinoLogger({ level: parsed.flags.debug ? "debug" : "info", format: "json", outputs: ["stderr"] });
+  for (const warning of warnings) log.warn(warning);
   handleDaemonSignals();
   await serve(parsed.flags, log);
 }
@@ -100,6 +102,7 @@ async function serve(flags: ProxyFlags, log: Logger): Promise<void> {
 interface Place {
   readonly host: string;
   readonly port: number;
+  readonly path?: string;
   readonly tls: ProxyTls;
 }
 
@@ -111,14 +114,20 @@ function placeOf(address: string): Pick<Place, "host" | "port"> {
 
 /** Returns where pages are served besides: over TLS when the URL says so. */
 function placeOfPages(url: string, flags: ProxyFlags): Place {
-  const { protocol, host } = new URL(url.includes("://") ? url : `http://${url}`);
-  const tls = serverTls(flags);
-  return { ...placeOf(host), tls: protocol === "https:" ? tls : { ...tls, certFile: "", keyFile: "", autoTls: false } };
+  // `URL` would reject an empty host, and drop a default port.
+  const [, scheme = "http", rest = ""] = /^(?:(\w+):\/\/)?(.*)$/.exec(url) ?? [];
+  const isSecure = /^(https|unixs)$/i.test(scheme);
+  const tls = { ...serverTls(flags), ...(!isSecure && { certFile: "", keyFile: "", autoTls: false }) };
+
+  if (/^unixs?$/i.test(scheme)) return { host: "localhost", port: 0, path: rest, tls };
+  return { ...placeOf(rest.replace(/[/?#].*/, "")), tls };
 }
 
 /** Returns the members to begin with: those that are named, or those that a domain has records of. */
 async function endpointsOf(flags: ProxyFlags, log: Logger): Promise<readonly string[]> {
-  if (flags["discovery-srv"] === "") return flags.endpoints.map((endpoint) => endpoint.trim());
+  // As in etcd, the path of a URL is ignored.
+  if (flags["discovery-srv"] === "") return flags.endpoints.map((url) => url.replace(/^(https?:\/\/[^/]+)\/.*/i, "$1"));
+
   const discovery = {
     discoverySrv: flags["discovery-srv"],
     discoverySrvName: flags["discovery-srv-name"],
@@ -195,7 +204,7 @@ function serverTls(flags: ProxyFlags): ProxyTls {
     autoTls: flags["auto-tls"],
     selfSignedValidityYears: flags["self-signed-cert-validity"],
     fixturesDir: `${flags["data-dir"]}/fixtures/proxy`,
-    cipherSuites: flags["listen-cipher-suites"].filter((name) => name !== ""),
+    cipherSuites: flags["listen-cipher-suites"],
     minVersion: flags["tls-min-version"] === "TLS1.3" ? "TLS1.3" : "TLS1.2",
     maxVersion: flags["tls-max-version"] === "TLS1.2" ? "TLS1.2" : "TLS1.3",
   };

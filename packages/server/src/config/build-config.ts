@@ -47,7 +47,7 @@ const refuse = (error: string) => ({ ok: false, error }) as const;
 
 /** The configuration, or the refusal of values that only make sense here (compaction, dialects). */
 export function buildConfig(settings: Settings, options: BuildOptions): Parsed<ServerConfig> {
-  const autoCompaction = readAutoCompaction(settings);
+  const autoCompaction = readAutoCompaction(settings, options.warn);
   if (!autoCompaction.ok) return autoCompaction;
   const listenClientUrls = readDialects(settings, "listen-client-urls");
   if (!listenClientUrls.ok) return listenClientUrls;
@@ -128,7 +128,7 @@ function readMember(settings: Settings, { warn }: BuildOptions) {
     localPeerAddress: localPeerAddress(settings),
     cors: settings.list("cors"),
     hostWhitelist: settings.list("host-whitelist"),
-    metrics: settings.text("metrics") as "basic" | "extensive",
+    metrics: settings.text("metrics") === "extensive" ? ("extensive" as const) : ("basic" as const),
     features: readFeatures(settings),
     enablePprof: settings.switch("enable-pprof"),
     enableDashboard: settings.switch("enable-dashboard"),
@@ -242,19 +242,22 @@ function readTimes(settings: Settings) {
 }
 
 /** A bare number means hours or revisions, by mode; periodic retention may also be a duration. */
-function readAutoCompaction(settings: Settings): Parsed<AutoCompaction> {
+function readAutoCompaction(settings: Settings, warn: BuildOptions["warn"]): Parsed<AutoCompaction> {
   const text = settings.text("auto-compaction-retention") || "0";
   const isRevision = settings.text("auto-compaction-mode") === "revision";
   const count = /^\+?\d+$/.test(text) ? Number(text) : undefined;
-  if (isRevision && count === undefined)
-    return refuse(
-      `error parsing CompactionRetention: --auto-compaction-mode revision takes a number, not ${quote(text)}`,
-    );
-  if (isRevision)
-    return { ok: true, value: count! > 0 ? { mode: "revision", retentionRevisions: count! } : { mode: "off" } };
+  if (isRevision && count !== undefined)
+    return { ok: true, value: count > 0 ? { mode: "revision", retentionRevisions: count } : { mode: "off" } };
+
   const retentionMs = count === undefined ? parseGoDuration(text) : count * hourMs;
   if (retentionMs === undefined || retentionMs < 0)
     return refuse(`error parsing CompactionRetention: time: invalid duration ${quote(text)}`);
+
+  if (isRevision) {
+    // etcd keeps one revision for each nanosecond, so in practice it never compacts either.
+    warn(`auto compaction is off: --auto-compaction-mode revision takes a number, not ${quote(text)}`);
+    return { ok: true, value: { mode: "off" } };
+  }
   return { ok: true, value: retentionMs > 0 ? { mode: "periodic", retentionMs } : { mode: "off" } };
 }
 
@@ -370,6 +373,13 @@ function noteDoubts(settings: Settings, warn: (line: string) => void): void {
       `requests of more than ${requestBytesMax} bytes are rejected despite --max-request-bytes: the WAL cannot store larger entries`,
     );
   noteGates(settings, warn);
+  for (const [flag, needed] of Object.entries({
+    "discovery-srv-name": "discovery-srv",
+    "discovery-proxy": "discovery",
+  }))
+    if (settings.text(flag) !== "" && settings.text(needed) === "") warn(`--${flag} has no effect without --${needed}`);
+  if (!["basic", "extensive"].includes(settings.text("metrics")))
+    warn(`unknown --metrics ${JSON.stringify(settings.text("metrics"))} (must be basic or extensive); using basic`);
   for (const name of settings.list("cipher-suites"))
     if (openSslCipherName(name) === "")
       warn(`ignoring cipher suite ${name}: it is insecure, and OpenSSL no longer supports it`);

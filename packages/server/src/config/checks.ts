@@ -53,11 +53,6 @@ const checks: readonly Check[] = [
     const pause = settings.number("compact-hash-check-time");
     return pause > 0 ? undefined : `--compact-hash-check-time must be >0 (set to ${formatGoDuration(pause)})`;
   },
-  (settings) => {
-    const level = settings.text("metrics");
-    if (level === "basic" || level === "extensive") return undefined;
-    return `unknown --metrics ${quote(level)} (must be basic or extensive)`;
-  },
   checkTlsVersions,
   checkCipherSuites,
   (settings) => checkKeyPair(settings, ["key-file", "cert-file"]),

@@ -73,6 +73,8 @@ function collect(section: Record<string, unknown>, { prefix, warn, unknown }: Pl
     if (row !== undefined) {
       const text = textOf(row, value);
       if (text === undefined) return refuse(`invalid value ${JSON.stringify(value)} for ${path} in the config file`);
+      // In a file, etcd reads a validity of zero as the default.
+      if (row.name === "self-signed-cert-validity" && text === "0") continue;
       flags.push({ name: row.name, row, text });
     } else if (sections.has(path)) {
       if (!isMap(value)) return refuse(`invalid ${path}`);

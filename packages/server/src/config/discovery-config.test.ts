@@ -86,7 +86,6 @@ const refusals: readonly (readonly [string, string])[] = [
     "--discovery-token t --discovery-endpoints a:1 --discovery-password p",
     "--discovery-password needs --discovery-user",
   ],
-  ["--discovery-proxy http://p:1", "--discovery-proxy needs --discovery"],
   ["--discovery-srv-name prod", "--discovery-srv-name needs --discovery-srv"],
 ];
 for (const [argv, error] of refusals) {

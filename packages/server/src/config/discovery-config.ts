@@ -75,9 +75,9 @@ export function checkDiscovery(settings: Settings): string | undefined {
   const hasToken = settings.text("discovery-token") !== "";
   if (hasToken !== endpoints.length > 0) return "both --discovery-token and --discovery-endpoints must be set";
   if (endpoints.some((one) => one.trim() === "")) return "--discovery-endpoints must not contain empty endpoints";
-  // A flag that refines a way which was not chosen would be ignored in silence.
-  if (domain === "" && settings.text("discovery-srv-name") !== "") return "--discovery-srv-name needs --discovery-srv";
-  if (url === "" && settings.text("discovery-proxy") !== "") return "--discovery-proxy needs --discovery";
+  // As in etcd, this flag alone must not bootstrap a cluster of one member.
+  if (domain === "" && settings.text("discovery-srv-name") !== "" && !settings.isSet("initial-cluster"))
+    return "--discovery-srv-name needs --discovery-srv";
   const certFile = settings.text("discovery-cert");
   const keyFile = settings.text("discovery-key");
   if ((certFile === "") !== (keyFile === ""))

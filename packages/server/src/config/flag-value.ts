@@ -84,8 +84,8 @@ const integer = /^([+-]?)(0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]
 const maxSafe = BigInt(Number.MAX_SAFE_INTEGER);
 
 function parseInteger(text: string, { min, max }: { min: bigint; max: bigint }): Parsed<number> {
-  // Go allows `1_000`, but neither a leading, a trailing nor a double underscore, and only in numbers with a prefix.
-  const isGrouped = /^[+-]?0[xXbBoO0-7](_?[0-9a-fA-F]+)+$/.test(text);
+  // Go allows `1_000`, but neither a leading, a trailing nor a double underscore.
+  const isGrouped = /^[+-]?(0[xXbBoO](_?[0-9a-fA-F])+|\d(_?\d)*)$/.test(text);
   const match = integer.exec(isGrouped ? text.replaceAll("_", "") : text);
   if (match === null || (min === 0n && match[1] !== "")) return refuse("parse error");
   const octal = /^0[0-7]+$/.test(match[2]!);

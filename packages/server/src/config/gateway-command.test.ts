@@ -42,8 +42,27 @@ test("flags may stand before the command", () => {
   assert.equal(parse("--endpoints", "start"), 'unknown command "--endpoints" for "etcd gateway"');
 });
 
+test("repeated endpoints add up, and may be quoted, empty or any URL", () => {
+  const odd = parse("start", '--endpoints="a:1",', "--endpoints=", "--endpoints=//b:2,http://user@c:3?x");
+  assert.deepEqual(odd, parse("start", "--endpoints=a:1,b:2,c:3"));
+});
+
+test("an argument that is not a flag is ignored with a warning", () => {
+  const warnings: string[] = [];
+  const parsed = parseGatewayCommand(["start", "", "--insecure-discovery", "true"], (line) => warnings.push(line));
+
+  assert.deepEqual(parsed, parseGatewayCommand(["start", "--insecure-discovery"]));
+  assert.equal(warnings.length, 2);
+});
+
 const refused: readonly [words: string[], error: string][] = [
   [["stop"], 'unknown command "stop" for "etcd gateway"'],
+  [["start", "--endpoints="], "no endpoints found"],
+  [["start", "--", "--trusted-ca-file=a"], 'the flags after "--" would be ignored: remove it'],
+  [
+    ["start", "--insecure-discovery", "false"],
+    "the value after --insecure-discovery would be ignored: write --insecure-discovery=false",
+  ],
   [["start", "--what"], "unknown flag: --what"],
   [["start", "--endpoints"], "flag needs an argument: --endpoints"],
   [["start", "--endpoints=m1"], 'error parsing endpoint "m1"'],

@@ -2,7 +2,7 @@
 import { parseGoDuration } from "../lib/go-duration.ts";
 import type { Parsed } from "../membership/index.ts";
 import { parseSwitch } from "./flag-value.ts";
-import { parseSubcommandLine } from "./subcommand-line.ts";
+import { parseSubcommandLine, splitListFlag } from "./subcommand-line.ts";
 
 /** Settings of a gateway, read from its command line. */
 export interface GatewayConfig {
@@ -45,15 +45,22 @@ type FlagName = keyof typeof defaults;
 const refuse = (error: string) => ({ ok: false, error }) as const;
 
 /** Parses the arguments after `etcd gateway`; returns "help" if help is requested. */
-export function parseGatewayCommand(words: readonly string[]): Parsed<GatewayConfig | "help"> {
+export function parseGatewayCommand(
+  words: readonly string[],
+  warn?: (line: string) => void,
+): Parsed<GatewayConfig | "help"> {
   if (words.includes("--help") || words.includes("-h") || words.length === 0) return { ok: true, value: "help" };
   const texts: Record<FlagName, string> = { ...defaults };
+  const endpoints: string[] = [];
   const asked = parseSubcommandLine(words, {
     command: "etcd gateway",
     isFlag: (name): name is FlagName => Object.hasOwn(defaults, name),
     isSwitch: (name) => name === "insecure-discovery",
+    warn,
     set(name, text) {
-      texts[name] = text;
+      // A repeated list flag adds to the list.
+      if (name === "endpoints") endpoints.push(text);
+      texts[name] = name === "endpoints" ? endpoints.join(",") : text;
       return undefined;
     },
   });
@@ -65,11 +72,13 @@ function readValues(texts: Record<FlagName, string>): Parsed<GatewayConfig> {
   const listenAddr = hostAndPort(texts["listen-addr"]);
   if (listenAddr === undefined) return refuse(`failed to validate listen address: ${texts["listen-addr"]}`);
   const endpoints = [];
-  for (const text of texts.endpoints.split(",")) {
-    const endpoint = hostAndPort(text.trim().replace(/^[a-z]+:\/\/([^/]+).*$/i, "$1"));
+  for (const text of splitListFlag(texts.endpoints)) {
+    const endpoint = hostAndPort(text.replace(/^(?:[a-z]+:)?\/\/(?:[^/?#]*@)?([^/?#]+).*$/i, "$1"));
     if (endpoint === undefined) return refuse(`error parsing endpoint "${text}"`);
     endpoints.push(endpoint);
   }
+  if (endpoints.length === 0 && texts["discovery-srv"] === "") return refuse("no endpoints found");
+
   const isOwn = endpoints.some(({ host, port }) => host === listenAddr.host && port === listenAddr.port);
   if (isOwn && texts["discovery-srv"] === "") {
     return refuse(`endpoint ${texts["listen-addr"]} should not be the gateway's listen address`);

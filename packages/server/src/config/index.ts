@@ -20,4 +20,4 @@ export type {
   LogConfig,
   ServerConfig,
 } from "./server-config.ts";
-export { parseSubcommandLine } from "./subcommand-line.ts";
+export { parseSubcommandLine, splitListFlag } from "./subcommand-line.ts";

@@ -24,7 +24,7 @@ export function readLogRotation(settings: Settings, outputs: readonly string[]):
     return refuse("--log-outputs requires a single file path when LogRotateConfigJSON is defined");
   let given: unknown;
   try {
-    given = JSON.parse(settings.text("log-rotation-config-json"));
+    given = JSON.parse(settings.text("log-rotation-config-json")) ?? {};
   } catch (error) {
     return refuse(`improperly formatted log rotation config: ${(error as Error).message}`);
   }
@@ -32,9 +32,9 @@ export function readLogRotation(settings: Settings, outputs: readonly string[]):
     return refuse("invalid log rotation config: it must be a JSON object");
   const values: Partial<Record<keyof typeof fields, unknown>> = {};
   for (const [name, value] of Object.entries(given)) {
-    // Go finds a field whatever its case, and leaves out those it does not know.
+    // Go finds a field whatever its case, and leaves out null values and fields that it does not know.
     const field = name.toLowerCase() as keyof typeof fields;
-    if (!Object.hasOwn(fields, field)) continue;
+    if (!Object.hasOwn(fields, field) || value === null) continue;
     const isRight = typeof value === fields[field] && (typeof value !== "number" || Number.isInteger(value));
     if (!isRight) return refuse(`invalid log rotation config: ${name} must be a ${fields[field]}`);
     values[field] = value;

@@ -81,3 +81,40 @@ test("Kubespray's etcd.env", () => {
   assert.deepEqual(config.autoCompaction, { mode: "periodic", retentionMs: 8 * 3_600_000 });
   assert.equal(config.initialCorruptCheck, true);
 });
+
+test("mistakes that Go etcd starts with are warnings", () => {
+  const { config, warnings } = started([
+    "--metrics=all",
+    "--auto-compaction-mode=revision",
+    "--auto-compaction-retention=5m",
+  ]);
+
+  assert.equal(config.metrics, "basic");
+  assert.deepEqual(config.autoCompaction, { mode: "off" });
+  assert.match(warnings.join("\n"), /auto compaction is off.*unknown --metrics "all"/s);
+});
+
+test("numbers may have underscores, and log rotation settings may be null", () => {
+  assert.equal(started(["--snapshot-count=20_000"]).config.snapshotCount, 20_000);
+
+  const rotating = ["--enable-log-rotation", "--log-outputs=etcd.log"];
+  for (const json of ["null", '{"maxsize":null}'])
+    assert.deepEqual(started([...rotating, `--log-rotation-config-json=${json}`]).config, started(rotating).config);
+});
+
+test("a certificate validity of zero in a config file means the default", () => {
+  const readFile = () => Buffer.from("self-signed-cert-validity: 0\nclient-transport-security: { auto-tls: true }");
+  const result = parseConfig({ argv: ["--config-file=etcd.yml"], env: {}, readFile, parseYaml, build });
+
+  assert.ok("config" in result);
+  assert.equal(result.config.clientTls.selfSignedValidityYears, 1);
+});
+
+test("leftovers of discovery in a static cluster are warnings", () => {
+  const flags = ["--initial-cluster=m=http://localhost:2380", "--discovery-srv-name=a", "--discovery-proxy=http://p:1"];
+
+  assert.deepEqual(started(["--name=m", "--data-dir=d", ...flags]).warnings, [
+    "--discovery-srv-name has no effect without --discovery-srv",
+    "--discovery-proxy has no effect without --discovery",
+  ]);
+});

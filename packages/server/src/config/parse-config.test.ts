@@ -188,15 +188,14 @@ const refusals: readonly (readonly [string, string])[] = [
   ["--auto-compaction-retention x", 'error parsing CompactionRetention: time: invalid duration "x"'],
   ["--auto-compaction-retention -5m", 'error parsing CompactionRetention: time: invalid duration "-5m"'],
   [
-    "--auto-compaction-mode revision --auto-compaction-retention 5m",
-    'error parsing CompactionRetention: --auto-compaction-mode revision takes a number, not "5m"',
+    "--auto-compaction-mode revision --auto-compaction-retention y",
+    'error parsing CompactionRetention: time: invalid duration "y"',
   ],
   ["--compact-hash-check-time 0s", "--compact-hash-check-time must be >0 (set to 0s)"],
   ["--logger x", 'unknown logger option "x"'],
   ["--log-level x", 'unrecognized level: "x"'],
   ["--log-format x", "unknown log format: x, supported values json, console"],
   ["--log-outputs default,stdout", 'multi logoutput for "default" is not supported yet'],
-  ["--metrics x", 'unknown --metrics "x" (must be basic or extensive)'],
   ["--tls-min-version TLS1.1", 'unexpected TLS version "TLS1.1" (must be one of: TLS1.2, TLS1.3)'],
   ["--tls-min-version TLS1.3 --tls-max-version TLS1.2", "min version (TLS1.3) is greater than max version (TLS1.2)"],
   [

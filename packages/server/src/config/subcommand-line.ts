@@ -13,6 +13,8 @@ export interface SubcommandFlags<Name extends string> {
   isSwitch(name: Name): boolean;
   /** Called for each flag in order. Returns an error message if the value is invalid. */
   set(name: Name, text: string): string | undefined;
+  /** Called for arguments that are ignored. */
+  readonly warn?: ((line: string) => void) | undefined;
 }
 
 const refuse = (error: string) => ({ ok: false, error }) as const;
@@ -31,6 +33,14 @@ export function parseSubcommandLine<Name extends string>(
       isStart = true;
       continue;
     }
+
+    if (isStart && (word === "--" || !word.startsWith("-"))) {
+      const problem = problemOfStrayWord(words, at);
+      if (problem !== undefined) return refuse(problem);
+      flags.warn?.(`ignoring the argument ${JSON.stringify(word)}, which is not a flag`);
+      continue;
+    }
+
     const [, name = "", value] = /^--([^=]+)(?:=([\s\S]*))?$/.exec(word) ?? [];
     if (!flags.isFlag(name)) return refuse(`unknown flag: ${word}`);
     const text = value ?? (flags.isSwitch(name) ? "true" : words[++at]);
@@ -39,4 +49,22 @@ export function parseSubcommandLine<Name extends string>(
     if (error !== undefined) return refuse(error);
   }
   return { ok: true, value: isStart ? "start" : "no command" };
+}
+
+/** Splits the value of a list flag, whose items may be quoted. Empty items are dropped. */
+export function splitListFlag(text: string): string[] {
+  const items = text.split(",").map((item) => item.trim().replace(/^"(.*)"$/, "$1"));
+  return items.filter((item) => item !== "");
+}
+
+/** Returns why a word that etcd ignores could leave the process less protected than its command line says. */
+function problemOfStrayWord(words: readonly string[], at: number): string | undefined {
+  const word = words[at]!;
+  const previous = words[at - 1] ?? "";
+
+  if (word === "--" && words.slice(at + 1).some((later) => later.startsWith("-")))
+    return 'the flags after "--" would be ignored: remove it';
+  if (/^--insecure[^=]*$/.test(previous) && /^(0|f|false)$/i.test(word))
+    return `the value after ${previous} would be ignored: write ${previous}=${word}`;
+  return undefined;
 }

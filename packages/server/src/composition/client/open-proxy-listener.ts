@@ -23,6 +23,8 @@ export interface ProxyTls
 export interface ProxyListenerOptions {
   readonly host: string;
   readonly port: number;
+  /** A Unix socket to listen on instead. */
+  readonly path?: string;
   readonly tls: ProxyTls;
   readonly targets: ClientTargets;
   readonly clock: Clock;
@@ -33,9 +35,10 @@ const versions = { "TLS1.2": "TLSv1.2", "TLS1.3": "TLSv1.3" } as const;
 
 /** Starts listening. Rejects if the address cannot be bound, a TLS file is unusable, or a cipher suite is unknown. */
 export async function openProxyListener(options: ProxyListenerOptions): Promise<ClientListener> {
-  const { host, port, tls: flags, targets, clock, log } = options;
+  const { host, port, path, tls: flags, targets, clock, log } = options;
   const unknown = flags.cipherSuites.find((name) => openSslCipherName(name) === undefined);
-  if (unknown !== undefined) throw new Error(`unexpected TLS cipher suite ${JSON.stringify(unknown)}`);
+  const usesTls = flags.certFile !== "" || flags.autoTls;
+  if (usesTls && unknown !== undefined) throw new Error(`unexpected TLS cipher suite ${JSON.stringify(unknown)}`);
   const config: TlsConfig = {
     ...flags,
     clientCertFile: "",
@@ -49,5 +52,12 @@ export async function openProxyListener(options: ProxyListenerOptions): Promise<
   };
   const tls = await openTlsMaterial({ config, hosts: [host], clock, log });
   const limit = new ConnectionLimit({ descriptors: descriptorLimit() });
-  return ClientListener.open({ where: { host, port }, targets, tls, limit, clock, log });
+  return ClientListener.open({
+    where: path === undefined ? { host, port } : { path },
+    targets,
+    tls,
+    limit,
+    clock,
+    log,
+  });
 }

@@ -1,0 +1,17 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseEndpoint } from "./parse-endpoint.ts";
+
+const longForms = {
+  ":2379": "localhost:2379",
+  "https://:2379/": "https://localhost:2379",
+  "unix:etcd.sock": "unix://etcd.sock",
+  "unixs:/run/etcd.sock": "unixs:///run/etcd.sock",
+  "unix:2379": "http://unix:2379",
+};
+
+for (const [short, long] of Object.entries(longForms)) {
+  test(`the endpoint ${short} means ${long}`, () => {
+    assert.deepEqual(parseEndpoint(short, false), { ...parseEndpoint(long, false), url: short });
+  });
+}
