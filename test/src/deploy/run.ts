@@ -1,9 +1,11 @@
 /**
  * Checks the files in `deploy/`, without a container engine. `--clone` builds the image from a clone instead of the release archive.
- * `--sample` runs only the first scenario of the chart, and builds only one release.
+ * `--sample` runs only the first scenario of the chart, and builds only one release. `--only containers --rootfs FOLDER` runs
+ * the images with buildah.
  */
 import { type Check, defineSuite, kubeApiServer } from "../harness/index.ts";
 import { chartChecks } from "./chart.ts";
+import { containerChecks } from "./containers.ts";
 import { checkImage } from "./image.ts";
 import { checkMonitoring } from "./monitoring.ts";
 import { checkReproducible } from "./reproducible.ts";
@@ -26,10 +28,11 @@ const chartScenarios = Object.entries(chartChecks).map(
 /** Runs the deploy suite, and returns the exit code. */
 export const main = defineSuite({
   name: "deploy",
-  options: { clone: false },
+  options: { clone: false, rootfs: "" },
   concurrency: 2,
-  checks: ({ options }) => [
+  checks: ({ options, fixture }) => [
     ...chartScenarios,
+    ...containerChecks(fixture, options.rootfs),
     { name: "systemd unit", needs: ["systemd-analyze"], run: ({ dir }) => checkSystemdUnit(dir) },
     {
       name: "image: build steps and entry point",
