@@ -20,16 +20,27 @@ const ttlSeconds = 20;
 /** Patroni's names for its two ways to use etcd: API 2, and the JSON gateway of API 3. */
 export type PatroniApi = "etcd" | "etcd3";
 
+type Server = Pick<ServerProcess, "endpoint">;
+
+/** How a run differs from that of the system's Patroni without authentication. */
+interface PatroniOptions {
+  readonly command?: readonly string[];
+  readonly login?: { readonly username: string; readonly password: string };
+  /** Reads the leader key with that login. */
+  readonly readLeader?: () => Promise<string>;
+}
+
 /** Runs the whole story; the list of complaints is empty when it ended well. */
-export async function checkPatroni(api: PatroniApi, server: ServerProcess): Promise<string[]> {
+export async function checkPatroni(api: PatroniApi, server: Server, options: PatroniOptions = {}): Promise<string[]> {
+  const { command = ["patroni"], login, readLeader } = options;
   const folder = mkdtempSync(join(tmpdir(), "etcd-patroni-"));
   const nodes: PatroniNode[] = [];
   try {
     giveAway(folder);
     for (const name of ["p1", "p2"])
-      nodes.push(await PatroniNode.prepare({ name, folder, etcd: { [api]: { hosts: server.endpoint } } }));
+      nodes.push(await PatroniNode.prepare({ name, folder, etcd: { [api]: { hosts: server.endpoint, ...login } } }));
     const leaderKey = { etcd: leaderKeyOfV2, etcd3: leaderKeyOfV3 }[api];
-    await tell(nodes, () => leaderKey(server));
+    await tell(nodes, { command, leaderKey: readLeader ?? (() => leaderKey(server)) });
     return [];
   } catch (error) {
     return [`patroni: ${String(error)}`, ...nodes.map(({ name, output }) => `${name}: ${output()}`)];
@@ -39,12 +50,15 @@ export async function checkPatroni(api: PatroniApi, server: ServerProcess): Prom
   }
 }
 
-async function tell([first, second]: readonly PatroniNode[], leaderKey: () => Promise<string>): Promise<void> {
+async function tell(
+  [first, second]: readonly PatroniNode[],
+  { command, leaderKey }: { command: readonly string[]; leaderKey: () => Promise<string> },
+): Promise<void> {
   if (first === undefined || second === undefined) throw new Error("two nodes were wanted");
-  first.start();
+  first.start(command);
   await until("p1 leads", async () => (await first.leads()) && (await leaderKey()) === "p1");
   await first.sql("CREATE TABLE story (line text); INSERT INTO story VALUES ('before')");
-  second.start();
+  second.start(command);
   await until("p2 replicates", () => second.is("replica"));
   await first.sql("INSERT INTO story VALUES ('while both run')");
   await until("p2 has both rows", async () => (await second.sql("SELECT count(*) FROM story")) === "2");
@@ -78,10 +92,10 @@ class PatroniNode {
     return new PatroniNode(name, own, { rest, sql });
   }
 
-  start(): void {
+  start(command: readonly string[]): void {
     // After SIGKILL, its PostgreSQL would outlive an interrupted suite.
     const options = { ...asPostgres(), killSignal: "SIGTERM", outputLengthMax: outputKept } as const;
-    this.#program = new Program(["patroni", join(this.#folder, "patroni.yml")], options);
+    this.#program = new Program([...command, join(this.#folder, "patroni.yml")], options);
   }
 
   readonly output = (): string => this.#program?.output ?? "";
@@ -164,12 +178,12 @@ function giveAway(path: string): void {
   if (uid !== undefined && gid !== undefined) chownSync(path, uid, gid);
 }
 
-async function leaderKeyOfV2({ endpoint }: ServerProcess): Promise<string> {
+async function leaderKeyOfV2({ endpoint }: Server): Promise<string> {
   const response = await fetch(`http://${endpoint}/v2/keys/service/story/leader`);
   return ((await response.json()) as { node: { value: string } }).node.value;
 }
 
-async function leaderKeyOfV3({ endpoint }: ServerProcess): Promise<string> {
+async function leaderKeyOfV3({ endpoint }: Server): Promise<string> {
   const body = JSON.stringify({ key: Buffer.from("/service/story/leader").toString("base64") });
   const response = await fetch(`http://${endpoint}/v3/kv/range`, { method: "POST", body });
   const { kvs = [] } = (await response.json()) as { kvs?: { value: string }[] };

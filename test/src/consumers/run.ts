@@ -1,15 +1,13 @@
-/** Real systems and client libraries, each against a member of its own with authentication. */
+/** Real systems and client libraries, each against a member of its own, most with authentication. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { bin, defineSuite } from "../harness/index.ts";
+import { checkDynamo, checkPatroni4, checkVineyard } from "./python-systems.ts";
 import { checkCoreDns, checkSeaweedFs, checkTraefik, checkVault } from "./servers.ts";
-import { login, Stage } from "./stage.ts";
+import { login, Stage, sourceOf } from "./stage.ts";
 import { type ConsumerName, install, versions } from "./tools.ts";
 
 type Check = (stage: Stage, installed: string) => Promise<void>;
-
-const sourceOf = (name: string) => fileURLToPath(new URL(`../../src/consumers/${name}`, import.meta.url));
 
 /** Runs a program that takes the endpoint and the login, and checks what it gets. */
 async function runProgram(stage: Stage, [program = "", ...args]: readonly string[]): Promise<void> {
@@ -22,6 +20,9 @@ const checks: Readonly<Record<ConsumerName, Check>> = {
   coredns: checkCoreDns,
   vault: checkVault,
   seaweedfs: checkSeaweedFs,
+  dynamo: checkDynamo,
+  patroni: checkPatroni4,
+  vineyard: checkVineyard,
   aetcd: (stage, installed) => runProgram(stage, [join(installed, "bin", "python"), sourceOf("use-aetcd.py")]),
   etcd3gw: (stage, installed) => runProgram(stage, [join(installed, "bin", "python"), sourceOf("use-etcd3gw.py")]),
   jetcd: (stage, installed) =>

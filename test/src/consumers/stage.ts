@@ -3,7 +3,9 @@ import type { ChildProcess } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { EtcdClient } from "@etcd-ts/client";
+import { services } from "@etcd-ts/proto";
 import { Program, ServerProcess } from "../harness/index.ts";
 
 /** The login that every consumer uses. */
@@ -12,11 +14,18 @@ export const login = { username: "root", password: "consumer-secret" } as const;
 const outputKept = 4_000;
 const runTimeoutMs = 300_000;
 
+/** Returns the path of a consumer's program in this folder. */
+export function sourceOf(name: string): string {
+  return fileURLToPath(new URL(`../../src/consumers/${name}`, import.meta.url));
+}
+
 /** A process of the consumer. */
 export interface Started {
   readonly child: ChildProcess;
   /** Resolves to the exit code, or to null after a signal. */
   readonly exited: Promise<number | null>;
+  /** Returns the end of the standard output so far. */
+  stdout(): string;
 }
 
 /** Owns everything that one consumer's run creates, until `close`. */
@@ -59,6 +68,11 @@ export class Stage {
     return this.#server.endpoint;
   }
 
+  /** Opens the member to a consumer that runs without a login. */
+  async disableAuth(): Promise<void> {
+    await this.client.call(services.Auth.AuthDisable, {});
+  }
+
   /** Kills the member and starts it again, which also invalidates its tokens. */
   async restart(): Promise<void> {
     const { dataDir, ports } = this.#server;
@@ -73,12 +87,16 @@ export class Stage {
   }
 
   /** Starts a program whose working and home directory is the stage's. */
-  start(program: string, args: readonly string[]): Started {
-    const env = { PATH: process.env["PATH"], HOME: this.folder };
+  start(program: string, args: readonly string[], variables: Readonly<Record<string, string>> = {}): Started {
+    const env = { PATH: process.env["PATH"], HOME: this.folder, ...variables };
     const options = { cwd: this.folder, env, timeout: runTimeoutMs, outputLengthMax: outputKept };
-    const { child, exited } = new Program([program, ...args], options);
+    const running = new Program([program, ...args], options);
 
-    const started = { child, exited: exited.then(({ code }) => code) };
+    const started = {
+      child: running.child,
+      exited: running.exited.then(({ code }) => code),
+      stdout: () => running.stdout,
+    };
     this.#started.push(started);
     return started;
   }

@@ -1,4 +1,4 @@
-/** Installs the consumers into the cache: servers from conda-forge, Python clients from PyPI, and jetcd from Maven Central. */
+/** Installs the consumers into the cache: servers from conda-forge, Python packages from PyPI, and jetcd from Maven Central. */
 
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -12,13 +12,24 @@ export const versions = {
   coredns: "1.8.4",
   vault: "2.0.1",
   seaweedfs: "4.18",
+  dynamo: "1.6.1",
+  patroni: "4.1.5",
+  vineyard: "0.24.2",
   aetcd: "1.0.0",
   etcd3gw: "2.8.0",
   jetcd: "0.8.6",
 } as const;
 
-/** The name of a consumer, which is also that of its package. */
+/** The name of a consumer in the suite. */
 export type ConsumerName = keyof typeof versions;
+
+const pythonPackages: Partial<Record<ConsumerName, string>> = {
+  dynamo: "ai-dynamo-runtime",
+  patroni: "patroni[etcd3,psycopg3]",
+  vineyard: "vineyard",
+  aetcd: "aetcd",
+  etcd3gw: "etcd3gw",
+};
 
 const cache = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "etcd-ts", "consumers");
 
@@ -35,9 +46,9 @@ export async function install(name: ConsumerName): Promise<string> {
   if (existsSync(mark) && readFileSync(mark, "utf8") === version) return folder;
   rmSync(folder, { recursive: true, force: true });
   if (name === "jetcd") await installJetcd(folder);
-  else if (name === "aetcd" || name === "etcd3gw") {
+  else if (name in pythonPackages) {
     await run("python3", "-m", "venv", folder);
-    await run(join(folder, "bin", "pip"), "install", "--quiet", `${name}==${version}`);
+    await run(join(folder, "bin", "pip"), "install", "--quiet", "--no-compile", `${pythonPackages[name]}==${version}`);
   } else
     await run(
       "micromamba",

@@ -1,0 +1,1 @@
+export { checkPatroni } from "./patroni.ts";
