@@ -18,6 +18,16 @@ A member serves these metrics at \`/metrics\`. See [monitoring](monitoring.md#pr
 - Ranges, puts and deletes are counted once, as in etcd 3.4. \`etcd_network_client_grpc_*_bytes_total\` counts connection bytes, whereas etcd counts message bytes.
 - Key prefixes and client names are never labels, because \`/metrics\` needs no login.
 - Node's standard \`process_*\` and \`nodejs_*\` metrics are also served. They replace the Go runtime metrics that are not listed here.
+- The \`etcd_grpc_proxy_*\` metrics, which are always zero on a Go member, are served only by the [proxy](grpc-proxy.md).
+- The response is compressed if the request accepts gzip.
+
+| in a dashboard for Go etcd | closest equivalent |
+| --- | --- |
+| \`go_gc_duration_seconds\` | \`nodejs_gc_duration_seconds\`, which is a histogram |
+| \`go_goroutines\` | \`nodejs_active_resources_total\` for leaks, \`nodejs_eventloop_lag_p99_seconds\` for saturation |
+| \`go_info\` | \`nodejs_version_info\` |
+| \`go_threads\`, \`go_sched_gomaxprocs_threads\` | \`etcd_ts_io_threads\`, plus the main thread |
+| other \`go_memstats_*\` | \`nodejs_heap_size_used_bytes\`, \`nodejs_heap_size_total_bytes\`, \`nodejs_external_memory_bytes\` |
 `;
 
 /** A metric belongs to the first section that matches. Any other `etcd_NAME_…` family gets a section of its own. */
@@ -81,4 +91,12 @@ test("docs/metrics.md has every metric that a real member serves, with its type"
 test("a metric whose name cannot be evaluated is reported with its place", () => {
   const source = `import { name } from "./names.ts";\nmetrics.counter({ name, help: "Calls." });`;
   assert.throws(() => findMetricDeclarations("calls.ts", source), /calls\.ts:2: cannot evaluate `name`/);
+});
+
+test("a member serves the Node metrics that replace Go's in docs/metrics.md", async (t) => {
+  const server = await ServerProcess.start({ binary: join(repositoryRoot, "bin/etcd") });
+  t.after(() => server.stop());
+
+  const text = await (await fetch(`http://${server.endpoint}/metrics`)).text();
+  for (const name of head.match(/nodejs_\w+/g)!) assert.ok(text.includes(`# TYPE ${name} `), name);
 });
