@@ -43,7 +43,7 @@ async function fixture(parts: Pick<GatewayParts, "dialect"> = {}) {
     const text = typeof response.body === "string" ? response.body : new TextDecoder().decode(response.body);
     return { status: response.status, body: JSON.parse(text) };
   };
-  return { host, gateway, post, json, ended };
+  return { host, calls, gateway, post, json, ended };
 }
 
 test("keys are written and read as base64, and with encoding=utf8 as text", async () => {
@@ -204,4 +204,15 @@ test("the gateway of 3.4 has its paths, its words and its codes", async () => {
   });
   assert.equal((await post("/v3/watch", "x")).status, 500);
   assert.equal((await json("/v3/kv/put?encoding=utf8", { key: "a" })).status, 200);
+});
+
+test("the caller of a write reports that its client has left, so that the write is not repeated", async (t) => {
+  const { calls, post } = await fixture();
+  const call = t.mock.method(calls, "call");
+  const client = new AbortController();
+
+  await post("/v3/kv/put", '{"key":"YQ=="}', client.signal);
+  client.abort();
+
+  assert.equal(call.mock.calls[0]?.arguments[2]?.peer.gateway?.hasLeft?.(), true);
 });

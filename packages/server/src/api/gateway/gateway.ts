@@ -60,8 +60,8 @@ export function createGateway({ calls, log, observed, dialect = gatewayOf37 }: G
       // A client that half-closes still gets the result of a call that ends by itself.
       const { isBlocking, kind } = methodRulesOf(method.path);
       const signal = isBlocking || kind === "watch" ? request.signal : (request.connectionSignal ?? request.signal);
-      const { remoteAddress, tls, path, query } = request;
-      const caller = { ...gatewayCallerOf({ headers: input.headers, remoteAddress, tls }), signal, observed };
+      const { path, query } = request;
+      const caller = { ...gatewayCallerOf(request, input.headers), signal, observed };
 
       return answer(method, { calls, dialect, query, input, caller }).catch((error: unknown) => {
         const status = statusOf(error);
@@ -182,9 +182,10 @@ async function* lines(
 
 /** Returns the caller of a request. Its metadata is the token, and the headers that start with `Grpc-Metadata-`. */
 export function gatewayCallerOf(
-  request: Pick<HttpRequest, "headers" | "remoteAddress" | "tls"> & Partial<Pick<HttpRequest, "signal">>,
+  request: HttpRequest,
+  headers: HttpRequest["headers"] = request.headers,
 ): Pick<Caller, "metadata" | "peer"> {
-  const { headers, remoteAddress, tls } = request;
+  const { remoteAddress, tls } = request;
   const metadata = new Metadata();
   for (const [name, value] of Object.entries(headers)) {
     if (value === undefined || !/^[\x20-\x7e]*$/.test(value)) continue;
@@ -192,7 +193,7 @@ export function gatewayCallerOf(
     else if (/^grpc-metadata-[0-9a-z_.-]+$/.test(name)) metadata.addWire(name.slice("grpc-metadata-".length), value);
   }
   // As in etcd, a certificate is no login here: only the token counts.
-  const gateway = { commonName: tls?.clientCommonName ?? "", hasLeft: () => request.signal?.aborted === true };
+  const gateway = { commonName: tls?.clientCommonName ?? "", hasLeft: () => request.signal.aborted };
   return { metadata: metadata.seal(), peer: { address: remoteAddress, tls: undefined, gateway } };
 }
 
