@@ -94,7 +94,9 @@ export async function chartContainer(resources: Resources): Promise<ContainerSpe
     KUBERNETES_SERVICE_HOST: "127.0.0.1",
     KUBERNETES_SERVICE_PORT: String(await serveScale(resources, join(secrets, "ca.crt"))),
   };
-  const volumes = [`${data}:/var/lib/etcd`, `${secrets}:/etc/etcd/join`, `${secrets}:${env["SERVICE_ACCOUNT_DIR"]}`];
+  // In a chroot, buildah does not resolve the image's link /var/run.
+  const account = env["SERVICE_ACCOUNT_DIR"]!.replace("/var/run", "/run");
+  const volumes = [`${data}:/var/lib/etcd`, `${secrets}:/etc/etcd/join`, `${secrets}:${account}`];
   const localArgs = args.map((arg: string) => arg.replace("0.0.0.0:2380", "127.0.0.10:2380"));
   return { command, args: localArgs, env, volumes, user: `${runAsUser}:${runAsGroup}`, clientEnv: plainClient };
 }
