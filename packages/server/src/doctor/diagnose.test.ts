@@ -176,6 +176,9 @@ test("a recovery is advised only after a copy and a plan, and not beside a holde
   const witness = witnesspb.WitnessReport.create({ id: "7", holder: "2" });
   assert.deepEqual(kindsFor([member(1, { ...leaderless, witness }), unreachable(2)]), ["saveSnapshot", "planRecovery"]);
   assert.deepEqual(kindsFor([member(1, leaderless), member(2, leaderless), unreachable(3)]), ["saveSnapshot"]);
+
+  const besideEmptiedHolder = [member(1, { ...leaderless, witness }), member(2, leaderless)];
+  assert.deepEqual(kindsFor(besideEmptiedHolder), ["saveSnapshot", "planRecovery"]);
 });
 
 test("a waiting server is shown once with its command and its loss, also if it is the only endpoint", () => {

@@ -52,9 +52,12 @@ function quorumLoss(view: ClusterView, access: Access): Fault {
   const saving = saveSteps(view, access);
 
   if (2 * silent.length < voters.length) {
-    const message =
-      "No leader is confirmed, although most voters run. Check their peer connections, disks and logs. No recovery is needed.";
-    return { ...critical, message, steps: saving };
+    const message = "No leader is confirmed, although most voters run. Check their peer connections, disks and logs.";
+    if (!isWitnessHeld(view)) return { ...critical, message, steps: saving };
+
+    const remedy =
+      "If the holder of the witness's vote has lost its data, stop it, and restore its volume or recover from another member (docs/disaster-recovery.md).";
+    return { ...critical, message: `${message} ${remedy}`, steps: [...saving, ...recoverySteps(view, "the holder")] };
   }
 
   const mayServe = 2 * silent.length > voters.length || witnessOf(voters).state !== "none";
