@@ -13,6 +13,8 @@ export interface RecoveryPlan {
   /** The index and term of the last entry that is kept. */
   readonly index: number;
   readonly term: number;
+  /** No write up to this index is lost. A later leader may have replaced the entries after it. */
+  readonly commit: number;
   /** Whether later writes were acknowledged. `likely`: the witness or the backup shows that the cluster went on. */
   readonly loss: "none" | "possible" | "likely";
   /** The report for the operator, in sentences. */
@@ -35,14 +37,14 @@ export function stateOf({ memberId, clusterId, index, term }: Survivor): string 
 
 /** Returns the plan of a recovery from this survivor. */
 export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPlan {
-  const { index, term, membership, memberId } = survivor;
+  const { index, term, commit, membership, memberId } = survivor;
   const loss = lossOf(survivor, findings);
   const others = membership.members.filter(({ id }) => id !== memberId).map(({ id }) => nameOf(survivor, id));
 
   const lossTexts = {
     none: "none. This member was part of every commit quorum, unless its disk was reverted.",
-    possible: `any write that other members acknowledged after index ${index}.`,
-    likely: `the writes after index ${index}. The cluster went on without this data.`,
+    possible: `any write that other members acknowledged after index ${commit}, unless it is in this member's WAL.`,
+    likely: `the writes after index ${commit} that are not in this member's WAL. The cluster went on without this data.`,
   };
   const lines = [
     `Survivor: ${stateOf(survivor)}.`,
@@ -54,7 +56,7 @@ export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPl
   if (findings.witness !== undefined) lines.push(`Witness: ${describeWitness(survivor, findings.witness)}`);
   lines.push(`Backup: ${describeBackup(survivor, findings.backup)}`);
 
-  return { index, term, loss, lines, refusal: refusalOf(survivor, findings) };
+  return { index, term, commit, loss, lines, refusal: refusalOf(survivor, findings) };
 }
 
 function lossOf(survivor: Survivor, { witness, backup }: Findings): RecoveryPlan["loss"] {

@@ -178,3 +178,20 @@ test("a dry run reports whether the backup has more, and requests nothing", asyn
   const current = await site.recover(leader, { isDryRun: true });
   assert.match(current.lines.join("\n"), /Backup: has nothing more/);
 });
+
+test("a former leader reports the loss from its commit index on, because the others have replaced its last entries", async () => {
+  const { site, leader, follower } = await RecoverySite.start();
+  const commit = leader.member!.appliedIndex;
+  site.isolate(leader);
+  for (let count = 0; count < 5; count++) site.world.write(leader);
+  await site.pass(5_000);
+  await site.put(follower, "new");
+
+  const { plan, lines } = await site.recover(leader);
+  assert.ok(plan!.index > follower.member!.appliedIndex);
+  assert.match(lines.join("\n"), new RegExp(`Loses: .* after index ${commit},`));
+
+  await site.startAlone(leader);
+  site.isolate();
+  await site.waits(follower, "generation");
+});

@@ -53,7 +53,7 @@ export function judgeRemoval(own: OwnHistory, peerLineage: string | undefined): 
   const missed = theirs.filter(({ id }) => !ours.some((one) => one.id === id));
   const [first] = missed;
   assert(first !== undefined, "a later or rival lineage has a generation that this member lacks");
-  const recovery = `a quorum recovery began generation ${generationName([first])} at index ${first.index}`;
+  const recovery = `a quorum recovery began generation ${generationName([first])} at commit index ${first.commit}`;
   if (relation === "rival")
     return { action: "wait", reason: `${recovery}, and another began this member's, ${generationName(ours)}` };
 
