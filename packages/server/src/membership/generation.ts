@@ -8,7 +8,7 @@ import { type ConfChange, ConfChangeType } from "@etcd-ts/raft";
 import { formatId, parseId } from "./ids.ts";
 
 /**
- * What is known about the writes that a recovery leaves behind. `none`: the survivor was part of every commit quorum.
+ * The status of the writes that a recovery leaves behind. `none`: the survivor was part of every commit quorum.
  * `accepted`: the operator has agreed to lose them. `unknown`: neither.
  */
 export type GenerationLoss = "none" | "unknown" | "accepted";

@@ -21,7 +21,7 @@ export interface ForcedStartPorts extends RecoveryPorts {
 /** A recovery that a start is about to carry out. */
 export interface ForcedRecovery {
   readonly survivor: Survivor;
-  /** Undefined for `--force-new-cluster`. */
+  /** The request to carry out; undefined for `--force-new-cluster`. */
   readonly request: RecoveryRequest | undefined;
   /** Whether the process advertises other peer URLs than its member has, as a copy for a drill does. */
   readonly hasMoved: boolean;

@@ -28,7 +28,7 @@ export interface Survivor extends Identity, Directories {
   readonly term: number;
   /** The last index known to be committed. */
   readonly commit: number;
-  /** The membership at `index`. */
+  /** The membership after the last entry that is kept. */
   readonly membership: Membership;
   /** The last witness in the log, unless its removal is known to be committed. */
   readonly witness: Membership["witness"];

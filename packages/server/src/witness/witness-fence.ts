@@ -11,7 +11,7 @@ import { CloneGuard } from "./clone-guard.ts";
 import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
 import { WitnessRecord } from "./witness-record.ts";
 
-/** What a witness knows about the survivor of a recovery. */
+/** The evidence of a witness about the survivor of a recovery. */
 export interface WitnessEvidence {
   readonly payload: Uint8Array;
   readonly record: State;
