@@ -3,6 +3,7 @@
 import { checkersFail, detectsLoss, journalFaultNames, survivesFaults } from "../chaos/index.ts";
 import { type Check, defineSuite, kubeApiServer, PostgresProcess, type SuiteContext } from "../harness/index.ts";
 import { databaseChecks } from "./database-check.ts";
+import { checkFailover } from "./failover-check.ts";
 import type { ChecksOn } from "./journal-fixture.ts";
 import { checkKubernetes } from "./kubernetes-check.ts";
 import { recordingChecks } from "./recording-checks.ts";
@@ -61,6 +62,7 @@ function postgresChecks(fixture: SuiteContext["fixture"]): Check[] {
     ...inLane("database", { checks: databaseChecks, open: fixture(openTestDatabase) }),
     { name: "kube-apiserver loses no acknowledged write", needs: [kubeApiServer], run: checkKubernetes },
     { name: "a journal of 0.3.0 opens and accepts writes", run: checkReleasedJournal },
+    { name: "a database failover fails no write", run: checkFailover },
   ];
 }
 
