@@ -16,9 +16,9 @@ export interface ContainerSpec {
   readonly command?: readonly string[];
   readonly args: readonly string[];
   readonly env: Environment;
-  /** Each is `HOST_PATH:CONTAINER_PATH`. */
+  /** Each volume has the form `HOST_PATH:CONTAINER_PATH`. */
   readonly volumes: readonly string[];
-  /** Default: the image's user. */
+  /** Replaces the user of the image. */
   readonly user?: string | undefined;
   /** The variables with which `etcdctl` connects. */
   readonly clientEnv: Environment;

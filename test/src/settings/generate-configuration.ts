@@ -6,7 +6,7 @@ import { gatewaySettings, proxySettings, type Setting, serverSettings } from "./
 export interface Configuration {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
-  /** The content of `etcd.yml`. */
+  /** The content of the config file, `etcd.yml`. */
   readonly file?: string;
 }
 

@@ -21,12 +21,12 @@ import {
 } from "@etcd-ts/server/node";
 import { GrpcServer } from "@etcd-ts/wire";
 import { SocketTransport, TlsDialer } from "@etcd-ts/wire/node";
-import { withCallLog } from "../call-log.ts";
 import { register } from "../cluster-proxy.ts";
 import { createProxy } from "../create-proxy.ts";
 import { type ProxyFlags, parseProxyFlags, proxyUsage } from "../proxy-config.ts";
-import { declareProxyMetrics } from "../proxy-metrics.ts";
+import { withCallLog } from "./call-log.ts";
 import { proxyPages } from "./http-pages.ts";
+import { declareProxyMetrics } from "./proxy-metrics.ts";
 
 const stopGraceMs = 2_000;
 /** Stands for a limit of 0, which means none. */

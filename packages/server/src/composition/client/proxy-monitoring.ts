@@ -11,9 +11,9 @@ export interface ProxyMonitoring {
   readonly metrics: Metrics;
   /** Counts the calls of the proxy's gRPC server. */
   readonly observer: WireObserver;
-  /** Serves `/proxy/metrics`. */
+  /** Serves all these metrics at `/proxy/metrics`. */
   readonly metricsPage: HttpRoute;
-  /** Serves `/debug/pprof/`, without authentication. */
+  /** Serves profiles at `/debug/pprof/`, without authentication. */
   readonly profiles: HttpRoute;
 }
 

@@ -1,6 +1,6 @@
 /** The metrics of the proxy's cache and shared watches, with etcd's names and types. */
 import type { Metrics } from "@etcd-ts/server/node";
-import type { GrpcProxy } from "./create-proxy.ts";
+import type { GrpcProxy } from "../create-proxy.ts";
 
 /** Declares the `etcd_grpc_proxy_*` metrics, which are read at each scrape. */
 export function declareProxyMetrics(metrics: Metrics, { cache, counts }: GrpcProxy): void {
