@@ -209,6 +209,7 @@ export class OperationsWorld extends World implements Surroundings {
 
     return (
       this.leaders.length === 1 &&
+      this.leaders[0]!.member!.cluster.witness?.role !== "holding" &&
       machines.every((one) => isSettled(one) && machines.every((other) => sees(one, other)))
     );
   }

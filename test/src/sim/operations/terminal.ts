@@ -28,13 +28,13 @@ export class Terminal {
     return this.#world.machines.filter(({ host }) => this.#reaches(host));
   }
 
-  /** Runs `etcdctl doctor` with all endpoints of production. */
+  /** Runs `etcdctl doctor` with all endpoints of production, and a short timeout for those that are down. */
   async doctor(): Promise<Diagnosis> {
-    const { output } = await this.etcdctlAt(this.#world.machines, ["doctor", "-w", "json"]);
+    const { output } = await this.etcdctlAt(this.#world.machines, ["doctor", "-w", "json", "--command-timeout=1s"]);
     const diagnosis = JSON.parse(output) as Diagnosis;
 
     this.#world.note(`> ${diagnosis.status}: ${diagnosis.summary}`);
-    for (const { message } of diagnosis.findings) this.#world.note(`> ${message}`);
+    for (const { message, commands } of diagnosis.findings) this.#world.note(`> ${message}`, { commands });
     return diagnosis;
   }
 
