@@ -36,6 +36,7 @@ export class Machine {
   readonly #world: Surroundings;
   #isSupervised = false;
   #hasExited = false;
+  #startFlags: readonly string[] = [];
   #restartMs = restartMsMin;
 
   constructor(world: Surroundings, { name, host, flags }: MachineSpec) {
@@ -53,6 +54,11 @@ export class Machine {
   /** Whether a process has exited by itself on this volume, and none serves now. */
   get hasExited(): boolean {
     return this.#hasExited && this.process?.isListening !== true;
+  }
+
+  /** Whether the flags have changed since the last start. */
+  get hasOldFlags(): boolean {
+    return this.flags().join() !== this.#startFlags.join();
   }
 
   get peerUrl(): string {
@@ -101,12 +107,13 @@ export class Machine {
     if (this.process !== undefined || !this.#isSupervised) return;
     const { name, host, volume } = this;
     const world = this.#world;
+    this.#startFlags = this.flags();
     const argv = [
       `--name=${name}`,
       `--data-dir=${dataDir}`,
       `--initial-advertise-peer-urls=${this.peerUrl}`,
       `--advertise-client-urls=${this.clientUrl}`,
-      ...this.flags(),
+      ...this.#startFlags,
     ];
 
     const onExit = (error?: Error) => {

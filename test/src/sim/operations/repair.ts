@@ -2,8 +2,8 @@
  * The end of a run: without further faults, the operator must get back to a healthy cluster. Where `doctor` has no command and refers to a
  * procedure of the manual, the operator follows that, and the run counts it as an excuse.
  */
-import type { Diagnosis } from "@etcd-ts/server";
-import { formatId } from "@etcd-ts/server/testing";
+import type { Diagnosis, Member } from "@etcd-ts/server";
+import { formatId, setDefaultTimeline } from "@etcd-ts/server/testing";
 import { checkBackup, checkDoctor } from "./check-doctor.ts";
 import type { Machine } from "./machine.ts";
 import type { OperationsWorld } from "./operations-world.ts";
@@ -41,21 +41,18 @@ function textOf({ summary, findings }: Diagnosis): string {
 
 async function followManual(world: OperationsWorld, findings: string): Promise<void> {
   const { machines, excuses, leaders } = world;
-  if (leaders.length === 0) return;
-  const leader = world.pick(leaders);
-
-  if (findings.includes("stop the members of the wrong one")) {
-    excuses.count("manual choice between two sides");
-    const losers = machines.filter(({ member }) => member !== undefined && member.leaderId !== leader.member!.memberId);
-    for (const machine of losers) machine.stop();
-    for (const machine of losers) await replaceMember(world, { machine, leader });
-  } else if (findings.includes("could not rejoin")) {
+  for (const machine of machines.filter(({ hasOldFlags }) => hasOldFlags)) {
+    if (machine.member?.serving && !findings.includes("could not rejoin")) continue;
     excuses.count("manual restart with a current --join list");
-    for (const machine of machines) machine.crash();
-  } else if (
-    findings.includes("cannot use the witness") ||
-    (findings.includes("Add a third") && machines.length === 2)
-  ) {
+    machine.crash();
+  }
+
+  const leader = leaders.length > 0 ? world.pick(leaders) : undefined;
+  if (leader?.member === undefined) return;
+  if (findings.includes("stop the members of the wrong one")) return chooseSide(world, leader);
+  if (findings.includes("snapshot set-default")) await chooseTimeline(world, leader.member);
+
+  if (findings.includes("cannot use the witness") || (findings.includes("Add a third") && machines.length === 2)) {
     excuses.count("manual setup of a witness");
     await new Terminal(world).etcdctlAt([leader], ["witness", "set", witnessUrl]);
   }
@@ -64,6 +61,25 @@ async function followManual(world: OperationsWorld, findings: string): Promise<v
     excuses.count("manual replacement of a member without --join");
     await replaceMember(world, { machine, leader });
   }
+}
+
+/** Ends a split in favour of one leader. */
+async function chooseSide(world: OperationsWorld, leader: Machine): Promise<void> {
+  world.excuses.count("manual choice between two sides");
+  const losers = world.machines.filter(({ member }) => member && member.leaderId !== leader.member?.memberId);
+
+  for (const machine of losers) machine.stop();
+  for (const machine of losers) await replaceMember(world, { machine, leader });
+}
+
+/** Runs `etcdutl snapshot set-default` for the leader's timeline. */
+async function chooseTimeline({ storage, excuses }: OperationsWorld, leader: Member): Promise<void> {
+  const all = await storage.archive.timelines();
+  const own = all.find(({ timeline }) => timeline.path === leader.backupStatus()?.timeline);
+  if (own === undefined || own.checkpoints.length === 0) return;
+
+  excuses.count("manual choice of the backup's timeline");
+  await setDefaultTimeline(own, all);
 }
 
 /** Without `--join`, a member that cannot use its data keeps exiting, or waits. */
