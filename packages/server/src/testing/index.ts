@@ -53,7 +53,7 @@ export {
   silenceReason,
   witnessStoreContract,
 } from "../ports/index.ts";
-export { type RecoveryOptions, type RecoveryResult, requestRecovery } from "../recovery/index.ts";
+export { type RecoveryOptions, type RecoveryResult, RecoveryTrigger, requestRecovery } from "../recovery/index.ts";
 export { WalCorruptionError, WalFailedError } from "../wal/index.ts";
 export { baseOptions } from "./base-options.ts";
 export { DatagramReceiver } from "./datagram-receiver.ts";

@@ -2,13 +2,15 @@
  * The faults and mistakes of the operations model. A fault lasts until `heal`, so they accumulate. An incident does nothing where no
  * software could be safe, and says why.
  */
+import { formatId } from "@etcd-ts/server/testing";
 import type { Excuse } from "../excuses.ts";
-import { checkDoctor, checkOk } from "./check-doctor.ts";
+import { checkBackup, checkDoctor, checkOk } from "./check-doctor.ts";
 import { recoverQuorum } from "./etcdutl.ts";
 import { Machine } from "./machine.ts";
 import type { OperationsWorld } from "./operations-world.ts";
 import { followAdvice } from "./operator.ts";
 import { Terminal } from "./terminal.ts";
+import { dataDir } from "./volume.ts";
 
 type Incident = (world: OperationsWorld, machine: Machine) => Promise<void> | void;
 
@@ -25,6 +27,7 @@ const lostLog: Excuse = {
 export const incidents = {
   crash: (world, machine) => machine.crash({ isPowerCut: world.oneIn(2) }),
   outage: (world, machine) => machine.stop({ isPowerCut: world.oneIn(2) }),
+  shutDown: (world, machine) => world.finish(machine.shutDown()),
   blackout,
   partition,
   heal,
@@ -44,6 +47,10 @@ export const incidents = {
   misjudgePartition,
   loseOthers,
   forgetRequest,
+  forgetRequestFile,
+  interruptRecovery,
+  removeLiveMember,
+  unmountBackup,
 } satisfies Record<string, Incident>;
 
 /** The name of a fault or mistake. */
@@ -219,6 +226,50 @@ async function forgetRequest(world: OperationsWorld, machine: Machine): Promise<
 
   if (world.oneIn(2)) blackout(world);
   machine.start();
+}
+
+/** The chart's request file is left on a pod where it has no effect. Later, that pod is the first to start after an outage. */
+async function forgetRequestFile(world: OperationsWorld, machine: Machine): Promise<void> {
+  if (!(await becomesWhole(world))) return;
+  machine.volume.disk.place(`${dataDir}/recover-quorum`, new Uint8Array(0));
+  await world.pass(startMs);
+
+  machine.stop();
+  await world.commits(world.machines, 5_000);
+  for (const other of world.machines) other.stop();
+
+  machine.start();
+  await world.pass(6_000);
+  heal(world);
+}
+
+/** The survivor loses power at some step of its forced start. */
+async function interruptRecovery(world: OperationsWorld, survivor: Machine): Promise<void> {
+  for (const machine of world.machines) machine.stop();
+  await recoverQuorum(world, { machine: survivor });
+
+  const { disk } = survivor.volume;
+  disk.cutPowerAt(disk.operationCount + 1 + world.random.below(50));
+  survivor.start();
+  await world.until(() => disk.isOff, 5_000);
+  survivor.crash({ isPowerCut: true });
+}
+
+async function removeLiveMember(world: OperationsWorld, { member }: Machine): Promise<void> {
+  if (member !== undefined)
+    await new Terminal(world).etcdctlAt(world.machines, ["member", "remove", formatId(member.memberId)]);
+}
+
+/** The machines boot before their file server. */
+async function unmountBackup(world: OperationsWorld): Promise<void> {
+  if (!world.features.hasBackup || !(await becomesWhole(world))) return;
+  // Before the first upload, a mount point cannot be told from a new archive.
+  await world.pass(startMs);
+
+  for (const { host } of world.machines) world.storage.unmounted.set(host, new Map());
+  blackout(world);
+  await world.pass(8_000);
+  if ((await checkDoctor(world)).status === "ok") await checkBackup(world);
 }
 
 /** Heals all faults, and returns whether the cluster is then complete and commits on every machine. */

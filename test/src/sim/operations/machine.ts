@@ -1,7 +1,7 @@
 /** A machine of the operations model: an address, a volume, flags, and a supervisor that restarts `etcd` whenever it exits. */
 import type { Logger, Member } from "@etcd-ts/server";
 import type { LogFields } from "@etcd-ts/server/testing";
-import { bugReportingLogger, describeError } from "../bugs.ts";
+import { bugReportingLogger, describeError, isBug } from "../bugs.ts";
 import type { Excuse, Excuses } from "../excuses.ts";
 import { type Infrastructure, ServerProcess } from "./server-process.ts";
 import { dataDir, Volume } from "./volume.ts";
@@ -21,6 +21,7 @@ export interface MachineSpec {
   flags(): readonly string[];
 }
 
+const shutdownMsMax = 10_000;
 const restartMsMin = 500;
 const restartMsMax = 8_000;
 
@@ -89,6 +90,21 @@ export class Machine {
     this.#restartMs = Math.min(restartMsMax, 2 * this.#restartMs);
   }
 
+  /** Shuts the member down gracefully, and keeps it down until `start`. Kills it if that takes too long. */
+  async shutDown(): Promise<void> {
+    const { member, process } = this;
+    const stopping = async () => {
+      await member?.handOver();
+      if (process?.clock.isOver === false) await member?.stop();
+    };
+
+    await Promise.race([
+      stopping(),
+      new Promise<void>((resolve) => this.#world.clock.setTimer(shutdownMsMax, resolve)),
+    ]);
+    this.stop();
+  }
+
   /** Restarts the service on another volume, by default an empty one. */
   replaceVolume(volume = new Volume(this.#world.random)): void {
     this.stop();
@@ -117,6 +133,8 @@ export class Machine {
     ];
 
     const onExit = (error?: Error) => {
+      if (volume.disk.isOff && !isBug(error)) return this.crash({ isPowerCut: true });
+
       world.note(`${name}@${host} exits`, { error: error?.message });
       if (error !== undefined && !world.excuses.accept(error, this.expectedExits))
         world.complain(`${name} failed: ${describeError(error)}`);

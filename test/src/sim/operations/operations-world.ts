@@ -197,7 +197,7 @@ export class OperationsWorld extends World implements Surroundings {
     return count > 0;
   }
 
-  /** Returns whether production's machines are exactly the voters of one cluster, all connected and with working disks. */
+  /** Returns whether production's machines are exactly the voters of one cluster: connected, with working disks, and not degraded. */
   isWhole(): boolean {
     const { machines, network } = this;
     const sees = ({ member, host }: Machine, other: Machine) => {
@@ -207,10 +207,10 @@ export class OperationsWorld extends World implements Surroundings {
     const isSettled = ({ member, process, volume }: Machine) =>
       process?.isListening && member?.serving && member.membership.members.length === machines.length && !volume.isHung;
 
-    return (
-      this.leaders.length === 1 &&
-      this.leaders[0]!.member!.cluster.witness?.role !== "holding" &&
-      machines.every((one) => isSettled(one) && machines.every((other) => sees(one, other)))
-    );
+    const [leader, rival] = this.leaders;
+    const role = leader?.member?.cluster.witness?.role;
+    if (leader === undefined || rival !== undefined || role === "holding" || role === "recovering") return false;
+
+    return machines.every((one) => isSettled(one) && machines.every((other) => sees(one, other)));
   }
 }

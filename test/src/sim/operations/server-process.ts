@@ -12,6 +12,7 @@ import {
   PeerTransport,
   parseConfig,
   RecordedMetrics,
+  RecoveryTrigger,
   type SeededRandom,
   type ServerConfig,
   type WaitingReport,
@@ -107,12 +108,17 @@ export class ServerProcess {
     this.#joining = joining;
     network.listeners.set(host, { endpoint: this.#endpoint(joining), log });
 
+    // The fake disk has no modification times, so a request file never looks old.
+    const trigger = new RecoveryTrigger({ ...ports, modifiedMs: async () => 0 }, config);
+    await trigger.consume();
+
     const onRemoved = () =>
       joining.wantsRestart ? this.clock.endOfTurn(() => this.#launch.onRestart()) : this.#exit();
     const member = await joining.start({ onFatal: (error) => this.#exit(error), onRemoved });
     if (this.clock.isOver) return;
     this.member = member;
     joining.run(member);
+    void trigger.watch(member);
     member.doctor.addFacts(() => localFacts(config, { member, auditFailure: undefined, accessWarnings: () => [] }));
     mutation?.member?.(member);
 

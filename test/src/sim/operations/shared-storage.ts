@@ -21,6 +21,8 @@ export class SharedStorage {
   readonly archive = new MemoryArchive();
   /** The hosts whose requests fail. */
   readonly cutOff = new Set<string>();
+  /** The hosts that see a local folder, with these objects, where the archive should be mounted. */
+  readonly unmounted = new Map<string, Map<string, Uint8Array>>();
   /** The duration of a request to the witness. */
   witnessLatencyMs = usualLatencyMs;
   readonly #network: LinkNetwork;
@@ -44,6 +46,7 @@ export class SharedStorage {
   /** Ends all outages and delays. */
   heal(): void {
     this.cutOff.clear();
+    this.unmounted.clear();
     this.witnessLatencyMs = usualLatencyMs;
   }
 
@@ -60,9 +63,13 @@ export class SharedStorage {
 
   /** Returns a client of the archive. */
   openArchive(client: Client): MemoryObjectStore {
-    const store = this.archive.connect();
+    const store = Object.assign(this.archive.connect(), {
+      url: backupUrl,
+      pinFolder: (name: string) => `/shared/backup/${name}`,
+    });
     store.intercept = async (_operation, act) => {
       await this.#travel(client, usualLatencyMs);
+      Object.assign(store, { objects: this.unmounted.get(client.host) ?? this.archive.objects });
       return act();
     };
     return store;
