@@ -7,16 +7,20 @@
  */
 import { decodeWitnessRecord, isFenced, type Message, MessageType, type WitnessRecord } from "@etcd-ts/raft";
 import { AssertionError } from "../lib/assert.ts";
-import { within } from "../lib/wait.ts";
+import { waitMs, within } from "../lib/wait.ts";
 import type { Member, WitnessLink } from "../member/index.ts";
 import { formatId } from "../membership/index.ts";
 import type { WitnessMonitor } from "./witness-monitor.ts";
+import { connectedVoters } from "./witness-peers.ts";
+import type { RecordStep } from "./witness-record.ts";
 
 const retryMs = 2_000;
 /** A majority must be able to elect a leader without the witness, so a restarted member waits only this long for it. */
 const readMsMax = 5_000;
 /** The time for which a read of the record vouches for a voter with a short log. */
 const clearanceMs = 5_000;
+/** The election timeouts within which a running voter has campaigned. */
+const deferenceTimeouts = 3;
 
 /** `unread`: the first read is in progress. `unknown`: the witness has not responded. `outdated`: it holds the witness with old data. */
 type Standing = "unread" | "unknown" | "current" | "outdated";
@@ -31,18 +35,37 @@ export class HolderGuard {
   readonly #suspects = new Set<bigint>();
   #cleared = { ids: new Set<bigint>(), untilMs: 0 };
   #problem = "";
+  /** Until then, a member that has had no leader since its start leaves the election to a connected majority. */
+  #defersUntilMs: number;
   #dueMs = Number.NEGATIVE_INFINITY;
 
   constructor(member: Member, { link, monitor }: { link: WitnessLink; monitor: () => WitnessMonitor | undefined }) {
     this.#member = member;
     this.#link = link;
     this.#monitor = monitor;
+    this.#defersUntilMs = member.ports.clock.nowMs() + deferenceTimeouts * member.options.electionMs;
     link.admits = (message) => this.#admits(message);
   }
 
   /** Why this member keeps the cluster from electing a leader; empty if it does not. */
   get problem(): string {
     return this.#member.leaderId === 0n ? this.#problem : "";
+  }
+
+  /** Resolves with the step to apply for one of this member's own requests. It keeps an outdated holder from electing itself. */
+  async screen(step: RecordStep): Promise<RecordStep> {
+    const member = this.#member;
+    const { clock } = member.ports;
+
+    // The witness cannot compare logs. A running voter can, and so notices a disk that was reverted since the last check.
+    const isMajorityConnected = () => 2 * (connectedVoters(member).length + 1) > member.membership.voters.length;
+    while (clock.nowMs() < this.#defersUntilMs && member.leaderId === 0n && isMajorityConnected())
+      await waitMs(clock, member.options.heartbeatMs);
+
+    return (payload) => {
+      if (this.#standing === "outdated") throw new Error("this data directory is older than its member's hold");
+      return step(payload);
+    };
   }
 
   /** Returns whether Raft may receive a message. A candidate repeats an election whose messages were dropped. */
@@ -65,6 +88,7 @@ export class HolderGuard {
     const monitor = this.#monitor();
     if (leaderId !== 0n) {
       this.#problem = "";
+      this.#defersUntilMs = Number.NEGATIVE_INFINITY;
       if (this.#standing === "unread" || monitor === undefined) this.#standing = "unknown";
     }
     if (monitor === undefined) return;

@@ -62,6 +62,8 @@ export class WitnessMonitor {
   #checkedMs = Number.NEGATIVE_INFINITY;
   #checking: Promise<void> | undefined;
   #dueMs = Number.NEGATIVE_INFINITY;
+  #lastHold = "";
+  #isHoldUnchecked = false;
   #isClosed = false;
 
   constructor(
@@ -88,7 +90,7 @@ export class WitnessMonitor {
   tick(): void {
     const nowMs = this.#member.ports.clock.nowMs();
     const isRetryDue = nowMs >= this.#checkedMs + retryIntervalMs && this.isUnconfirmed;
-    if (nowMs >= this.#dueMs || isRetryDue) void this.check();
+    if (nowMs >= this.#dueMs || isRetryDue || this.#isHoldUnchecked) void this.check();
   }
 
   /** Checks the witness, or joins the check in progress. Never rejects. */
@@ -119,6 +121,7 @@ export class WitnessMonitor {
       const payload = await client.update(checkedStep(step, this.#member.memberId));
       this.hasUpdateFailed = false;
       this.record = decodeWitnessRecord(payload);
+      this.#checkAfterHold();
       return payload;
     } catch (error) {
       if (error instanceof AssertionError) this.#member.fail(error);
@@ -142,7 +145,18 @@ export class WitnessMonitor {
     );
   }
 
+  /** Makes the next tick replace the token after each new hold, so that every earlier image of the data directory is known as outdated. */
+  #checkAfterHold(): void {
+    const { record } = this;
+    if (record?.isHeld !== true || record.writer !== this.#member.memberId) return;
+
+    const hold = `${record.epoch} ${record.term} ${record.sequence}`;
+    this.#isHoldUnchecked ||= hold !== this.#lastHold;
+    this.#lastHold = hold;
+  }
+
   async #findProblem(): Promise<string> {
+    this.#isHoldUnchecked = false;
     const { clock } = this.#member.ports;
     const { client, comparison } = await this.#connect();
     const before = { role: this.#link.role, term: this.#member.term };

@@ -56,9 +56,10 @@ export class Witness implements Service {
       );
     this.#link?.connect(
       async ({ id }, step) => {
+        const screened = (await this.#holderGuard?.screen(step)) ?? step;
         const monitor = this.#follow();
         if (monitor?.setting.id !== id) throw new Error("the witness is no longer in use");
-        return await monitor.update(step);
+        return await monitor.update(screened);
       },
       { timeoutMsMin: updateTimeoutMs },
     );

@@ -143,3 +143,31 @@ test("a pair that restarts elects a leader although the witness hangs", async ()
   await site.startAll();
   assert.ok(site.has(follower, "new"));
 });
+
+for (const role of ["leader", "follower"] as const) {
+  test(`a ${role} that is reverted to just before it took the witness elects nobody`, async () => {
+    const { site, ...roles } = await RecoverySite.start(pair);
+    const holder = roles[role];
+    const other = role === "leader" ? roles.follower : roles.leader;
+    const image = holder.volume.copy();
+    other.stop();
+    await site.put(holder, "new");
+
+    // A follower's election shows in the record's term. A leader must first have replaced its token.
+    if (role === "leader") await site.pass(500);
+    holder.replaceVolume(image);
+    other.start();
+    await site.waits(holder, "reverted-holder");
+    assert.equal(site.world.leaders.length, 0);
+  });
+}
+
+test("a reverted leader that restarts at once does not outvote its running follower with the witness", async () => {
+  const { site, leader, follower } = await RecoverySite.start(pair);
+  const image = leader.volume.copy();
+  await site.put(leader, "new");
+
+  leader.replaceVolume(image);
+  await site.pass(5_000);
+  assert.ok(follower.member?.isLeader && site.has(leader, "new"));
+});
