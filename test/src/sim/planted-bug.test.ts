@@ -13,6 +13,7 @@ import { createPlan, type PlanOptions } from "./create-plan.ts";
 import { plainPut } from "./forced-start.ts";
 import { simulateJoining } from "./joining/simulate-joining.ts";
 import { runJournalOperator } from "./journal-operator.ts";
+import { simulateOperations } from "./operations/simulate-operations.ts";
 import { type Phase, plantBug, plantedMessage } from "./planted-bug.ts";
 import type { ProcessMutation } from "./process-mutation.ts";
 import { simulateQuotas } from "./quota-simulation.ts";
@@ -155,6 +156,16 @@ const worlds: readonly TestedWorld[] = [
     pins: { removal: 3 },
     complaintsOf: async ({ seed, mutation }) =>
       (await simulateJoining(seed, (world) => Object.assign(world, { mutation }))).complaints,
+  },
+  {
+    name: "the operations model",
+    phases: [...basics, ...joining, ...snapshots, "request", "removal", "shutdown"],
+    pins: { removal: 2 },
+    complaintsOf: async ({ seed, phase, mutation }) => {
+      const features = { size: 3, joins: phase !== "removal" };
+      const script = ["shutDown", "heal", "consultDoctor", "removeLiveMember"] as const;
+      return (await simulateOperations(seed, { features, script, mutation })).complaints;
+    },
   },
 ];
 

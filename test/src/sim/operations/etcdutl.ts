@@ -48,7 +48,9 @@ export async function rejoin(world: OperationsWorld, { name, volume, process }: 
   if (!process?.waiting?.command.startsWith("etcdutl rejoin") || volume.isHung) return;
 
   world.note(`$ etcdutl rejoin on ${name}`);
-  const { loses } = await requestRejoin(volume.disk, { dataDir, keepsData: false });
+  const { code, loses } = await requestRejoin(volume.disk, { dataDir, keepsData: false });
   world.count("rejoins");
-  if (loses !== "") world.ledger.release(volume);
+
+  // The members that committed a removal have the writes of the removed one, and `member remove` has announced the loss of its copy.
+  if (loses !== "" || code === "removed") world.ledger.release(volume);
 }

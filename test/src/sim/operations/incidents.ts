@@ -100,7 +100,7 @@ async function returnWithoutWrites(
   world: OperationsWorld,
   { machine, isEmpty }: { machine: Machine; isEmpty: boolean },
 ): Promise<void> {
-  if (!(await becomesWhole(world))) return;
+  if (!(await becomesRedundant(world))) return;
   const image = isEmpty ? undefined : machine.volume.copy();
   const others = world.machines.filter((other) => other !== machine);
 
@@ -155,7 +155,7 @@ async function startClones(
   world: OperationsWorld,
   { originals, peers }: Record<"originals" | "peers", readonly Machine[]>,
 ): Promise<void> {
-  if (!world.features.joins || world.strangers.length > 0 || !(await becomesWhole(world))) return;
+  if (!world.features.joins || world.strangers.length > 0 || !(await becomesRedundant(world))) return;
 
   for (const { name, volume } of originals) {
     const clone = new Machine(world, { name, host: world.newHost(), flags: () => world.flagsFor(peers) });
@@ -182,7 +182,7 @@ function slowWitness(world: OperationsWorld): void {
 
 /** Two folders are two witnesses, which no protocol survives. So the only defense is that `doctor` reports it before the next fault. */
 async function copyWitness(world: OperationsWorld, machine: Machine): Promise<void> {
-  if (!world.features.hasWitness || !(await becomesWhole(world))) return;
+  if (!world.features.hasWitness || !(await becomesRedundant(world))) return;
   await world.pass(startMs);
   world.storage.mountCopy(machine.host);
 
@@ -205,7 +205,7 @@ async function misjudgePartition(world: OperationsWorld, site: Machine): Promise
   partition(world, site);
   await world.pass(4_000);
   await consultDoctor(world, site);
-  await world.pass(startMs);
+  await world.until(() => world.leaders.length > 1, 10_000);
   await checkDoctor(world);
 }
 
@@ -230,7 +230,7 @@ async function forgetRequest(world: OperationsWorld, machine: Machine): Promise<
 
 /** The chart's request file is left on a pod where it has no effect. Later, that pod is the first to start after an outage. */
 async function forgetRequestFile(world: OperationsWorld, machine: Machine): Promise<void> {
-  if (!(await becomesWhole(world))) return;
+  if (!(await becomesRedundant(world))) return;
   machine.volume.disk.place(`${dataDir}/recover-quorum`, new Uint8Array(0));
   await world.pass(startMs);
 
@@ -262,7 +262,7 @@ async function removeLiveMember(world: OperationsWorld, { member }: Machine): Pr
 
 /** The machines boot before their file server. */
 async function unmountBackup(world: OperationsWorld): Promise<void> {
-  if (!world.features.hasBackup || !(await becomesWhole(world))) return;
+  if (!world.features.hasBackup || !(await becomesRedundant(world))) return;
   // Before the first upload, a mount point cannot be told from a new archive.
   await world.pass(startMs);
 
@@ -272,11 +272,11 @@ async function unmountBackup(world: OperationsWorld): Promise<void> {
   if ((await checkDoctor(world)).status === "ok") await checkBackup(world);
 }
 
-/** Heals all faults, and returns whether the cluster is then complete and commits on every machine. */
-async function becomesWhole(world: OperationsWorld): Promise<boolean> {
+/** Heals all faults, and returns whether the cluster is then redundant and commits on every machine. */
+async function becomesRedundant(world: OperationsWorld): Promise<boolean> {
   heal(world);
-  if (!(await world.until(() => world.isWhole(), 8_000))) return false;
+  if (!(await world.until(() => world.isRedundant(), 8_000))) return false;
 
   for (const machine of world.machines) if (!(await world.commits([machine], 3_000))) return false;
-  return world.isWhole();
+  return world.isRedundant();
 }

@@ -197,7 +197,7 @@ export class OperationsWorld extends World implements Surroundings {
     return count > 0;
   }
 
-  /** Returns whether production's machines are exactly the voters of one cluster: connected, with working disks, and not degraded. */
+  /** Returns whether production's machines are exactly the voters of one cluster, all connected and with working disks. */
   isWhole(): boolean {
     const { machines, network } = this;
     const sees = ({ member, host }: Machine, other: Machine) => {
@@ -207,10 +207,15 @@ export class OperationsWorld extends World implements Surroundings {
     const isSettled = ({ member, process, volume }: Machine) =>
       process?.isListening && member?.serving && member.membership.members.length === machines.length && !volume.isHung;
 
-    const [leader, rival] = this.leaders;
-    const role = leader?.member?.cluster.witness?.role;
-    if (leader === undefined || rival !== undefined || role === "holding" || role === "recovering") return false;
+    return (
+      this.leaders.length === 1 &&
+      machines.every((one) => isSettled(one) && machines.every((other) => sees(one, other)))
+    );
+  }
 
-    return machines.every((one) => isSettled(one) && machines.every((other) => sees(one, other)));
+  /** Returns whether the cluster is whole, and its leader has released the witness if that has a vote. */
+  isRedundant(): boolean {
+    const role = this.leaders[0]?.member?.cluster.witness?.role;
+    return this.isWhole() && (role === "none" || role === "released");
   }
 }

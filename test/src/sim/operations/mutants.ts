@@ -1,0 +1,91 @@
+/** Defects that the operations model must find. Each takes away a safeguard that release 1.1.0 lacked. */
+import type { Member, MemberPorts } from "@etcd-ts/server";
+import type { ProcessMutation } from "../process-mutation.ts";
+
+type Examination = Awaited<ReturnType<Member["doctor"]["examine"]>>;
+
+/** Returns members that neither send nor check generations, incarnations and cluster names. */
+export function withoutIdentities(): ProcessMutation {
+  const strip = (body: Uint8Array) =>
+    new TextEncoder().encode(new TextDecoder().decode(body).replace(/"(generation|clusterName)":/g, '"ignored":'));
+
+  return {
+    ports: (common) => {
+      const ports = common as typeof common & MemberPorts;
+      const changed: Pick<MemberPorts, "openNetwork" | "peerClient"> = {
+        openNetwork: (self) => ports.openNetwork({ ...self, guards: [] }),
+        peerClient: {
+          ask: async (url, request) => {
+            const response = await ports.peerClient.ask(url, { ...request, body: strip(request.body) });
+            return { ...response, body: strip(response.body) };
+          },
+        },
+      };
+      return { ...ports, ...changed };
+    },
+  };
+}
+
+/** Returns members that count the vote of a holder of the witness, whatever data it has returned with. */
+export function trustingHolders(): ProcessMutation {
+  return {
+    member: ({ cluster }) => {
+      cluster.witness!.admits = () => true;
+    },
+  };
+}
+
+/** Returns members that leave the chart's request file in place while they have a quorum. */
+export function keepingRequestFiles(): ProcessMutation {
+  return {
+    member: ({ ports: { disk } }) => {
+      const remove = disk.remove.bind(disk);
+      disk.remove = async (path) => (path.endsWith("/recover-quorum") ? undefined : remove(path));
+    },
+  };
+}
+
+/** Returns a `doctor` that takes a linearizable read as proof that writes commit. */
+export function judgingByReads(): ProcessMutation {
+  return changingExaminations((examination) => {
+    for (const link of examination.members.flatMap(({ report }) => report?.links ?? [])) link.missingEntries = 0;
+    return { ...examination, commit: { error: "" } };
+  });
+}
+
+/** Returns a `doctor` that reports what a single member sees, whichever endpoints it is given. */
+export function askingOneMember(): ProcessMutation {
+  let first: Examination | undefined;
+  return changingExaminations((examination) => {
+    if (first?.startedMs !== examination.startedMs) first = examination;
+    return first;
+  });
+}
+
+/** Returns a `doctor` that does not try the witness out. */
+export function trustingTheWitness(): ProcessMutation {
+  return {
+    member: ({ witness }) => {
+      witness.checkedReport = async () => ({ ...witness.report(), problem: "", isUnconfirmed: false });
+    },
+  };
+}
+
+/** Returns members that create their archive anew where a share is not mounted. */
+export function withoutMountGuard(): ProcessMutation {
+  return {
+    ports: (ports) => {
+      Object.assign((ports as Partial<MemberPorts>).backup!.store, { pinFolder: undefined });
+      return ports;
+    },
+  };
+}
+
+function changingExaminations(change: (examination: Examination) => Examination): ProcessMutation {
+  return {
+    member: ({ doctor }) => {
+      const examine = doctor.examine.bind(doctor);
+      doctor.examine = async () => change(await examine());
+    },
+  };
+}
