@@ -1,6 +1,6 @@
 /** Systems from PyPI that coordinate through etcd. Each function gets the system's virtual environment, and throws if it misbehaves. */
 import assert from "node:assert/strict";
-import { chmodSync, cpSync, existsSync, readdirSync } from "node:fs";
+import { chmodSync, cpSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { checkPatroni } from "../clients/index.ts";
 import { bin, eventually, freePorts } from "../harness/index.ts";
@@ -60,8 +60,9 @@ export async function checkVineyard(stage: Stage, installed: string): Promise<vo
   const sockets: string[] = [];
   for (const port of await freePorts(2)) {
     const socket = join(stage.folder, `${port}.sock`);
-    stage.start(daemon, [...flags, `--socket=${socket}`, `--rpc_socket_port=${port}`]);
-    await until("the daemon listens", () => existsSync(socket));
+    const { output } = stage.start(daemon, [...flags, `--socket=${socket}`, `--rpc_socket_port=${port}`]);
+    // The socket exists before the daemon has registered, and two that register at once can crash.
+    await until("the daemon listens", () => output().includes("for RPC"));
     sockets.push(socket);
   }
 

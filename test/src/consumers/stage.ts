@@ -26,6 +26,8 @@ export interface Started {
   readonly exited: Promise<number | null>;
   /** Returns the end of the standard output so far. */
   stdout(): string;
+  /** Returns the end of both output streams so far. */
+  readonly output: () => string;
 }
 
 /** Owns everything that one consumer's run creates, until `close`. */
@@ -96,6 +98,7 @@ export class Stage {
       child: running.child,
       exited: running.exited.then(({ code }) => code),
       stdout: () => running.stdout,
+      output: () => running.output,
     };
     this.#started.push(started);
     return started;
