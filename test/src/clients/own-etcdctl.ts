@@ -44,6 +44,7 @@ const masks: readonly (readonly [RegExp, string])[] = [
   [/^\{"level".*\n/gm, ""],
   [/^.*\bWARN(ING)?\b.*\n/gm, ""],
   [/\b\d+(\.\d)? [kM]B\b/g, "<size>"],
+  [/^etcd-ts version: .*\n/gm, ""],
 ];
 
 /** Everything that one command line showed. */
