@@ -80,7 +80,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "the applied index is saved before the data (13766)",
     hosts: 1,
-    seed: 27,
+    seed: 12,
     complaint: /acknowledged, but its changes are not there/,
     ports: (ports, store) => withBackend(ports, (backend) => ({ commit: () => commitIndexFirst(backend, store) })),
   },
@@ -196,7 +196,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "votes are forgotten",
     hosts: 3,
-    seed: 3,
+    seed: 31,
     complaint: /members differ in event/,
     ports: (ports) => withNetwork(ports, votingForAll),
   },
@@ -270,7 +270,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "a proposal is appended in a later term than it was forwarded for",
     hosts: 3,
-    seed: 1,
+    seed: 5,
     complaint: /a proposal was applied twice/,
     ports: (ports) => withNetwork(ports, ignoringForwardTerms()),
   },
