@@ -20,7 +20,7 @@ export interface Acknowledgement {
   readonly history: History;
   /** The name of that member. */
   readonly name: string;
-  /** Identifies that member's volume. */
+  /** An object that identifies that member's volume. */
   readonly volume: object;
 }
 
