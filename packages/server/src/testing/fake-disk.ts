@@ -38,7 +38,8 @@ export interface FakeDiskOptions {
 }
 
 const traceLinesMax = 1_000_000;
-const stopped: Promise<never> = new Promise(() => {});
+/** Returns a promise that never settles. A shared one would keep every waiting process in memory. */
+const stopped = () => new Promise<never>(() => {});
 
 /** The disk of one simulated machine. */
 export class FakeDisk implements Disk {
@@ -127,12 +128,12 @@ export class FakeDisk implements Disk {
   }
 
   async readdir(path: string): Promise<string[]> {
-    if (this.#isOff) return stopped;
+    if (this.#isOff) return stopped();
     return this.#directory(path, "readdir").names();
   }
 
   async stat(path: string): Promise<DiskStat | undefined> {
-    if (this.#isOff) return stopped;
+    if (this.#isOff) return stopped();
     const node = this.#find(path);
     return node === undefined ? undefined : { kind: node.kind, sizeBytes: node.sizeBytes };
   }
@@ -188,7 +189,7 @@ export class FakeDisk implements Disk {
 
   /** Runs a background operation: counted, traced, failed or delayed as the options say. For `FakeOpenFile`. */
   run<T>(operation: DiskOperation, act: (fault: DiskFault | undefined) => T): Promise<T> {
-    if (this.#isOff) return stopped;
+    if (this.#isOff) return stopped();
     return new Promise((resolve, reject) => {
       this.start(operation, (fault) => {
         try {
