@@ -149,6 +149,7 @@ export class BackupMachine {
       await this.#reloadKeys();
       await this.#checkMount();
       if (this.#state.name !== "choosing" && !this.#state.target.isCurrent()) this.#choose(undefined);
+      if (this.#state.name === "choosing" && this.#state.branch === undefined) this.#leaveEarlierGeneration();
       if (this.#state.name === "choosing") await this.#findTimeline(this.#state, isLast);
       if (this.#state.name !== "choosing") await this.#watch(this.#state, isLast);
       if (this.#state.name === "standby") await this.#standBy(this.#state, isLast);
@@ -220,7 +221,11 @@ export class BackupMachine {
       const found = readTimelineRecord(state.v2);
       if (!isUsable(found)) {
         const record = branch !== undefined && branch.from === found.timeline ? branch.to : this.#leave(undefined);
-        await proposeRecord(member, recordTimeline({ ...record, isEncrypted: this.#keys.ids.length > 0 }));
+        const generationIndex = state.membership.generations.at(-1)?.index;
+        await proposeRecord(
+          member,
+          recordTimeline({ ...record, generationIndex, isEncrypted: this.#keys.ids.length > 0 }),
+        );
         ports.log.info("started a new backup timeline", {
           timeline: record.timeline,
           parent: record.parent?.timeline,
@@ -245,6 +250,18 @@ export class BackupMachine {
     const to = { timeline, parent, reason: from === undefined ? origin : (why ?? origin) };
     this.#choose({ from, to });
     return to;
+  }
+
+  /** A forced start may have ended before it recorded its new timeline. The members that it removed may still write to the old one. */
+  #leaveEarlierGeneration(): void {
+    const { membership, store, v2 } = this.#context.member.state;
+    const generation = membership.generations.at(-1);
+    const { timeline, generationIndex = 0 } = readTimelineRecord(v2);
+    if (timeline === undefined || generation === undefined || generationIndex >= generation.index) return;
+
+    // The revision at the branch point is not stored. An entry adds at most one, so this one is certainly shared.
+    const revision = Math.max(1, store.currentRevision - (store.appliedIndex - generation.commit));
+    this.#leave("forced", { index: generation.commit, revision });
   }
 
   #leaveBecause(

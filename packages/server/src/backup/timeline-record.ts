@@ -16,6 +16,8 @@ export interface TimelineRecord {
   readonly parent?: TimelineParent | undefined;
   /** Undefined if a release before 1.0 chose the timeline. */
   readonly reason?: TimelineReason | undefined;
+  /** The index at which the last quorum recovery before this timeline branched. Undefined if there was none, and up to release 1.1. */
+  readonly generationIndex?: number | undefined;
   /** Set once a member with a key has chosen or written the timeline. Members without a key then upload nothing. */
   readonly isEncrypted?: boolean | undefined;
 }

@@ -195,3 +195,29 @@ test("a former leader reports the loss from its commit index on, because the oth
   site.isolate();
   await site.waits(follower, "generation");
 });
+
+for (const archive of ["reachable", "unreachable"]) {
+  test(`a recovery begins exactly one backup timeline, if the archive is ${archive} until the next restart`, async () => {
+    const { site, leader } = await RecoverySite.start({ hasBackup: true });
+    const { storage } = site.world;
+    const sharedRevision = leader.member!.store.currentRevision;
+    const restart = async () => {
+      leader.stop();
+      await site.startAlone(leader);
+      await site.pass(3_000);
+    };
+
+    site.stopAll();
+    if (archive === "unreachable") storage.cutOff.add(leader.host);
+    await site.recover(leader);
+    await site.startAlone(leader);
+    await site.put(leader, "new");
+
+    storage.heal();
+    await restart();
+    await restart();
+    const branches = (await storage.archive.timelines()).flatMap(({ parent }) => parent ?? []);
+    assert.equal(branches.length, 1);
+    assert.ok(branches[0]!.revision <= sharedRevision, "the old timeline does not have the later write");
+  });
+}
