@@ -222,3 +222,16 @@ test("an endpoint of no member gets the current list for --join", () => {
   const { findings } = diagnoseEndpoints([resultAt(1, [member(1)]), { endpoint: "new:2379", error: "refused" }]);
   assert.match(findings[0]!.message, /no member advertises it.*--join http:\/\/m1:2380\.$/);
 });
+
+test("if all endpoints wait, no command sets the data of every member aside", () => {
+  const waiting = doctorpb.Problem.create({ message: "a rival recovery", command: "etcdutl rejoin", loses: "writes" });
+  const results = ["a:2379", "b:2379"].map((endpoint) => ({ endpoint, error: "connection refused", waiting }));
+
+  const { summary, findings } = diagnoseEndpoints(results);
+  assert.match(summary, /recover-quorum on the member whose history you keep/);
+  assert.deepEqual(
+    findings.map(({ commands }) => commands),
+    [[], []],
+  );
+  assert.match(diagnoseEndpoints(results.slice(1)).findings[0]!.commands[0]!, /^etcdutl rejoin/);
+});

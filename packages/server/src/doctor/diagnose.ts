@@ -87,6 +87,17 @@ export function diagnoseEndpoints(results: readonly EndpointResult[], options: D
 function diagnoseSilence(results: readonly EndpointResult[], { access = plainAccess }: DiagnosisOptions): Diagnosis {
   const destination = { access, endpoints: results.map(({ endpoint }) => endpoint) };
   const findings = [...checkWaiting({ members: [], results })].map((fault) => findingOf(fault, destination));
+
+  // After two recoveries, each side waits because of the other. Their commands together would leave no member with data.
+  if (results.filter(({ waiting }) => waiting?.loses).length > 1) {
+    const summary =
+      "No endpoint serves clients, so there may be no cluster to rejoin. Add the endpoint of a running member. " +
+      "If there is none, run etcdutl recover-quorum on the member whose history you keep, and then doctor again.";
+    return {
+      ...bareDiagnosis("critical", summary),
+      findings: findings.map((one) => ({ ...one, advice: [], commands: [] })),
+    };
+  }
   if (findings.length > 0) return { ...bareDiagnosis("critical", "No endpoint serves clients."), findings };
 
   if (results.some(({ memberId }) => memberId !== undefined))
