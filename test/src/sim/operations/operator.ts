@@ -1,6 +1,7 @@
 /** The operator of the model, who pastes the commands that `doctor` prints, and takes every machine that does not respond for lost. */
 import type { Diagnosis } from "@etcd-ts/server";
 import { recoverQuorum, rejoin } from "./etcdutl.ts";
+import type { Machine } from "./machine.ts";
 import type { OperationsWorld } from "./operations-world.ts";
 import type { Terminal } from "./terminal.ts";
 
@@ -27,12 +28,19 @@ export async function followAdvice(world: OperationsWorld, { terminal, diagnosis
     } else if (machine === undefined) {
       world.note(`cannot log in to run ${command}`);
     } else if (words[0] === "recover-quorum") {
-      await recoverQuorum(world, { machine, acceptsLoss: words.includes("--accept-data-loss") || world.oneIn(5) });
-      machine.start();
+      await recoverOn(world, machine);
     } else if (words[0] === "rejoin") {
       await rejoin(world, machine);
     } else {
       world.complain(`the model does not know this command: ${command}`);
     }
   }
+}
+
+/** Recovers the quorum on a machine and starts it. The operator accepts a loss now and then, and when a refusal offers that for a lost member. */
+export async function recoverOn(world: OperationsWorld, machine: Machine): Promise<void> {
+  const { plan } = await recoverQuorum(world, { machine, acceptsLoss: world.oneIn(5) });
+  if (plan?.refusal?.includes("if it is lost too")) await recoverQuorum(world, { machine, acceptsLoss: true });
+
+  machine.start();
 }

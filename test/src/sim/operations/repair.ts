@@ -7,7 +7,7 @@ import { formatId, setDefaultTimeline } from "@etcd-ts/server/testing";
 import { checkBackup, checkDoctor } from "./check-doctor.ts";
 import type { Machine } from "./machine.ts";
 import type { OperationsWorld } from "./operations-world.ts";
-import { followAdvice } from "./operator.ts";
+import { followAdvice, recoverOn } from "./operator.ts";
 import { witnessUrl } from "./shared-storage.ts";
 import { Terminal } from "./terminal.ts";
 
@@ -45,6 +45,11 @@ async function followManual(world: OperationsWorld, findings: string): Promise<v
     if (machine.member?.serving && !findings.includes("could not rejoin")) continue;
     excuses.count("manual restart with a current --join list");
     machine.crash();
+  }
+
+  if (findings.includes("the member whose history you keep")) {
+    excuses.count("manual choice between two sides");
+    return recoverOn(world, world.pick(machines));
   }
 
   const leader = leaders.length > 0 ? world.pick(leaders) : undefined;

@@ -26,7 +26,6 @@ export interface OperationsVerdict {
   readonly excused: ExcuseCounts;
 }
 
-const incidentCount = 4;
 const bootstrapMsMax = 20_000;
 
 /** Runs and checks one seed. */
@@ -35,6 +34,8 @@ export async function simulateOperations(seed: number, options: OperationsOption
   world.mutation = options.mutation;
   world.print = options.print;
 
+  // Some faults take several recoveries, and so a long schedule.
+  const incidentCount = seed % 10 === 0 ? 12 : 4;
   const names = Object.keys(incidents) as IncidentName[];
   const script = options.script ?? Array.from({ length: incidentCount }, () => world.pick(names));
   world.note("SETUP", { ...world.features, script });
