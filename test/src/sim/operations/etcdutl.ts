@@ -39,7 +39,8 @@ export async function recoverQuorum(
   const kept = ledger.acknowledged.filter(
     ({ index, write }) => index <= lastKept && (!ledger.mayFork || wal.includes(keyOf(write))),
   );
-  ledger.announce({ kept: kept.map(({ write }) => write), discardsOthers: acceptsLoss });
+  const writes = ledger.acknowledged.map(({ write }) => write).filter((write) => wal.includes(keyOf(write)));
+  ledger.announce({ kept: kept.map(({ write }) => write), discardsOthers: acceptsLoss, survivor: { volume, writes } });
   return result;
 }
 
@@ -51,6 +52,6 @@ export async function rejoin(world: OperationsWorld, { name, volume, process }: 
   const { code, loses } = await requestRejoin(volume.disk, { dataDir, keepsData: false });
   world.count("rejoins");
 
-  // The members that committed a removal have the writes of the removed one, and `member remove` has announced the loss of its copy.
-  if (loses !== "" || code === "removed") world.ledger.release(volume);
+  if (loses !== "") world.ledger.release(volume);
+  if (code === "removed") world.ledger.noteRemoval(volume);
 }

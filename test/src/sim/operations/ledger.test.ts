@@ -71,3 +71,14 @@ test("a member changes to the other side of a fork only if the operator has agre
     assert.match(complaints.join(), discardsOthers ? /^$/ : /a has discarded the acknowledged write 1/);
   }
 });
+
+test("a change of sides is excused only if the survivor of a rival recovery has the member's last write", () => {
+  for (const writes of [[0], [0, 1]]) {
+    const { ledger, complaints, writeAt } = setUp();
+    ledger.announce({ kept: [0], discardsOthers: false });
+    ledger.announce({ kept: writes, discardsOthers: false, survivor: { volume: {}, writes } });
+
+    writeAt("a", [0]);
+    assert.equal(complaints.length, writes.includes(1) ? 0 : 1);
+  }
+});

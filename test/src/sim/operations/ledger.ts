@@ -30,6 +30,8 @@ export interface Announcement {
   readonly kept: readonly number[];
   /** Whether the operator has also agreed that other members discard their writes. */
   readonly discardsOthers: boolean;
+  /** The volume that the command ran on, and the acknowledged writes in its WAL. */
+  readonly survivor?: { readonly volume: object; readonly writes: readonly number[] };
 }
 
 /** `sentCount` dates an event by the number of writes that were sent before it. */
@@ -43,6 +45,7 @@ export class Ledger {
   /** The last acknowledgement of each branch of the history. */
   #tips: Dated<Acknowledgement>[] = [];
   readonly #lastByVolume = new Map<object, Acknowledgement>();
+  readonly #removed = new Set<object>();
   readonly #complain: Complain;
   readonly #excuses: Excuses;
   #sentCount = 0;
@@ -72,6 +75,11 @@ export class Ledger {
     this.#lastByVolume.delete(volume);
   }
 
+  /** Notes that a person has removed the member on a volume, and then made it rejoin. */
+  noteRemoval(volume: object): void {
+    this.#removed.add(volume);
+  }
+
   /** Records a successful write, and complains if its member lacks an earlier one. */
   acknowledge(acknowledgement: Acknowledgement): void {
     const { write, history, name, volume } = acknowledgement;
@@ -84,13 +92,25 @@ export class Ledger {
         this.#complain(`${name} has lost the acknowledged write ${tip.write}, and no command announced that`);
 
     const own = this.#lastByVolume.get(volume);
-    if (own && isMissing(own) && !this.#announcementsOf(own.history, history).some((one) => one.discardsOthers))
-      this.#complain(`${name} has discarded the acknowledged write ${own.write}, and nobody agreed to that`);
+    if (own !== undefined && isMissing(own)) this.#checkDiscard(own, history);
+    this.#removed.delete(volume);
 
     const dated = { ...acknowledgement, sentCount: this.#sentCount };
     this.acknowledged.push(dated);
     this.#tips.push(dated);
     this.#lastByVolume.set(volume, dated);
+  }
+
+  /** Complains about a member that has changed sides, unless a person agreed or it left its write to members that have it. */
+  #checkDiscard({ write, name, volume, history }: Acknowledgement, adopted: History): void {
+    if (this.#announcementsOf(history, adopted).some(({ discardsOthers }) => discardsOthers)) return;
+
+    const hasHeir = this.#announcements.some(
+      ({ survivor }) => survivor?.writes.includes(write) && survivor.volume !== volume,
+    );
+    if (this.#removed.has(volume)) this.#excuses.count("change of sides after a manual removal");
+    else if (hasHeir) this.#excuses.count("change of sides after a rival recovery that kept the member's writes");
+    else this.#complain(`${name} has discarded the acknowledged write ${write}, and nobody agreed to that`);
   }
 
   /** Returns the announcements that cover the fork between two histories, and counts each once. */
