@@ -2,7 +2,7 @@
 # Installs the tools that stages need besides Node, each only if it is missing. Sourced by .ci/run.
 
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/etcd-ts"
-export PATH="$PATH:/usr/sbin:$cache/tools/bin:$cache/tools-minio/bin"
+export PATH="$PATH:/usr/sbin:$cache/tools/bin:$cache/tools-minio/bin:$cache/tools-kubectl/bin"
 
 # The active LTS of Node, in a folder that holds nothing else: the tests need the system's openssl, not conda-forge's.
 export ETCD_TS_NODE_LTS="$cache/node-26/path/node"
@@ -81,6 +81,7 @@ install_tools() {
         install_from_conda_forge tools rclone kubernetes-helm kubernetes-server=1.34 docker-compose
         ;;
       minio) install_from_conda_forge tools-minio minio-server ;;
+      kubectl) install_from_conda_forge tools-kubectl kubernetes-client=1.34 ;;
       node-lts)
         install_from_conda_forge node-26 nodejs=26
         mkdir -p "${ETCD_TS_NODE_LTS%/*}"

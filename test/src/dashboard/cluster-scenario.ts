@@ -26,6 +26,11 @@ export const clusterScenario: Scenario = {
         early.page.getByRole("row", { name }).getByText("leader", { exact: true }).waitFor();
       await leads(leader);
 
+      const graphs = await openPage(browser, `http://127.0.0.1:${survivor.ports[0]}/dashboard/#graphs/live`);
+      await graphs.page.getByRole("button", { name: leader.name }).click();
+      const memory = graphs.page.getByRole("listitem").filter({ hasText: "RSS" });
+      await memory.getByText(/\d/).waitFor();
+
       const killedMs = performance.now();
       await leader.process!.kill();
       await headline.getByText(/no leader|is unreachable/).waitFor();
@@ -33,6 +38,8 @@ export const clusterScenario: Scenario = {
       assert.ok(noticedMs < noticedMsMax, `the page said it after ${Math.round(noticedMs)} ms`);
       const next = await cluster.leader();
       await leads(next);
+      await memory.getByText("–").waitFor();
+      await closePage(graphs);
 
       const late = await openPage(browser, `http://127.0.0.1:${other.ports[0]}/mod/dashboard/`);
       for (const text of [`${next.name} became leader`, `${leader.name} is unreachable`])

@@ -7,6 +7,7 @@ import type { Page } from "playwright-core";
 import { bin, defineSuite } from "../harness/index.ts";
 import { findChromium, openBrowser } from "./browser.ts";
 import { clusterScenario } from "./cluster-scenario.ts";
+import { dataScenario } from "./data-scenario.ts";
 import { foreignSiteScenario } from "./foreign-site-scenario.ts";
 import { incidentScenario } from "./incident-scenario.ts";
 import { keysScenario } from "./keys-scenario.ts";
@@ -21,6 +22,7 @@ import { webSocketScenario } from "./websocket-scenario.ts";
 const scenarios = [
   clusterScenario,
   keysScenario,
+  dataScenario,
   usersScenario,
   liveScenario,
   foreignSiteScenario,

@@ -32,6 +32,8 @@ export interface RangeOptions {
   readonly revision?: number;
   readonly limit?: number;
   readonly form?: "keys" | "count";
+  /** Whether the leader must confirm that this member is up to date. */
+  readonly isLinearizable?: boolean;
 }
 
 /** Keys that were found, and the revision of the store. */
@@ -57,6 +59,11 @@ export interface GuardedRange {
   readonly seenRevision: number;
 }
 
+/** A put without a lease, or a delete if there is no value. */
+export interface GuardedWrite extends Pick<GuardedPut, "key" | "seenRevision"> {
+  readonly value: ByteString | undefined;
+}
+
 interface RawRange {
   readonly header?: { readonly revision?: string };
   readonly kvs?: readonly RawKeyValue[];
@@ -74,7 +81,7 @@ export type GuardedResult =
   | { readonly isDone: true; readonly revision: number }
   | { readonly isDone: false; readonly present: KeyValue | undefined };
 
-/** Reads and changes keys; reads are served by this member alone, so they work without a leader too. */
+/** Reads and changes keys; by default, reads are served by this member alone, so they work without a leader too. */
 export class KeyValues {
   readonly #connection: Connection;
 
@@ -90,7 +97,7 @@ export class KeyValues {
       range_end: btoa(rangeEnd),
       revision,
       limit,
-      serializable: true,
+      serializable: options.isLinearizable !== true,
       ...(form === undefined ? {} : { [`${form}_only`]: true }),
     };
     const {
@@ -123,12 +130,25 @@ export class KeyValues {
     return succeeded;
   }
 
+  /** Writes all keys in one transaction, unless another client has changed one of them; returns whether it did. */
+  async writeAll(writes: readonly GuardedWrite[]): Promise<boolean> {
+    const success = writes.map(({ key, value }) =>
+      value === undefined
+        ? { request_delete_range: { key: btoa(key) } }
+        : { request_put: { key: btoa(key), value: btoa(value) } },
+    );
+
+    const body = { compare: writes.map(unchangedSince), success };
+    const { succeeded = false } = await this.#connection.ask<RawTxn>("api/v3/kv/txn", { body });
+    return succeeded;
+  }
+
   async #change(
     { key, seenRevision }: Pick<GuardedPut, "key" | "seenRevision">,
     change: object,
   ): Promise<GuardedResult> {
     const body = {
-      compare: [{ key: btoa(key), target: "MOD", result: "EQUAL", mod_revision: String(seenRevision) }],
+      compare: [unchangedSince({ key, seenRevision })],
       success: [change],
       failure: [{ request_range: { key: btoa(key) } }],
     };
@@ -137,6 +157,10 @@ export class KeyValues {
     const present = responses?.[0]?.response_range?.kvs?.[0];
     return { isDone: false, present: present && keyValueOf(present) };
   }
+}
+
+function unchangedSince({ key, seenRevision }: Pick<GuardedPut, "key" | "seenRevision">): object {
+  return { key: btoa(key), target: "MOD", result: "EQUAL", mod_revision: String(seenRevision) };
 }
 
 /** Returns a key-value of the gateway in the form of this page. */

@@ -38,6 +38,15 @@ export class Leases {
     return leases.map(({ ID }) => hexId(ID));
   }
 
+  /** Returns the TTL that a lease was granted with, or 0 if it has expired. It needs no permission for the lease's keys. */
+  async grantedSeconds(id: bigint): Promise<number> {
+    const body = { ID: String(id) };
+    const { grantedTTL = "0" } = await this.#connection.ask<{ grantedTTL?: string }>("api/v3/lease/timetolive", {
+      body,
+    });
+    return Number(grantedTTL);
+  }
+
   /** Returns a lease with its keys; undefined when it has ended. */
   async find(id: string, signal?: AbortSignal): Promise<Lease | undefined> {
     type Raw = { readonly TTL?: string; readonly grantedTTL?: string; readonly keys?: readonly string[] };

@@ -16,6 +16,7 @@ export function Pulse({ cluster }: { readonly cluster: ClusterReport }) {
   const linesOf = (figures: Parameters<(typeof windows)[number]["sum"]>[0]): GraphLine[] =>
     members.map((member, at) => ({
       name: nameOf(member),
+      isLive: member.isReachable,
       color: colors[at]!,
       values: windows[at]!.sum(figures, timesMs),
     }));

@@ -2,11 +2,14 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { onResize, onThemeChange, openPlot, type Plot, type PlotData, type PlotLine } from "../adapters/index.ts";
 import { formatTime } from "../lib/format.ts";
+import { useApp } from "../ui/index.ts";
 
 /** A line with its name and its value at each moment. */
 export interface GraphLine extends PlotLine {
   readonly name: string;
   readonly values: readonly (number | null)[];
+  /** Whether its member responds. Otherwise the last value is not a current one. */
+  readonly isLive: boolean;
 }
 
 /** The lines to draw, and how to write their figures. */
@@ -25,7 +28,9 @@ export interface GraphOptions {
 export function Graph({ title, timesMs, lines, marksMs, format, isBinary = false, heightPx = 170 }: GraphOptions) {
   const [point, setPoint] = useState<number | undefined>();
   const step = point !== undefined && point < timesMs.length ? point : undefined;
-  const shown = lines.map(({ values }) => (step === undefined ? lastOf(values) : values[step]));
+  const { isConnected } = useApp();
+  const current = (line: GraphLine) => (isConnected ? currentValue(line) : undefined);
+  const shown = lines.map((line) => (step === undefined ? current(line) : line.values[step]));
   return (
     <figure class="graph">
       <figcaption>
@@ -97,6 +102,6 @@ function Canvas({ data, lines, format, isBinary, heightPx, setPoint }: CanvasOpt
 /** A figure that was measured longer ago is none of now. */
 const recentSteps = 5;
 
-function lastOf(values: readonly (number | null)[]): number | null | undefined {
-  return values.slice(-recentSteps).findLast((value) => value !== null);
+function currentValue({ values, isLive }: GraphLine): number | null | undefined {
+  return isLive ? values.slice(-recentSteps).findLast((value) => value !== null) : undefined;
 }

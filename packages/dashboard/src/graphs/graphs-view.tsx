@@ -123,6 +123,7 @@ export function GraphsView({ cluster, place }: { readonly cluster: ClusterReport
   const [window] = useHistories({ members: [member], span, now: cluster.now });
   const go = (part: string, id: string) => moveTo(placeText(`graphs/${part}`, { member: id }), { replace: true });
   const members = cluster.members.map(({ id, name }) => [id, name || id] as const);
+  const isLive = cluster.members.some(({ id, isReachable }) => id === member && isReachable);
   const marksMs = cluster.events.filter(({ isBad }) => isBad).map(({ at }) => at);
   return (
     <>
@@ -153,7 +154,12 @@ export function GraphsView({ cluster, place }: { readonly cluster: ClusterReport
             marksMs={marksMs}
             isBinary={format === formatBytes || format === perSecond}
             timesMs={window!.timesMs}
-            lines={lines.map(([name, figure], at) => ({ name, color: colors[at]!, values: window!.sum([figure]) }))}
+            lines={lines.map(([name, figure], at) => ({
+              name,
+              isLive,
+              color: colors[at]!,
+              values: window!.sum([figure]),
+            }))}
           />
         ))}
       </div>

@@ -1,11 +1,20 @@
-/** Two values beside each other in time: lines that went, lines that came, and some around them. */
+/** The diff of two values: removed and added lines, with some context. */
 
 import { aroundChanges, compareLines } from "@etcd-ts/data";
 import { useMemo } from "preact/hooks";
 import type { ByteString } from "../lib/byte-string.ts";
 import { counted } from "../lib/format.ts";
+import { ColouredText } from "./coloured-text.tsx";
 import { SecretGuard } from "./kubernetes-view.tsx";
-import { formsOf, type ValueForm, valueLines } from "./value-view.tsx";
+import {
+  formsOf,
+  languageOf,
+  type ReadableValue,
+  readableValue,
+  useDecoder,
+  type ValueForm,
+  valueLines,
+} from "./value-forms.ts";
 
 const signs = { same: " ", removed: "−", added: "+" };
 const words = { same: "", removed: "removed: ", added: "added: " };
@@ -20,12 +29,12 @@ export function DifferenceView({
   readonly before: ByteString | undefined;
   readonly after: ByteString;
 }) {
-  const lines = useMemo(() => {
-    const form = commonForm(before ?? after, after);
-    const old = before === undefined ? "" : valueLines(before, form);
-    const compared = compareLines(old, valueLines(after, form));
-    return aroundChanges(before === undefined ? compared.filter(({ kind }) => kind !== "removed") : compared);
-  }, [before, after]);
+  const decoder = useDecoder([before ?? "", after]);
+  const { lines, language } = useMemo(() => {
+    const next = readableValue(after, decoder);
+    return diffOf(before === undefined ? undefined : readableValue(before, decoder), next);
+  }, [before, after, decoder]);
+
   if (before === after) return <p class="empty">This revision did not change the value.</p>;
   return (
     <SecretGuard values={[before ?? "", after]}>
@@ -36,7 +45,7 @@ export function DifferenceView({
             <div key={at} class={line.kind}>
               <span aria-hidden="true">{signs[line.kind]} </span>
               <span class="unseen">{words[line.kind]}</span>
-              {line.text}
+              <ColouredText text={line.text} language={language} />
             </div>
           );
         })}
@@ -46,8 +55,14 @@ export function DifferenceView({
   );
 }
 
-/** Returns the best form that both values have. */
-function commonForm(one: ByteString, other: ByteString): ValueForm {
-  const forms = formsOf(other);
-  return formsOf(one).find((form) => forms.includes(form)) ?? "hex";
+/** Compares two values in the best form that both have and in which they differ. */
+function diffOf(before: ReadableValue | undefined, after: ReadableValue) {
+  const formsBefore = formsOf(before ?? after);
+  const differs = (form: ValueForm) => before === undefined || valueLines(before, form) !== valueLines(after, form);
+  const form = formsOf(after).find((one) => formsBefore.includes(one) && differs(one)) ?? "hex";
+
+  const text = valueLines(after, form);
+  const compared = compareLines(before === undefined ? "" : valueLines(before, form), text);
+  const lines = aroundChanges(before === undefined ? compared.filter(({ kind }) => kind !== "removed") : compared);
+  return { lines, language: languageOf(text, form) };
 }

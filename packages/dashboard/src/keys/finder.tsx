@@ -9,6 +9,8 @@ import type { Extent, GoToKeys, KeySpace } from "./key-space.ts";
 import type { KeyTree } from "./key-tree.ts";
 import { Refusal } from "./refusal.tsx";
 import { SearchResults } from "./search-results.tsx";
+import { ExportDialog } from "./transfer/export-dialog.tsx";
+import { ImportDialog } from "./transfer/import-dialog.tsx";
 import { TreeView } from "./tree-view.tsx";
 
 /** Where the finder stands, and what it can change. */
@@ -60,6 +62,7 @@ export function Finder({ space, prefix, chosen, asked, tree, onGo, onV2Login, ..
       <footer>
         {!isSearching && asked.value?.keys !== undefined && counted(asked.value.keys, "key")}
         <span class="spring" />
+        {space.name === "v3" && !isSearching && <Transfers prefix={prefix} />}
         {!isReadOnly && !isSearching && prefix !== space.root && tree !== undefined && tree.rows > 0 && (
           <button type="button" class="quiet danger" onClick={others.onRemoveAll}>
             Delete all
@@ -70,6 +73,27 @@ export function Finder({ space, prefix, chosen, asked, tree, onGo, onV2Login, ..
         </button>
       </footer>
     </section>
+  );
+}
+
+function Transfers({ prefix }: { readonly prefix: ByteString }) {
+  const { isReadOnly } = useApp();
+  const [dialog, setDialog] = useState<"export" | "import">();
+  const close = () => setDialog(undefined);
+
+  return (
+    <>
+      <button type="button" class="quiet" onClick={() => setDialog("export")}>
+        Export
+      </button>
+      {!isReadOnly && (
+        <button type="button" class="quiet" onClick={() => setDialog("import")}>
+          Import
+        </button>
+      )}
+      {dialog === "export" && <ExportDialog key={prefix} prefix={prefix} onClose={close} />}
+      {dialog === "import" && <ImportDialog prefix={prefix} onClose={close} />}
+    </>
   );
 }
 

@@ -29,8 +29,17 @@ async function olderThan(space: KeySpace, known: readonly Entry[]): Promise<Foun
   }
 }
 
+interface HistoryViewOptions {
+  readonly space: KeySpace;
+  readonly entry: Entry;
+  /** Whether the key was deleted after `entry`. */
+  readonly isDeleted: boolean;
+  /** Undefined if the user may not write the key. */
+  readonly onRestore: ((version: Entry) => void) | undefined;
+}
+
 /** Shows revisions at the left and the difference that the chosen one made. */
-export function HistoryView({ space, entry }: { readonly space: KeySpace; readonly entry: Entry }) {
+export function HistoryView({ space, entry, isDeleted, onRestore }: HistoryViewOptions) {
   const [{ entries, end }, setFound] = useState<Found>({ entries: [entry], end: undefined });
   const [chosenAt, setChosenAt] = useState(0);
   const load = (known: readonly Entry[]) => void olderThan(space, known).then(setFound);
@@ -58,6 +67,13 @@ export function HistoryView({ space, entry }: { readonly space: KeySpace; readon
         )}
       </ol>
       <div>
+        {onRestore !== undefined && (isDeleted || chosen.value !== entry.value) && (
+          <div class="toolbar">
+            <button type="button" onClick={() => onRestore(chosen)}>
+              Restore this version
+            </button>
+          </div>
+        )}
         {isKnown && <DifferenceView before={before?.value} after={chosen.value} />}
         {!isKnown && end === "compacted" && (
           <>

@@ -9,6 +9,7 @@ import { ConflictError } from "./conflict-error.ts";
 import { HistoryView } from "./history-view.tsx";
 import type { Entry, KeySpace } from "./key-space.ts";
 import { KubernetesSummary, SecretGuard } from "./kubernetes-view.tsx";
+import { type Restoration, RestoreVersion } from "./restore-version.tsx";
 import { ValueEditor } from "./value-editor.tsx";
 import { ValueView } from "./value-view.tsx";
 
@@ -61,7 +62,7 @@ export function KeyPane({ space, name, onClose, onCount }: KeyPaneOptions) {
           <Facts entry={entry} />
           <KubernetesSummary value={entry.value} />
           {part !== "edit" && <Tools space={space} entry={entry} part={part} setPart={setPart} onDeleted={deleted} />}
-          {part === "history" && <HistoryView key={entry.revision} space={space} entry={entry} />}
+          {part === "history" && <History space={space} entry={entry} isDeleted={isGone} onRestored={saved} />}
           {part !== "history" && (
             <SecretGuard values={[entry.value]} onCancel={part === "edit" ? saved : undefined}>
               {part === "value" ? (
@@ -74,6 +75,39 @@ export function KeyPane({ space, name, onClose, onCount }: KeyPaneOptions) {
         </>
       )}
     </section>
+  );
+}
+
+function useMayChange(space: KeySpace, key: ByteString): boolean {
+  const { isReadOnly, permissions } = useApp();
+  return !isReadOnly && (space.name === "v2" || permissions.mayWrite(key));
+}
+
+interface HistoryOptions {
+  readonly space: KeySpace;
+  readonly entry: Entry;
+  readonly isDeleted: boolean;
+  readonly onRestored: () => void;
+}
+
+/** The list restarts with each new revision, while an open dialog keeps the revision that the user saw. */
+function History({ space, entry, isDeleted, onRestored }: HistoryOptions) {
+  const [restoration, setRestoration] = useState<Restoration>();
+  const restore = (version: Entry) => setRestoration({ version, seen: isDeleted ? undefined : entry });
+  const onRestore = useMayChange(space, entry.key) ? restore : undefined;
+
+  return (
+    <>
+      <HistoryView key={entry.revision} space={space} entry={entry} isDeleted={isDeleted} onRestore={onRestore} />
+      {restoration !== undefined && (
+        <RestoreVersion
+          {...restoration}
+          space={space}
+          onRestored={onRestored}
+          onClose={() => setRestoration(undefined)}
+        />
+      )}
+    </>
   );
 }
 
@@ -121,9 +155,9 @@ interface ToolsOptions {
 }
 
 function Tools({ space, entry, part, setPart, onDeleted }: ToolsOptions) {
-  const { isReadOnly, permissions } = useApp();
+  const { isReadOnly } = useApp();
   const [isPrompting, setPrompt] = useState(false);
-  const mayChange = !isReadOnly && (space.name === "v2" || permissions.mayWrite(entry.key));
+  const mayChange = useMayChange(space, entry.key);
   const remove = async () => {
     const outcome = await space.remove(entry);
     if (outcome !== "done") throw new ConflictError(outcome.present);

@@ -10,7 +10,8 @@ export interface KubernetesObject {
   readonly labels: readonly (readonly [name: string, value: string])[];
 }
 
-const protobufMagic = "k8s\0";
+/** The first bytes of an object that is stored as protobuf. */
+export const protobufMagic = "k8s\0";
 const varintBytesMax = 10;
 
 /** Returns the object in a value; undefined if there is none. A truncated protobuf yields what precedes the cut. */

@@ -27,9 +27,10 @@ export function Dashboard({ connection }: { readonly connection: Connection }) {
   const trouble = useTrouble(asked);
   const isReadOnly = cluster?.isReadOnly ?? false;
   const { permissions, userName } = session;
+  const isConnected = trouble === undefined;
   const app = useMemo(
-    () => ({ connection, isReadOnly, permissions, userName }),
-    [connection, isReadOnly, permissions, userName],
+    () => ({ connection, isConnected, isReadOnly, permissions, userName }),
+    [connection, isConnected, isReadOnly, permissions, userName],
   );
   const assessment = cluster && assessCluster(cluster);
   const title = assessment === undefined ? "etcd" : `${signs[assessment.state]}${assessment.title} · etcd`;

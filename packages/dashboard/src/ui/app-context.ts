@@ -8,6 +8,8 @@ export interface App {
   readonly connection: Connection;
   /** Whether the member refuses changes that come from this page. */
   readonly isReadOnly: boolean;
+  /** Whether the member that serves this page responds. */
+  readonly isConnected: boolean;
   readonly permissions: Permissions;
   /** Name of the logged-in user. */
   readonly userName: string | undefined;

@@ -10,6 +10,8 @@ export interface DialogOptions {
   /** The word on the button that does it. */
   readonly action: string;
   readonly isDangerous?: boolean;
+  /** Whether there is nothing to submit yet. */
+  readonly isDisabled?: boolean;
   readonly children: ComponentChildren;
   /** Does it; the dialog closes unless this throws, and says then why. */
   readonly onSubmit: () => Promise<void>;
@@ -17,7 +19,7 @@ export interface DialogOptions {
 }
 
 /** Shows a dialog until the user submits or closes it. */
-export function Dialog({ title, action, isDangerous = false, children, onSubmit, onClose }: DialogOptions) {
+export function Dialog({ title, action, isDangerous, isDisabled, children, onSubmit, onClose }: DialogOptions) {
   const dialog = useRef<HTMLDialogElement>(null);
   const { error, isBusy, submit } = useSubmit(onSubmit, onClose);
   useEffect(() => dialog.current?.showModal(), []);
@@ -31,7 +33,7 @@ export function Dialog({ title, action, isDangerous = false, children, onSubmit,
           <button type="button" onClick={() => dialog.current?.close()}>
             Cancel
           </button>
-          <button type="submit" class={isDangerous ? "danger" : "primary"} disabled={isBusy}>
+          <button type="submit" class={isDangerous ? "danger" : "primary"} disabled={isBusy || isDisabled}>
             {action}
           </button>
         </div>

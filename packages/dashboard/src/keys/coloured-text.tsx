@@ -1,0 +1,23 @@
+/** Text with syntax colouring. */
+import { useMemo } from "preact/hooks";
+import { type Language, syntaxTokens } from "../lib/syntax-tokens.ts";
+
+/** Shows the text in the colours of its language, or plain without one. */
+export function ColouredText({ text, language }: { readonly text: string; readonly language: Language | undefined }) {
+  return useMemo(() => {
+    const tokens = language === undefined ? [{ text, scope: undefined }] : syntaxTokens(text, language);
+    return (
+      <>
+        {tokens.map((token, at) =>
+          token.scope === undefined ? (
+            token.text
+          ) : (
+            <span key={at} class={token.scope}>
+              {token.text}
+            </span>
+          ),
+        )}
+      </>
+    );
+  }, [text, language]);
+}

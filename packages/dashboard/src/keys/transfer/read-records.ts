@@ -1,0 +1,63 @@
+/** Reads a range of keys at one revision, page by page, in the form of `@etcd-ts/data`. */
+import type { KeyRecord } from "@etcd-ts/data";
+import { type Connection, type KeyValue, KeyValues } from "../../api/index.ts";
+import { type ByteString, toArray } from "../../lib/byte-string.ts";
+import { formatBytes } from "../../lib/format.ts";
+
+/** The most that an export or import holds in the browser's memory. `etcdctl` streams, and has no such limit. */
+const transferBytesMax = 64 * 1024 * 1024;
+
+const pageKeys = 128;
+const recordOverheadBytes = 256;
+
+/** An export or import that cannot go on. The message is a sentence for the user. */
+export class TransferError extends Error {
+  override readonly name = "TransferError";
+
+  /** Returns the sentence without the error's name. */
+  override toString(): string {
+    return this.message;
+  }
+}
+
+/** Throws if this many bytes are too many for the browser. */
+export function checkSize(bytes: number): void {
+  if (bytes <= transferBytesMax) return;
+  const limit = formatBytes(transferBytesMax);
+  throw new TransferError(`The dashboard handles up to ${limit}. Choose a longer prefix, or use etcdctl.`);
+}
+
+/** Returns the keys from `key` to before `rangeEnd`. The read is linearizable, so a member that lags returns no old data. */
+export async function readRecords(
+  connection: Connection,
+  {
+    key: first,
+    rangeEnd,
+    signal,
+  }: { readonly key: ByteString; readonly rangeEnd: ByteString; readonly signal: AbortSignal },
+): Promise<{ records: KeyRecord[]; revision: number }> {
+  const keyValues = new KeyValues(connection);
+  const { revision, count } = await keyValues.range(
+    { key: first, rangeEnd, form: "count", isLinearizable: true },
+    { signal },
+  );
+
+  const records: KeyRecord[] = [];
+  let bytes = count * recordOverheadBytes;
+  let key = first;
+
+  for (;;) {
+    checkSize(bytes);
+    const { found } = await keyValues.range({ key, rangeEnd, revision, limit: pageKeys }, { signal });
+    for (const one of found) {
+      records.push(recordOf(one));
+      bytes += one.key.length + one.value.length;
+      key = `${one.key}\0`;
+    }
+    if (found.length < pageKeys || records.length === count) return { records, revision };
+  }
+}
+
+function recordOf({ key, value, lease = "0", ...revisions }: KeyValue): KeyRecord {
+  return { ...revisions, key: toArray(key), value: toArray(value), lease: BigInt.asIntN(64, BigInt(`0x${lease}`)) };
+}
