@@ -45,6 +45,7 @@ stage_simulation() {
   step suite sim --seed 1 --seeds 12
   step suite sim --operator --seeds 40
   step suite sim --joining --seeds 60
+  step suite sim --operations --seeds 100
   step suite sim --witness-model --quick
 }
 
@@ -75,7 +76,7 @@ stage_integration() {
 stage_node_lts() {
   step on_lts tests wire/src/adapters/ process/tls. process/client-tls. process/start-stop. lmdb/lmdb-backend. \
     test/src/cluster/cluster. process/daemon. process/certificate-table. process/proxy-tls.
-  step with_threads tests adapters/threads/ process/io-threads. process/client-tls. process/start-stop.
+  step with_threads tests adapters/threads/ process/io-threads. process/websocket. process/client-tls. process/start-stop.
 }
 
 stage_upgrade() {
@@ -123,6 +124,7 @@ stage_chaos() {
 
 stage_witness() {
   step suite witness --sample
+  step suite witness --only restart
 }
 
 stage_self_management() {

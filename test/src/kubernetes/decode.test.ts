@@ -30,7 +30,8 @@ function kubectl(args: string, input = ""): Promise<string> {
 /** Removes the differences that the manual lists. */
 function comparable(object: Message): unknown {
   const metadata = { ...object.metadata, resourceVersion: undefined };
-  return JSON.parse(JSON.stringify({ ...object, metadata }, (_, value) => value ?? undefined));
+  const status = object.kind === "PersistentVolumeClaim" ? { phase: "Pending", ...object.status } : object.status;
+  return JSON.parse(JSON.stringify({ ...object, metadata, status }, (_, value) => value ?? undefined));
 }
 
 async function storedObjects(): Promise<Message[]> {
@@ -80,6 +81,21 @@ describe("--decode under kube-apiserver", { skip: skipWithout(kubeApiServer, "ku
 
     const masked = await etcdctl("get", "/registry/secrets/default/web", "--decode", "--print-value-only");
     await assert.rejects(kubectl("apply -f -", masked), /illegal base64/);
+  });
+
+  test("a deleted Deployment is recovered from a snapshot file with one pipeline", async () => {
+    const specOf = async () => JSON.parse(await kubectl("get deployment web -o json")).spec;
+    const original = await specOf();
+    const snapshot = join(dir, "nightly.db");
+    await etcdctl("snapshot", "save", snapshot);
+    await kubectl("delete deployment web");
+    await assert.rejects(specOf(), /NotFound/);
+
+    await kubectl(
+      "apply -f -",
+      await etcdctl("get", deploymentKey, "--from", snapshot, "--decode", "--print-value-only"),
+    );
+    assert.deepEqual(await specOf(), original);
   });
 
   test("watch and history show the fields of a scaled Deployment", async () => {

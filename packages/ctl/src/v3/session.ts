@@ -35,7 +35,7 @@ export class Session {
   valuesOnly = false;
   /** Keeps the password prompt out of standard output, where Go's etcdctl prints it. */
   promptsOnStderr = false;
-  /** Set by `--decode`. */
+  /** Makes printed values readable, if `--decode` is set. */
   decoder: ValueDecoder | undefined;
   readonly #inherited: readonly Flag[];
   readonly #clients: EtcdClient[] = [];
