@@ -25,6 +25,10 @@ export const clusterScenario: Scenario = {
       const leads = ({ name }: ClusterMember) =>
         early.page.getByRole("row", { name }).getByText("leader", { exact: true }).waitFor();
       await leads(leader);
+      await early.page
+        .getByRole("row", { name: leader.name })
+        .getByText(/^etcd-ts \d/)
+        .waitFor();
 
       const graphs = await openPage(browser, `http://127.0.0.1:${survivor.ports[0]}/dashboard/#graphs/live`);
       await graphs.page.getByRole("button", { name: leader.name }).click();

@@ -11,7 +11,7 @@ export function MemberTable({ cluster }: { readonly cluster: ClusterReport }) {
     { name: "Address", show: (member) => <Addresses member={member} /> },
     { name: "Health", show: (member) => <Reached member={member} now={cluster.now} /> },
     { name: "Role", show: ({ role }) => <span class={role === "leader" ? "leader" : undefined}>{role}</span> },
-    { name: "Version", show: ({ version }) => version ?? "–" },
+    { name: "Version", show: (member) => <Version member={member} /> },
     { name: "Raft index", isFigure: true, show: ({ raftIndex }) => formatCount(raftIndex) },
     { name: "Lag", isFigure: true, show: ({ lag }) => formatCount(lag) },
     {
@@ -80,5 +80,14 @@ function Store({ member, quotaBytes }: { readonly member: MemberSummary; readonl
       </span>
       {words}
     </span>
+  );
+}
+
+function Version({ member: { version, ownVersion } }: { readonly member: MemberSummary }) {
+  return (
+    <div>
+      {version ?? "–"}
+      {ownVersion !== undefined && <div class="hint">etcd-ts {ownVersion}</div>}
+    </div>
   );
 }

@@ -76,6 +76,7 @@ function memberSummary(one: ReadonlyMember, report: MemberReport | undefined, vi
     id,
     name: one.name,
     version: known?.version ?? member.cluster.connectionOf(one.id).release?.version ?? null,
+    ownVersion: known?.ownVersion,
     peerUrls: one.peerUrls,
     clientUrls: one.clientUrls,
     role: isLeader ? "leader" : one.isLearner ? "learner" : "follower",

@@ -8,6 +8,8 @@ import type { MemberResources, WitnessHealth } from "./reports.ts";
 /** A member by its own word. */
 export interface MemberReport {
   readonly version: string;
+  /** The etcd-ts version. Absent from the reports of earlier releases. */
+  readonly ownVersion?: string | undefined;
   readonly raftIndex: number;
   readonly appliedIndex: number;
   readonly revision: number;
@@ -38,6 +40,7 @@ export function reportOf(member: FullMember, auditFailure?: string): MemberRepor
   });
   return {
     version: options.version,
+    ownVersion: options.ownVersion,
     raftIndex: commit,
     appliedIndex: applied,
     revision: store.currentRevision,
@@ -76,11 +79,12 @@ export const dashboardSection: ReportSection<MemberReport> = {
 
 function isReport(value: unknown): value is MemberReport {
   if (typeof value !== "object" || value === null) return false;
-  const { version, errors, latenciesMs, heldIndexes, ...numbers } = value as Partial<MemberReport>;
+  const { version, ownVersion = "", errors, latenciesMs, heldIndexes, ...numbers } = value as Partial<MemberReport>;
   const { raftIndex, appliedIndex, revision, dbBytes, dbInUseBytes } = numbers;
   const areNumbers = (list: readonly unknown[]) => list.every((one) => typeof one === "number");
   return (
     typeof version === "string" &&
+    typeof ownVersion === "string" &&
     areNumbers([raftIndex, appliedIndex, revision, dbBytes, dbInUseBytes]) &&
     Array.isArray(errors) &&
     errors.every((one) => typeof one === "string") &&

@@ -53,6 +53,8 @@ export interface MemberSummary {
   /** Empty for a member that was added and has not started yet. */
   readonly name: string;
   readonly version: string | null;
+  /** The etcd-ts version; absent for Go members, earlier releases and unreachable members. */
+  readonly ownVersion?: string | undefined;
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
   readonly role: "leader" | "follower" | "learner";
