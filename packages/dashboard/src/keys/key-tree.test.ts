@@ -220,3 +220,15 @@ test("a folder that may not be read says so, and is not asked again", async () =
   assert.equal(tree.error, refusal);
   assert.equal(asked, 1);
 });
+
+test("a tree of one row shows the keys that another client adds", async () => {
+  const names = ["a"];
+  const load = async () => ({ children: names.map((name) => ({ name, count: 1, isFolder: false })), isLast: true });
+  const tree = new KeyTree({ prefix: "", keys: 0, separator: "/" }, { load, onChange: () => {} });
+  await tree.refresh();
+  tree.look(0, tree.rows);
+
+  names.push("b");
+  await tree.refresh();
+  assert.equal(tree.rows, 2);
+});

@@ -113,7 +113,7 @@ export class KeyTree {
 
   /** Returns the rows of a stretch, and requests the names that are missing there. */
   look(from: number, to: number): TreeRow[] {
-    if (to > from + 1) this.#visible = { from, to };
+    if (to > from + 1 || this.rows === 1) this.#visible = { from, to };
     return this.#rowsBetween({ from, to }, { onGap: (folder, place) => void this.#fill(folder, place) });
   }
 
