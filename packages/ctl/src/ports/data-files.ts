@@ -88,9 +88,16 @@ export interface DataFiles {
   /** Makes a member force a new cluster at its next start. Rejects if that is refused, or the member runs for longer than `timeoutMs`. */
   recoverQuorum(
     dataDir: string,
-    options: { readonly once: string | undefined; readonly timeoutMs: number; readonly walDir?: string | undefined; readonly backupUrl?: string | undefined; readonly acceptsLoss?: boolean; readonly isDryRun?: boolean;
- /** Receives the report of what the recovery can lose. */
- readonly onReport?: (lines: readonly string[]) => void },
+    options: {
+      readonly once: string | undefined;
+      readonly timeoutMs: number;
+      readonly walDir?: string | undefined;
+      readonly backupUrl?: string | undefined;
+      readonly acceptsLoss?: boolean;
+      readonly isDryRun?: boolean;
+      /** Receives the report of what the recovery can lose. */
+      readonly onReport?: (lines: readonly string[]) => void;
+    },
   ): Promise<"scheduled" | "planned" | "tokenUsed" | "noData">;
   /** Withdraws a stopped member's recovery request, and returns whether it had one. */
   cancelRecovery?(dataDir: string, timeoutMs: number): Promise<boolean>;

@@ -1,4 +1,4 @@
-/** Text with syntax colouring. */
+/** Renders text with the colours of its syntax. */
 import { useMemo } from "preact/hooks";
 import { type Language, syntaxTokens } from "../lib/syntax-tokens.ts";
 

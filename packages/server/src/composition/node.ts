@@ -30,11 +30,11 @@ export {
 export { pruneArchive, setArchiveDefault } from "./offline/archive-upkeep.ts";
 export {
   backUpDirectory,
+  cancelDirectoryRecovery,
   defragmentDirectory,
   exportDirectory,
   type RestoredMember,
   rebuildDirectory,
-  cancelDirectoryRecovery,
   recoverDirectory,
   rejoinDirectory,
   restoreDirectory,

@@ -1,5 +1,5 @@
 export { probeStore } from "./probe-store.ts";
 export { Witness, type WitnessOptions } from "./witness.ts";
 export { witnessExtension } from "./witness-extension.ts";
-export { assessWitness, degradedRisk } from "./witness-status.ts";
 export { type WitnessEvidence, WitnessFence } from "./witness-fence.ts";
+export { assessWitness, degradedRisk } from "./witness-status.ts";

@@ -3,7 +3,13 @@
  *
  * Invariants: the fence replaces only the record that was consulted, and a copy of a data directory never writes it.
  */
-import { decodeWitnessRecord, fenceWitness, isFenced, mayLackCommits, type WitnessRecord as State } from "@etcd-ts/raft";
+import {
+  decodeWitnessRecord,
+  fenceWitness,
+  isFenced,
+  mayLackCommits,
+  type WitnessRecord as State,
+} from "@etcd-ts/raft";
 import { assert } from "../lib/assert.ts";
 import { equalBytes } from "../lib/bytes.ts";
 import type { Disk } from "../ports/index.ts";

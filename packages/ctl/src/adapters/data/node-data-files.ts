@@ -7,10 +7,10 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import {
   backUpDirectory,
+  cancelDirectoryRecovery,
   defragmentDirectory,
   exportDirectory,
   rebuildDirectory,
-  cancelDirectoryRecovery,
   recoverDirectory,
   rejoinDirectory,
   restoreDirectory,

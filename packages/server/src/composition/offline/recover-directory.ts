@@ -2,7 +2,13 @@
 import { LmdbBackend, NodeClock, NodeDisk, NodeRandom, openArchive, openWitnessStore } from "../../adapters/index.ts";
 import { isJournalDirectory } from "../../member/index.ts";
 import { silentLogger } from "../../ports/index.ts";
-import { type RecoveryOptions, type RecoveryResult, type RequestPorts, removeRequest, requestRecovery } from "../../recovery/index.ts";
+import {
+  type RecoveryOptions,
+  type RecoveryResult,
+  type RequestPorts,
+  removeRequest,
+  requestRecovery,
+} from "../../recovery/index.ts";
 import { whileStopped } from "./data-directory.ts";
 
 /** The arguments of a recovery, and the time to wait for the member to stop; 0 waits forever. */
@@ -35,7 +41,9 @@ export async function recoverDirectory(
     witness: { open: (url) => openWitnessStore(url, { ownDirs: [dataDir] }) },
     openArchive: (url) => openArchive({ url }),
   };
-  const { outcome, plan, lines } = await whileStopped(dataDir, timeoutMs, () => requestRecovery(ports, { ...options, dataDir }));
+  const { outcome, plan, lines } = await whileStopped(dataDir, timeoutMs, () =>
+    requestRecovery(ports, { ...options, dataDir }),
+  );
 
   onReport?.(lines);
   if (outcome === "refused") throw new Error(`refused the recovery: ${plan?.refusal}`);
