@@ -153,7 +153,7 @@ const worlds: readonly TestedWorld[] = [
   {
     name: "the joining model",
     phases: [...basics, ...joining, ...snapshots, "removal"],
-    pins: { removal: 3 },
+    pins: { "catch-up": 2, removal: 22 },
     complaintsOf: async ({ seed, mutation }) =>
       (await simulateJoining(seed, (world) => Object.assign(world, { mutation }))).complaints,
   },

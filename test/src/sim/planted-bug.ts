@@ -89,7 +89,7 @@ function plantInDisk(disk: Disk, { reach, onStart }: { reach: Reach; onStart(isR
 function plantInLog(log: Logger, reach: Reach): Logger {
   return forwarding(log, {
     warn: (message, fields) => {
-      if (fields?.["advice"] === "remove the data directory") reach("removal");
+      if (message.includes("has been permanently removed")) reach("removal");
       log.warn(message, fields);
     },
   });
