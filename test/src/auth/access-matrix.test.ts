@@ -249,7 +249,8 @@ test("every path in the server's HTTP code has a row in a route table", () => {
   const files = readdirSync(root, { recursive: true, encoding: "utf8" }).filter(
     (file) =>
       /^(api|composition\/(client|peer)|peer|member\/(cluster|integrity|snapshot))\/.*\.ts$/.test(file) &&
-      !/\.test\.|testing\//.test(file),
+      // Only the gRPC proxy serves the page of proxy-monitoring.ts.
+      !/\.test\.|testing\/|\/proxy-monitoring\./.test(file),
   );
   const paths = files.flatMap(
     (file) => readFileSync(join(root, file), "utf8").match(/(?<=")\/[a-z][\w/-]*(?=")/gi) ?? [],

@@ -95,7 +95,13 @@ test("a healthy cluster has no findings, also under load; a misconfigured member
   const archive = join(dir, "archive");
   const flags = [`--backup-url=file://${archive}`, `--backup-key-file=${keyFile("a")}`];
   const { cluster, m1, m3, at } = await startCluster(t, flags);
+  // While the new leader takes over the backup, it cannot vouch for it.
+  await eventually(
+    "m1 uploads",
+    async () => /: uploading\n/.exec((await etcdctl(at, "snapshot", "backup-status")).text)?.[0],
+  );
   await expectFindings(at, []);
+
   let isLoaded = true;
   const writers = Array.from({ length: 32 }, async () => {
     while (isLoaded) await put(m1);

@@ -122,7 +122,7 @@ test("members with certificates of one authority reach each other; one that spea
   assert.equal(one.told[0]!["error"], "tls: first record does not look like a TLS handshake");
   for (const reason of await asks(one, plain)) assert.match(reason, /^tls: |ECONNRESET|disconnected before/);
   // Even with the right scheme, a member without certificates is rejected and does not trust the server.
-  for (const reason of await asks(plain, one)) assert.match(reason, /self-signed certificate|unable to verify/);
+  for (const reason of await asks(plain, one)) assert.equal(reason, unknown);
 });
 
 test("whatever stands in --peer-trusted-ca-file is an anchor for members that are connected to as well", async () => {
