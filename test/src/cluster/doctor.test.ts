@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
@@ -241,6 +241,32 @@ test("its commands reach the examined cluster, whichever endpoints the shell's e
   assert.equal((await etcdctl(other.endpoint, "get", "k", "--rev=2")).code, 0);
 });
 
+test("its commands repeat the TLS flags, and keep an earlier snapshot", {
+  skip: skipWithout("openssl"),
+}, async (t) => {
+  const certificates = mkdtempSync(join(dir, "operator's files "));
+  await makeCa(certificates, "ca");
+  await makeCert(certificates, "own", "ca");
+  const file = (name: string) => join(certificates, `${name}.pem`);
+  const clientTls = { ca: file("ca"), cert: file("own"), key: file("own-key") };
+
+  const startServer = async () => {
+    const server = await ServerProcess.start({ binary, clientTls });
+    t.after(() => server.stop());
+    return `https://${server.endpoint}`;
+  };
+  const endpoints = [await startServer(), await startServer()].join(",");
+  writeFileSync(join(dir, "endpoint-1.db"), "earlier");
+
+  const flags = ["--cacert", file("ca"), "--cert", file("own"), "--key", file("own-key")];
+  const { findings } = await expectFindings(endpoints, [/belong to different clusters/], flags);
+  for (const command of findings[0]!.commands) await paste(command);
+
+  const saved = readdirSync(dir).filter((name) => name.startsWith("endpoint-"));
+  assert.match(saved.sort().join(" "), /^endpoint-1-\d+\.db endpoint-1\.db endpoint-2\.db$/);
+  assert.equal(readFileSync(join(dir, "endpoint-1.db"), "utf8"), "earlier");
+});
+
 test("a password works without a quorum, for the diagnosis and for nothing else", async (t) => {
   const { cluster, m2, m3, at } = await startCluster(t);
   for (const command of ["user add root:secret", "user add tenant:t", "user grant-role root root", "auth enable"])
@@ -255,6 +281,7 @@ test("a password works without a quorum, for the diagnosis and for nothing else"
     doctor(at, "--user=root:wrong"),
   ]);
   assert.match(diagnosis.findings[1]!.commands[0]!, / --user=root endpoint status$/);
+  assert.match(diagnosis.findings[0]!.commands[0]!, /^tar -czf last-data\$\(test -e last-data\.tar\.gz /);
   assert.doesNotMatch(JSON.stringify(diagnosis), /secret/);
   assert.match(refused.summary, /^The request was refused/);
 

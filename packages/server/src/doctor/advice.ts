@@ -120,14 +120,23 @@ function commandOf(action: Action, { access, endpoints }: Destination): string {
     case "disarmAlarms":
       return `${etcdctl} alarm disarm`;
     case "saveSnapshot":
-      return `${etcdctl} snapshot save ${shellWord(action.file)}`;
+      return `${etcdctl} snapshot save ${unusedName(action.file)}`;
     case "archiveData":
-      return quoted(["tar", "-czf", "last-data.tar.gz", "--", action.dataDir, action.walDir].filter(Boolean));
+      return `tar -czf ${unusedName("last-data.tar.gz")} -- ${quoted([action.dataDir, action.walDir].filter(Boolean))}`;
     case "planRecovery":
       return quoted([...recoveryWords(action), "--dry-run"]);
     case "recoverQuorum":
       return quoted(recoveryWords(action));
   }
+}
+
+/**
+ * Returns a shell word for a file name with an extension, which gains a timestamp if the file exists. The shell decides, because the
+ * command may run later, twice, or on another machine.
+ */
+function unusedName(file: string): string {
+  const dot = file.indexOf(".");
+  return `${shellWord(file.slice(0, dot))}$(test -e ${shellWord(file)} && date +-%s)${shellWord(file.slice(dot))}`;
 }
 
 function recoveryWords({ dataDir, walDir }: MemberFiles): string[] {
