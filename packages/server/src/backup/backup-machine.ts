@@ -68,6 +68,9 @@ const standbyListIntervals = 15;
 /** In intervals: how long a member without the timeline's key leaves it to the others, before it starts a timeline with its own key. */
 const keyChangeIntervals = 45;
 
+/** The status before the first round, which reads the keys. */
+const notStartedProblem = "the backup has not started, because this member has not caught up with a leader";
+
 /** Decides in each round what this member does for the backup, and does it. Rounds must not overlap. */
 export class BackupMachine {
   readonly lag: BackupLag;
@@ -77,8 +80,8 @@ export class BackupMachine {
   /** When the store was seen empty, if this member has applied the whole log since. */
   readonly #emptyAtMs: number | undefined;
   #state: State;
-  /** The IDs of this member's keys, and the error if the key files have become unreadable since. */
-  #keys: { readonly ids: readonly string[]; readonly error?: string } = { ids: [] };
+  /** The IDs of this member's keys, and the error if the key files have become unreadable since, or were not read yet. */
+  #keys: { readonly ids: readonly string[]; readonly error?: string } = { ids: [], error: notStartedProblem };
   /** Whether a round has failed since the archive was last complete. */
   #hadOutage = false;
 
