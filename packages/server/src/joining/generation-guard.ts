@@ -27,6 +27,9 @@ interface OpenedLog {
   readonly raftLog: OwnHistory["raftLog"];
 }
 
+/** The part of a member's history that is in its store. */
+export type StoredHistory = Omit<OwnHistory, "raftLog">;
+
 /** The generation of one server. */
 export class GenerationGuard implements PeerGuard {
   /** The member's log; set once its WAL is open. */
@@ -95,19 +98,20 @@ export class GenerationGuard implements PeerGuard {
   }
 
   /**
-   * Returns the peer on whose report a member that has only opened its WAL must leave, if there is one. Throws `QuarantineError` if an
-   * operator must decide.
+   * Returns the peer on whose report a member that does not run yet must leave, if there is one. Throws `QuarantineError` if an
+   * operator must decide. If the store is open already, `stored` must be its state.
    */
   async findRemover(
     responses: readonly StatusResponse[],
     { ports, options }: { readonly ports: MemberPorts; readonly options: Member["options"] },
+    stored?: StoredHistory,
   ): Promise<StatusResponse | undefined> {
     const removers = responses.filter(({ status }) => status?.isRequesterRemoved);
     if (removers.length === 0) return undefined;
 
     assert(this.#storage !== undefined, "the WAL is open when a start checks for its removal");
     const logOnly = { raftLog: this.#storage.raftLog, appliedIndex: 0, membership: { generations: [] } };
-    const history = (await readSurvivor(ports, options))?.history ?? logOnly;
+    const history = stored ? { ...logOnly, ...stored } : ((await readSurvivor(ports, options))?.history ?? logOnly);
 
     const verdicts = removers.map(({ status }) => judgeRemoval(history, status!.generation));
     for (const verdict of verdicts)
@@ -134,7 +138,9 @@ export class GenerationGuard implements PeerGuard {
 function leftBehind(reason: string): Quarantine {
   return {
     code: "generation",
-    reason: `${reason}; to keep this member's history instead, stop the recovered members and add --keep-data to the command`,
+    reason:
+      `${reason}; to keep this member's history instead, stop the recovered members, and add --keep-data to the command ` +
+      "if the waiting members are a majority, or else recover the quorum here (docs/disaster-recovery.md)",
     loses: "this member's writes after that index, which are set aside in its data directory",
     mayKeepData: true,
   };

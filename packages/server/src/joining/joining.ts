@@ -30,7 +30,7 @@ import { type AfterRemoval, decideAfterRemoval, reportedCause } from "./after-re
 import { withAttemptMetrics } from "./attempt-metrics.ts";
 import { Callers } from "./callers.ts";
 import { FirstStart, type JoinConfig, pauseMsAfter } from "./first-start.ts";
-import { GenerationGuard } from "./generation-guard.ts";
+import { GenerationGuard, type StoredHistory } from "./generation-guard.ts";
 import { IdentityCheck } from "./identity-check.ts";
 import { type JoinIntent, readIntent, writeIntent } from "./join-intent.ts";
 import { memberStatus } from "./member-status.ts";
@@ -365,27 +365,47 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     return isFresh ? planOf(intent!) : undefined;
   }
 
-  #loaded(identity: Identity, membership: Membership): Promise<void> {
+  async #loaded(identity: Identity, membership: Membership, appliedIndex: number): Promise<void> {
     const isForced = this.#recovery.isRecovering;
+
+    // After machines were replaced, `--join` may omit the survivor of a recovery. The members that it removed could elect a leader.
+    if (this.#firstStart === undefined && !isForced) {
+      const requester = { id: formatId(identity.memberId), clusterId: formatId(identity.clusterId) };
+      const peerUrls = membership.members.flatMap((one) => (one.id === identity.memberId ? [] : one.peerUrls));
+      const unlisted = peerUrls.filter((url) => !this.#options.join?.urls.includes(url));
+      if (unlisted.length > 0) await this.#checkRemoval(requester, unlisted, { membership, appliedIndex });
+    }
+
     return this.#identity.beforeRun({ ...identity, membership, placement: this.#intent?.placement, isForced });
   }
 
-  /** Throws if the listed peers show that this member must not start on its data. Waits while one of them recovers the quorum. */
-  async #checkRestart(requester: Required<Requester>): Promise<void> {
+  /** Returns the responses from this member's cluster, or throws if it was removed. Waits while a peer recovers the quorum. */
+  async #checkRemoval(
+    requester: Required<Requester>,
+    urls: readonly string[],
+    stored?: StoredHistory,
+  ): Promise<StatusResponse[]> {
     const { clock, log } = this.#ports;
-    let responses = await this.#survey(requester);
+    let responses = await this.#survey(requester, urls);
     for (let round = 0; responses.some(({ status }) => status?.state === "recovering"); round++) {
       if (round === 0) log.warn("waiting for a peer that recovers from quorum loss");
       await waitMs(clock, pauseMsAfter(round));
-      responses = await this.#survey(requester);
+      responses = await this.#survey(requester, urls);
     }
 
     const own = responses.filter(({ status }) => status?.clusterId === requester.clusterId);
-    const remover = await this.#generation.findRemover(own, { ports: this.#ports, options: this.#options });
+    const remover = await this.#generation.findRemover(own, { ports: this.#ports, options: this.#options }, stored);
     const cause = remover && reportedCause(own);
     if (cause !== undefined) throw new QuarantineError(removalQuarantine(cause, this.#options.join!));
     if (remover !== undefined)
       throw new ObsoleteDataError(requester.id, `${remover.url} reports that member ${requester.id} was removed`);
+
+    return own;
+  }
+
+  /** Throws if the listed peers show that this member must not start on its data. */
+  async #checkRestart(requester: Required<Requester>): Promise<void> {
+    const own = await this.#checkRemoval(requester, this.#options.join?.urls ?? []);
 
     const recorded = [...new Set(own.flatMap(({ status }) => status!.requesterUrls))];
     const self = { id: requester.id, peerUrls: this.#options.advertisePeerUrls };
@@ -393,7 +413,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     if (copy !== undefined) throw new QuarantineError(copyQuarantine(`member ${self.id} is running at ${copy.url}`));
   }
 
-  #survey(requester: Requester, all = this.#options.join?.urls ?? []): Promise<StatusResponse[]> {
+  #survey(requester: Requester, all: readonly string[]): Promise<StatusResponse[]> {
     const urls = all.filter((url) => !this.#options.advertisePeerUrls.includes(url));
     return surveyPeers(this.#quickClient, { urls, requester });
   }

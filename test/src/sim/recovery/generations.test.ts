@@ -72,6 +72,33 @@ test("members without further writes follow one recovery after another", async (
   assert.equal(leader.member!.membership.generations.length, 2);
 });
 
+for (const hasMore of [false, true]) {
+  test(`old members ${hasMore ? "with" : "without"} further writes never run if --join omits the survivor`, async () => {
+    const { site, leader, follower, second } = await RecoverySite.start();
+    follower.stop();
+    if (hasMore) await site.put(leader, "new");
+    site.stopAll();
+    await site.recover(follower);
+    await site.startAlone(follower);
+    await site.pass(1_000);
+
+    site.log.length = 0;
+    for (const machine of [leader, second]) {
+      const flags = machine.flags();
+      machine.flags = () => [...flags, `--join=${leader.peerUrl},${second.peerUrl}`];
+      machine.start();
+    }
+    for (const machine of [leader, second]) {
+      if (hasMore) await site.waits(machine, "generation");
+      else await site.logged(new RegExp(`${machine.name}@\\S+ set the old data aside`));
+    }
+
+    const log = site.log.join("\n");
+    assert.doesNotMatch(log, /starting local member|elected leader/);
+    if (hasMore) assert.match(log, /--keep-data.* majority.*disaster-recovery/);
+  });
+}
+
 test("a recovered member ignores its removal by the old generation", async () => {
   const { site, leader, follower } = await splitCluster();
   await site.put(follower, "recovered");
@@ -177,6 +204,16 @@ test("a dry run reports whether the backup has more, and requests nothing", asyn
 
   const current = await site.recover(leader, { isDryRun: true });
   assert.match(current.lines.join("\n"), /Backup: has nothing more/);
+});
+
+test("a member that restarts without a quorum gives that as the reason why its backup has not started", async () => {
+  const { site, leader } = await RecoverySite.start({ hasBackup: true });
+  site.stopAll();
+  leader.start();
+  await site.until(() => leader.member !== undefined);
+  await site.pass(5_000);
+
+  assert.match(leader.member!.backupStatus()!.error!, /has not caught up with a leader/);
 });
 
 test("a former leader reports the loss from its commit index on, because the others have replaced its last entries", async () => {

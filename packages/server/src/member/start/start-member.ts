@@ -48,7 +48,7 @@ export interface StartPlanner {
   /** Called once the WAL is open, before the member uses it. Returns the plan if and only if the log is empty. */
   opened(identity: Identity, isFresh: boolean): Promise<StartPlan | undefined>;
   /** Called once the store is open, before the member runs. */
-  loaded?(identity: Identity, membership: Membership): Promise<void>;
+  loaded?(identity: Identity, membership: Membership, appliedIndex: number): Promise<void>;
 }
 
 /** Starts a member on Raft. Resolves once it is running, without waiting for a leader (see `Member.published`). */
@@ -139,7 +139,7 @@ async function openMember<Created extends Member>(opening: Opening, create: Crea
     await alignLog({ ports, options, storage, state });
     checkStoreBehindLog(storage.raftLog, state.store.appliedIndex, store);
     await removeStaleDatabases({ ports, options, storage, backend });
-    await opening.planner?.loaded?.(storage.identity, state.membership);
+    await opening.planner?.loaded?.(storage.identity, state.membership, state.store.appliedIndex);
     await force(storage, { ports, options, state });
     await compareData({ ports, options, storage, network, state });
   } catch (error) {
