@@ -22,7 +22,7 @@ test("the model passes on correct members", async () => {
 });
 
 test("it notices members that bootstrap without the peers that are down", (t) =>
-  isNoticed(t, { seed: 3, complaint: /two clusters/ }, (world) => {
+  isNoticed(t, { seed: 7, complaint: /two clusters/ }, (world) => {
     world.optionsOf = () => {
       const urls = world.hosts.filter(({ url }) => world.network.ends.has(url)).map(({ url }) => url);
       return { ...world.options, join: { urls, bootstrapExpect: 1 } };
