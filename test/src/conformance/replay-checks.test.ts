@@ -29,7 +29,7 @@ async function onlyFailureOf([check]: Check[]): Promise<string> {
   const lines: string[] = [];
   const run = async () => check?.run({ dir, parts: [], defer: after, print: (line) => lines.push(line) });
 
-  await assert.rejects(run, /: 1 of \d+ steps in 1 scenarios differ/);
+  await assert.rejects(run, /: 1 of \d+ steps in 1 scenario differ/);
   return lines.join("\n");
 }
 
