@@ -104,6 +104,8 @@ function describeBackup({ index, commit }: Survivor, backup: BackupFinding | und
   const end = `index ${backup.index} (revision ${backup.revision}, ${new Date(backup.timeMs).toISOString()})`;
   if (backup.index > index)
     return `HAS MORE, up to ${end}. To keep those writes, use etcdutl snapshot restore instead.`;
+  if (backup.laterTimeline !== undefined)
+    return `may have more on timeline ${backup.laterTimeline}, which ends later. This member's timeline ends at ${end}.`;
   if (backup.index > commit)
     return `ends at ${end}. It has more only if a later leader replaced the entries after ${commit}.`;
   return `has nothing more. It ends at ${end}.`;

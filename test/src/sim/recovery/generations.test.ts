@@ -206,6 +206,21 @@ test("a dry run reports whether the backup has more, and requests nothing", asyn
   assert.match(current.lines.join("\n"), /Backup: has nothing more/);
 });
 
+test("a dry run names the backup timeline of an earlier recovery on another member", async () => {
+  const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
+  await site.pass(10_000);
+  site.stopAll();
+
+  await site.recover(leader);
+  await site.startAlone(leader);
+  await site.put(leader, "new");
+  await site.pass(10_000);
+  leader.stop();
+
+  const { lines } = await site.recover(follower, { isDryRun: true });
+  assert.match(lines.join("\n"), /Backup: may have more on timeline \w+\//);
+});
+
 test("a member that restarts without a quorum gives that as the reason why its backup has not started", async () => {
   const { site, leader } = await RecoverySite.start({ hasBackup: true });
   site.stopAll();
