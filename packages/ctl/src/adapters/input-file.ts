@@ -1,6 +1,6 @@
 /** Opens a file or a pipe so that it can be read several times, with the same content each time. */
 import { createHash, randomUUID } from "node:crypto";
-import { fstatSync, readSync } from "node:fs";
+import { existsSync, fstatSync, readSync } from "node:fs";
 import { type FileHandle, open, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -45,12 +45,19 @@ async function openSeekable(path: string): Promise<FileHandle> {
   if (stats.isFile()) return handle;
 
   try {
-    if (stats.isDirectory()) throw new Error(`${path} is a folder; for a backup, pass ${pathToFileURL(path).href}`);
+    if (stats.isDirectory()) throw new Error(folderMessage(path));
     if (stats.isCharacterDevice()) throw new Error(`${path} is a device; pass a file, or - for standard input`);
     return await spool(handle.createReadStream());
   } finally {
     await handle.close();
   }
+}
+
+function folderMessage(path: string): string {
+  if (existsSync(join(path, "member", "store"))) {
+    return `${path} is a data directory; pass a snapshot from "etcdctl snapshot save" or, if the member is stopped, "etcdutl export --snapshot"`;
+  }
+  return `${path} is a folder; for a backup, pass ${pathToFileURL(path).href}`;
 }
 
 /** Copies a stream to a private temporary file. It is unlinked first, so that even a crash leaves no data behind. */

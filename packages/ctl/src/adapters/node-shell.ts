@@ -3,7 +3,7 @@
  * should be quick.
  */
 import { existsSync, readFileSync } from "node:fs";
-import { open, readFile, rename, rm } from "node:fs/promises";
+import { open, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Transport } from "@etcd-ts/client";
 import { SocketTransport } from "@etcd-ts/wire/node";
@@ -171,6 +171,11 @@ export class NodeShell implements Shell {
     } finally {
       await directory?.close();
     }
+  }
+
+  async isSpecialFile(path: string): Promise<boolean> {
+    const stats = await stat(path).catch(() => undefined);
+    return stats !== undefined && !stats.isFile();
   }
 
   removeFile(path: string): Promise<void> {

@@ -78,6 +78,8 @@ export interface Shell {
   readFile(path: string): Promise<Uint8Array>;
   /** Opens a file, a pipe or, for `-`, standard input, so that it can be read several times. */
   openInput?(path: string): Promise<InputFile>;
+  /** Returns whether a path leads to something other than a regular file, such as a folder, a pipe or a device. */
+  isSpecialFile?(path: string): Promise<boolean>;
   createFile(path: string): Promise<FileWriter>;
   rename(from: string, to: string): Promise<void>;
   removeFile(path: string): Promise<void>;

@@ -8,6 +8,7 @@ import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
 import { sourceOfFlags, withSource } from "../sources/open-source.ts";
 import { readWithTtls } from "../sources/record-groups.ts";
+import { isSnapshot } from "../sources/snapshot-source.ts";
 import { prefixRange, type Source } from "../sources/source.ts";
 import { fromFlags, sourceHelp } from "../sources/source-name.ts";
 import { countedKeys, dataCommand, prefixArgument } from "./data-command.ts";
@@ -30,6 +31,8 @@ ${sourceHelp}`,
   async run(session) {
     const prefix = prefixArgument(session, "export");
     const path = outputPath(session);
+    if (path !== undefined) await checkReplaceable(session.shell, path);
+
     const choice = { ...sourceOfFlags(session), readableKey: prefix };
     await withSource(session, choice, (source) => exportSource(session.shell, { source, prefix, path }));
   },
@@ -38,13 +41,21 @@ ${sourceHelp}`,
 /** Returns undefined for standard output. */
 function outputPath({ flags }: Session): string | undefined {
   const path = flags.text("output");
-  if (!flags.isSet("output") || path === "-" || path === "/dev/stdout") return undefined;
+  return !flags.isSet("output") || path === "-" || path === "/dev/stdout" ? undefined : path;
+}
 
-  // The rename at the end would replace a device.
-  if (path === "" || /^\/dev\/(fd\/)?[^/]+$/.test(path)) {
+/** Ends the program if the rename at the end would replace a device, a pipe, a folder or a snapshot. */
+async function checkReplaceable(shell: Shell, path: string): Promise<void> {
+  if (path === "" || /^\/dev\/(fd\/)?[^/]+$/.test(path) || (await shell.isSpecialFile?.(path))) {
     throw new ExitError(exitCodes.badArgs, "--output needs the path of a regular file; omit it for standard output");
   }
-  return path;
+
+  const existing = await shell.openInput?.(path).catch(() => undefined);
+  if (existing === undefined) return;
+
+  if (await isSnapshot(existing).finally(() => existing.close())) {
+    throw new ExitError(exitCodes.badArgs, `--output would overwrite the snapshot ${path}; choose another file`);
+  }
 }
 
 async function exportSource(
@@ -72,7 +83,11 @@ async function exportSource(
   }
 
   if (path !== undefined) shell.out(`Exported ${countedKeys(done)} at revision ${source.revision} to ${path}\n`);
-  else if (done === 0) shell.err("Warning: no key has this prefix; to write to a file, use --output\n");
+
+  if (done === 0 && prefix.length > 0) {
+    const advice = path === undefined ? "; to write to a file, use --output" : "";
+    shell.err(`Warning: no key has this prefix${advice}\n`);
+  }
 }
 
 /** Returns the prefix of which the export has every key. It never claims more than a file that it is made from. */

@@ -5,7 +5,7 @@ import { ExitError, exitCodes } from "../../ports/index.ts";
 import { bytesOf, joinBytes, terminalText } from "../../text/index.ts";
 import { numberFlag, textFlag } from "../flag.ts";
 import type { Session } from "../session.ts";
-import { sourceOfFlags, withSource } from "../sources/open-source.ts";
+import { sourceOfFlags, warnIfNotExported, withSource } from "../sources/open-source.ts";
 import { firstPageKeys } from "../sources/read-keys.ts";
 import { isAfter, isOpenEnd, type KeyRange, prefixRange, type Source } from "../sources/source.ts";
 import { fromFlags, sourceHelp } from "../sources/source-name.ts";
@@ -43,7 +43,13 @@ ${sourceHelp}`,
     const format = session.format === "json" ? entryJson : entryText;
     const choice = { ...sourceOfFlags(session), readableKey: prefix, followsLatest: true };
     await withSource(session, choice, async (source) => {
-      for await (const entry of listFolder(source, { prefix, separator })) session.shell.out(`${format(entry)}\n`);
+      let isEmpty = true;
+      for await (const entry of listFolder(source, { prefix, separator })) {
+        isEmpty = false;
+        session.shell.out(`${format(entry)}\n`);
+      }
+
+      if (isEmpty) warnIfNotExported(session, { source, key: prefix });
     });
   },
 });

@@ -1,7 +1,7 @@
 /** Opens any kind of source by its name. */
-import { keyFileFormats } from "@etcd-ts/data";
+import { hasPrefix, keyFileFormats } from "@etcd-ts/data";
 import { type ArchiveReading, ExitError, exitCodes, type InputFile } from "../../ports/index.ts";
-import { fileErrorText } from "../../text/index.ts";
+import { fileErrorText, terminalText } from "../../text/index.ts";
 import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
 import { type ClusterChoice, openCluster } from "./cluster-source.ts";
@@ -23,7 +23,8 @@ type Use<Result> = (source: Source) => Promise<Result>;
 export function sourceOfFlags({ flags }: Session, revisionFlag = "rev"): SourceName {
   const refuse = (message: string) => new ExitError(exitCodes.badArgs, message);
   const stray = sourceFlags.find(({ name }) => flags.isSet(name));
-  if (stray !== undefined && !flags.isSet("from")) throw refuse(`--${stray.name} needs --from`);
+  if (stray !== undefined && !flags.isSet("from"))
+    throw refuse(`--${stray.name} needs --from: it describes the source, not the output`);
 
   const name = parseSourceName(flags.isSet("from") ? flags.text("from") : "@now");
   const revision = flags.number(revisionFlag);
@@ -45,6 +46,14 @@ export async function withSource<Result>(session: Session, choice: SourceChoice,
     case "file":
       return withFile(session, choice, use);
   }
+}
+
+/** Warns if the source is an export whose prefix excludes `key`, so that an empty result is not mistaken for absence. */
+export function warnIfNotExported({ shell }: Session, { source, key }: { source: Source; key: Uint8Array }): void {
+  const prefix = source.file?.header?.prefix;
+  if (prefix === undefined || hasPrefix(key, prefix)) return;
+
+  shell.err(`Warning: the export covers only the prefix ${terminalText(prefix)}\n`);
 }
 
 function withBackup<Result>({ shell, flags }: Session, choice: SourceChoice, use: Use<Result>): Promise<Result> {
@@ -79,7 +88,7 @@ async function withFile<Result>(session: Session, name: SourceName, use: Use<Res
   const { shell } = session;
   const label = name.location === "-" ? "standard input" : name.location;
   const input = await shell.openInput?.(name.location).catch((error: Error) => {
-    throw new ExitError(exitCodes.error, fileErrorText(error));
+    throw new ExitError(exitCodes.error, fileErrorText(error) + namingAdvice(name.location));
   });
   if (input === undefined) throw new ExitError(exitCodes.badFeature, `cannot read ${label}: the shell lacks openInput`);
 
@@ -105,6 +114,14 @@ async function withFile<Result>(session: Session, name: SourceName, use: Use<Res
   } finally {
     await input.close();
   }
+}
+
+/** Returns the end of the error message for a path that was probably meant as another kind of source. */
+function namingAdvice(path: string): string {
+  if (/^(\d+|now)$/.test(path)) return `; for this cluster, pass @${path}`;
+  if (/^[\w.-]+:\d+(@\d+)?$/.test(path)) return "; for another cluster, begin with http:// or https://";
+  if (/@\d+$/.test(path)) return '; for an earlier revision of a snapshot, use "export --from FILE --rev REVISION"';
+  return "";
 }
 
 async function openFile(

@@ -2,7 +2,7 @@
 import { compareBytes, type KeyRecord } from "@etcd-ts/data";
 import { KeyValue, RangeRequest, RangeResponse, ResponseHeader, SortOrder, SortTarget } from "@etcd-ts/proto";
 import type { Session } from "../session.ts";
-import { sourceOfFlags, withSource } from "./open-source.ts";
+import { sourceOfFlags, warnIfNotExported, withSource } from "./open-source.ts";
 import type { Source } from "./source.ts";
 import { fromFlags } from "./source-name.ts";
 
@@ -23,7 +23,11 @@ export async function rangeFromSource(
 
   const request = RangeRequest.create(fields);
   const choice = { ...sourceOfFlags(session), readableKey: request.key };
-  return withSource(session, choice, (source) => serve(source, request)).catch((error: unknown) => {
+  return withSource(session, choice, async (source) => {
+    const response = await serve(source, request);
+    if (response.count === 0) warnIfNotExported(session, { source, key: request.key });
+    return response;
+  }).catch((error: unknown) => {
     throw session.failure(error);
   });
 }

@@ -1,0 +1,69 @@
+/** Common mistakes in naming the source or the output of a data command. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, describe, test } from "node:test";
+import { bin } from "../harness/index.ts";
+import { freshDirectory } from "../process/index.ts";
+import { type DataServer, startDataServer } from "./data-server.ts";
+
+describe("mistakes with data commands", () => {
+  let etcd: DataServer;
+
+  before(async () => {
+    etcd = await startDataServer({ binary: bin("etcd"), flags: [] });
+    await etcd.ctl("put app/a 1");
+  });
+  after(() => etcd.stop());
+
+  test("an export overwrites an ordinary file, but not a snapshot", async (t) => {
+    const path = join(freshDirectory(t), "nightly");
+    for (const content of ["", "earlier"]) {
+      writeFileSync(path, content);
+      assert.match(await etcd.ctl(`export -o ${path}`), /^Exported 1 key/);
+    }
+
+    await etcd.ctl(`snapshot save ${path}`);
+    const snapshot = readFileSync(path);
+    assert.match((await etcd.run(`export --from ${path} -o ${path}`)).stderr, /would overwrite the snapshot/);
+    assert.deepEqual(readFileSync(path), snapshot);
+  });
+
+  test("an export refuses a named pipe or a folder as its output", async (t) => {
+    const dir = freshDirectory(t);
+    const pipe = join(dir, "pipe");
+    execFileSync("mkfifo", [pipe]);
+
+    for (const path of [pipe, dir]) assert.match((await etcd.run(`export -o ${path}`)).stderr, /a regular file/);
+    assert.ok(statSync(pipe).isFIFO());
+  });
+
+  test("an export to a file warns if its prefix matches nothing", async (t) => {
+    const { stderr } = await etcd.run(`export typo/ -o ${join(freshDirectory(t), "keys")}`);
+    assert.equal(stderr, "Warning: no key has this prefix\n");
+  });
+
+  test("get and ls warn if they find nothing outside the prefix of an export", async () => {
+    const exported = await etcd.ctl("export app/");
+    const warningOf = async (line: string) => (await etcd.run(`${line} --from -`, exported)).stderr;
+
+    for (const line of ["get other", "ls other/"]) assert.match(await warningOf(line), /covers only the prefix app\//);
+    for (const line of ["get app/missing", "get a --prefix", "ls"]) assert.equal(await warningOf(line), "", line);
+  });
+
+  test("the error for a misnamed source says how to name it", async (t) => {
+    const dir = freshDirectory(t);
+    mkdirSync(join(dir, "member", "store"), { recursive: true });
+
+    for (const [line, advice] of [
+      ["diff 2", /pass @2/],
+      [`diff ${etcd.endpoint}`, /begin with http:/],
+      ["diff nightly.db@2", /--rev REVISION/],
+      [`diff ${dir}`, /is a data directory; pass a snapshot/],
+      ["export --format yaml", /describes the source, not the output/],
+    ] as const) {
+      assert.match((await etcd.run(line)).stderr, advice);
+    }
+  });
+});
