@@ -71,7 +71,7 @@ export {
   findSplit,
   shellWord,
   waitingProblem,
-} from "./doctor/index.ts";
+} from "./features/doctor/index.ts";
 export { FullMember as Member, type FullMemberPorts as MemberPorts, startMember } from "./features/index.ts";
 export type { MemberOptions } from "./member/index.ts";
 export {

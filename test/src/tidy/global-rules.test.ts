@@ -1,7 +1,7 @@
 import { globalRule } from "./global-rules.ts";
 import { testSamples } from "./rule-samples.ts";
 
-const path = "packages/server/src/lease/lessor.ts";
+const path = "packages/server/src/state/lease/lessor.ts";
 
 testSamples("globalRule() refuses", globalRule, [
   { name: "the wall clock", path, text: "const a = Date.now();", expected: ["1 Date.now outside adapters/"] },
@@ -70,7 +70,7 @@ testSamples("globalRule() accepts", globalRule, [
   },
   { name: "a date made from a number", path, text: "const a = new Date(wallMs).toISOString();", expected: [] },
   { name: "adapters/", path: "packages/server/src/adapters/clock.ts", text: "Date.now();", expected: [] },
-  { name: "tests", path: "packages/server/src/lease/lessor.test.ts", text: "setImmediate(f);", expected: [] },
+  { name: "tests", path: "packages/server/src/state/lease/lessor.test.ts", text: "setImmediate(f);", expected: [] },
   {
     name: "the browser in its adapters, and its words elsewhere",
     path: "packages/dashboard/src/adapters/page.ts",

@@ -33,31 +33,37 @@ testSamples("importRule() refuses", importRule, [
   },
   {
     name: "a file inside another folder",
-    path: `${server}/apply/apply.ts`,
+    path: `${server}/state/apply/apply.ts`,
     text: 'import { a } from "../mvcc/store.ts";',
-    expected: ["1 ../mvcc/store.ts is inside folder mvcc: import its index.ts"],
+    expected: ["1 ../mvcc/store.ts is inside folder state/mvcc: import its index.ts"],
   },
   {
     name: "an arrow that points upward, in a type too",
-    path: `${server}/mvcc/store.ts`,
-    text: 'import { a } from "../lease/index.ts";\nexport type B = import("../member/index.ts").B;',
-    expected: ["1 mvcc may not import lease", "2 mvcc may not import member"],
+    path: `${server}/state/mvcc/store.ts`,
+    text: 'import { a } from "../lease/index.ts";\nexport type B = import("../../member/index.ts").B;',
+    expected: ["1 state/mvcc may not import state/lease", "2 state/mvcc may not import member"],
   },
   {
     name: "the core of a member imports an optional feature",
     path: `${server}/member/member.ts`,
-    text: ["backup", "replica", "journal", "limits", "features"]
+    text: ["features/backup", "features/replica", "features/journal", "features/limits", "features"]
       .map((name) => `import "../${name}/index.ts";`)
       .join("\n"),
-    expected: ["backup", "replica", "journal", "limits", "features"].map(
+    expected: ["features/backup", "features/replica", "features/journal", "features/limits", "features"].map(
       (name, i) => `${i + 1} member may not import ${name}`,
     ),
   },
   {
+    name: "a feature that imports the assembly of all features",
+    path: `${server}/features/backup/backup.ts`,
+    text: 'import { a } from "../index.ts";',
+    expected: ["1 features/backup may not import features"],
+  },
+  {
     name: "two folders of one level",
-    path: `${server}/lease/lessor.ts`,
+    path: `${server}/state/lease/lessor.ts`,
     text: 'import { a } from "../auth/index.ts";',
-    expected: ["1 lease may not import auth"],
+    expected: ["1 state/lease may not import state/auth"],
   },
   {
     name: "an API generation that reads another",
@@ -73,25 +79,25 @@ testSamples("importRule() refuses", importRule, [
   },
   {
     name: "the package's root from below, and dynamically",
-    path: `${server}/wal/segment.ts`,
-    text: 'const a = await import("../index.ts");',
-    expected: ["1 folder wal imports the package's root"],
+    path: `${server}/storage/wal/segment.ts`,
+    text: 'const a = await import("../../index.ts");',
+    expected: ["1 folder storage/wal imports the package's root"],
   },
   {
     name: "a folder without a level",
     path: `${server}/stuff/a.ts`,
-    text: 'import { a } from "../wal/index.ts";',
+    text: 'import { a } from "../storage/wal/index.ts";',
     expected: ["1 folder stuff has no level"],
   },
   {
     name: "test material in production code",
-    path: `${server}/wal/segment.ts`,
+    path: `${server}/storage/wal/segment.ts`,
     text: 'import { a } from "./testing/disk.ts";\nimport { b } from "@etcd-ts/raft/testing";',
     expected: ["1 production code imports ./testing/disk.ts", "2 production code imports @etcd-ts/raft/testing"],
   },
   {
     name: "node: outside adapters/",
-    path: `${server}/wal/segment.ts`,
+    path: `${server}/storage/wal/segment.ts`,
     text: 'import { open } from "node:fs/promises";',
     expected: ["1 node:fs/promises outside adapters/"],
   },
@@ -103,7 +109,7 @@ testSamples("importRule() refuses", importRule, [
   },
   {
     name: "timers in testing/",
-    path: `${server}/wal/testing/disk.ts`,
+    path: `${server}/storage/wal/testing/disk.ts`,
     text: 'import { setTimeout } from "node:timers/promises";',
     expected: ["1 node:timers/promises outside adapters/"],
   },
@@ -115,7 +121,7 @@ testSamples("importRule() refuses", importRule, [
   },
   {
     name: "a library that is not listed, or out of its place",
-    path: `${server}/mvcc/store.ts`,
+    path: `${server}/state/mvcc/store.ts`,
     text: 'import { a } from "left-pad";\nimport { open } from "lmdb";',
     expected: ["1 library left-pad is not in the list", "2 library lmdb belongs into adapters"],
   },
@@ -124,8 +130,8 @@ testSamples("importRule() refuses", importRule, [
 testSamples("importRule() accepts", importRule, [
   {
     name: "arrows that point downward, through index.ts or lib",
-    path: `${server}/apply/apply.ts`,
-    text: 'import { a } from "../mvcc/index.ts";\nimport { assert } from "../lib/assert.ts";\nimport { c } from "@etcd-ts/proto";',
+    path: `${server}/state/apply/apply.ts`,
+    text: 'import { a } from "../mvcc/index.ts";\nimport { assert } from "../../lib/assert.ts";\nimport { c } from "@etcd-ts/proto";',
     expected: [],
   },
   {
@@ -180,12 +186,14 @@ testSamples("importRule() accepts", importRule, [
 
 test("circleFindings() names the files of a circle, one of types too, and no others", () => {
   const sources = [
-    parseSource(`${server}/wal/a.ts`, 'import { b } from "./b.ts";'),
-    parseSource(`${server}/wal/b.ts`, 'import type { C } from "./deeper/c.ts";'),
-    parseSource(`${server}/wal/deeper/c.ts`, 'export { b } from "../b.ts";'),
-    parseSource(`${server}/wal/d.ts`, 'import { a } from "./a.ts";\nimport { b } from "./b.ts";'),
+    parseSource(`${server}/storage/wal/a.ts`, 'import { b } from "./b.ts";'),
+    parseSource(`${server}/storage/wal/b.ts`, 'import type { C } from "./deeper/c.ts";'),
+    parseSource(`${server}/storage/wal/deeper/c.ts`, 'export { b } from "../b.ts";'),
+    parseSource(`${server}/storage/wal/d.ts`, 'import { a } from "./a.ts";\nimport { b } from "./b.ts";'),
   ];
-  const circle = [`${server}/wal/b.ts`, `${server}/wal/deeper/c.ts`, `${server}/wal/b.ts`].join(" > ");
+  const circle = [`${server}/storage/wal/b.ts`, `${server}/storage/wal/deeper/c.ts`, `${server}/storage/wal/b.ts`].join(
+    " > ",
+  );
   assert.deepEqual(
     circleFindings(sources).map(({ message }) => message),
     [`files import each other in a circle: ${circle}`],

@@ -35,16 +35,16 @@ const packageArrows: Readonly<Record<string, readonly string[]>> = {
 const serverLevels: readonly (readonly string[])[] = [
   ["lib"],
   ["ports"],
-  ["backend", "wal", "bolt"],
-  ["mvcc"],
-  ["lease", "auth", "membership", "alarm", "v2", "quota"],
-  ["apply", "discovery"],
+  ["storage/backend", "storage/wal", "storage/bolt"],
+  ["state/mvcc"],
+  ["state/lease", "state/auth", "state/membership", "state/alarm", "state/v2", "state/quota"],
+  ["state/apply"],
   ["member"],
   // Optional features, which the core of a member must not import.
-  ["witness", "backup"],
-  ["recovery"],
-  ["journal", "limits", "joining"],
-  ["autopilot", "doctor", "replica"],
+  ["features/discovery", "features/witness", "features/backup"],
+  ["features/recovery"],
+  ["features/journal", "features/limits", "features/joining"],
+  ["features/autopilot", "features/doctor", "features/replica"],
   ["features"],
   ["peer"],
   ["api"],
@@ -52,6 +52,9 @@ const serverLevels: readonly (readonly string[])[] = [
   ["config"],
   ["composition"],
 ];
+
+/** Top folders of the server whose subfolders are modules of their own, each with an `index.ts`. */
+const serverGroups = new Set(["storage", "state", "features", "api"]);
 
 /** Below `api/` everybody may read `http`, and these one more; all others are islands. */
 const apiArrows: Readonly<Record<string, readonly string[]>> = { gateway: ["v3"], legacy: ["v2"] };
@@ -172,7 +175,8 @@ function judgeRelative(source: Source, place: Place, specifier: string): string 
   const tooling = isTooling(source, place);
   if (!tooling && isBelow(target, "testing")) return `production code imports ${specifier}, which is made for tests`;
   const [from, to] = [moduleOf(place), moduleOf(there)];
-  if (from === to || (to !== "" && from.startsWith(`${to}/`))) return undefined;
+  // The files directly in `api/` are shared by the APIs. Those in `features/` assemble the features, and are above them.
+  if (from === to || (to === "api" && from.startsWith("api/"))) return undefined;
   const needsIndex = to !== "" && there.folders[0] !== "lib" && !isGenerated(source.path);
   if (needsIndex && !target.endsWith("/index.ts")) {
     return `${specifier} is inside folder ${to}: import its index.ts`;
@@ -181,16 +185,17 @@ function judgeRelative(source: Source, place: Place, specifier: string): string 
   return judgeServerArrow(from, to);
 }
 
-/** The folder that owns a file: `wal`, or two levels below `api` (`api/v3`). Deeper folders and `testing/` belong to it. */
+/** The folder that owns a file: `member`, or a subfolder of a group (`storage/wal`). Deeper folders and `testing/` belong to it. */
 function moduleOf(place: Place): string {
   const [first = "", second] = place.folders.filter((folder) => folder !== "testing");
-  return place.workspace === "server" && first === "api" && second !== undefined ? `api/${second}` : first;
+  return place.workspace === "server" && serverGroups.has(first) && second !== undefined ? `${first}/${second}` : first;
 }
 
 function judgeServerArrow(from: string, to: string): string | undefined {
   if (to === "") return `folder ${from} imports the package's root: arrows point downward only`;
-  const [fromArea = "", fromApi = ""] = from.split("/");
-  const [toArea = "", toApi = ""] = to.split("/");
+
+  const { area: fromArea, api: fromApi } = areaOf(from);
+  const { area: toArea, api: toApi } = areaOf(to);
   const level = (area: string): number => serverLevels.findIndex((names) => names.includes(area));
   if (level(fromArea) < 0) return `folder ${fromArea} has no level: add it to the list in import-rules.ts`;
   if (level(toArea) < 0) return `folder ${toArea} has no level: add it to the list in import-rules.ts`;
@@ -199,6 +204,12 @@ function judgeServerArrow(from: string, to: string): string | undefined {
     return isAllowed ? undefined : `${from} may not import ${to}`;
   }
   return level(toArea) < level(fromArea) ? undefined : `${from} may not import ${to}: arrows point downward only`;
+}
+
+/** Returns the name under which `serverLevels` lists a folder. All APIs share one level. */
+function areaOf(folder: string): { area: string; api: string } {
+  const [first, second = ""] = folder.split("/");
+  return first === "api" ? { area: first, api: second } : { area: folder, api: "" };
 }
 
 function judgePackage(source: Source, place: Place, specifier: string): string | undefined {

@@ -14,7 +14,7 @@ export {
   PinoLogger,
   type ServiceState,
 } from "../adapters/index.ts";
-export { isArchiveUrl } from "../backup/archive/index.ts";
+export { isArchiveUrl } from "../features/backup/archive/index.ts";
 export { parseWithDays } from "../lib/go-duration.ts";
 export type { HttpHandler, HttpResponse, HttpRoute, Logger, Metrics } from "../ports/index.ts";
 export { openProxyListener, type ProxyListenerOptions, type ProxyTls } from "./client/open-proxy-listener.ts";

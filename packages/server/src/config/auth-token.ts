@@ -2,8 +2,8 @@
  * The flag `--auth-token`: `simple`, or `jwt` with its options behind commas. Source: etcd's auth/options.go.
  */
 import { parseGoDuration } from "../lib/go-duration.ts";
-import type { Parsed } from "../membership/index.ts";
 import type { SigningConfig } from "../ports/index.ts";
+import type { Parsed } from "../state/membership/index.ts";
 
 /** The kind of tokens that users get when they log in; `none`: only certificates name them. */
 export type AuthTokenConfig =

@@ -1,6 +1,6 @@
 /** Reads the flags of the leader's automatic actions. */
 import { parseWithDays } from "../lib/go-duration.ts";
-import type { Parsed } from "../membership/index.ts";
+import type { Parsed } from "../state/membership/index.ts";
 import type { ServerConfig } from "./server-config.ts";
 import type { Settings } from "./settings.ts";
 

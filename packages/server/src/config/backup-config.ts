@@ -1,7 +1,7 @@
 /** Reads the flags of continuous backup. */
-import { parseArchiveUrl } from "../backup/archive/index.ts";
+import { parseArchiveUrl } from "../features/backup/archive/index.ts";
 import { parseWithDays } from "../lib/go-duration.ts";
-import type { Parsed } from "../membership/index.ts";
+import type { Parsed } from "../state/membership/index.ts";
 import type { Settings } from "./settings.ts";
 
 /** The destination and the schedule of continuous backup. */

@@ -4,9 +4,9 @@
  */
 
 import { parseGoDuration } from "../lib/go-duration.ts";
-import type { Parsed } from "../membership/index.ts";
-import { isIp, isSecure, quote } from "../membership/index.ts";
 import type { LogLevel, TlsConfig, TlsVersion } from "../ports/index.ts";
+import type { Parsed } from "../state/membership/index.ts";
+import { isIp, isSecure, quote } from "../state/membership/index.ts";
 import { readAudit } from "./audit-config.ts";
 import { parseAuthToken } from "./auth-token.ts";
 import { readAutopilot } from "./autopilot-config.ts";

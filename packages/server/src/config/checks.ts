@@ -1,11 +1,11 @@
 /**
  * The checks that etcd makes after all flags are read, in its order and its words. Each check returns the line of refusal or
  * `undefined`; the first line wins. `initial-cluster` is not looked at here: only a member that starts for the first
- * time reads it (see `membership/`).
+ * time reads it (see `state/membership/`).
  */
 
 import { formatGoDuration } from "../lib/go-duration.ts";
-import { checkBindUrls, checkHostUrls, isIp, isSecure, quote } from "../membership/index.ts";
+import { checkBindUrls, checkHostUrls, isIp, isSecure, quote } from "../state/membership/index.ts";
 import { openSslCipherName } from "./cipher-suites.ts";
 import { checkDiscovery } from "./discovery-config.ts";
 import { checkGates } from "./feature-gates.ts";

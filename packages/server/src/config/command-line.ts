@@ -3,8 +3,8 @@
  * after `=`; the first word that is no flag ends the flags. Values are not read here, only found.
  */
 import { redactDatabaseUrl } from "../lib/redact-url.ts";
-import type { Parsed } from "../membership/index.ts";
-import { quote } from "../membership/index.ts";
+import type { Parsed } from "../state/membership/index.ts";
+import { quote } from "../state/membership/index.ts";
 import { type FlagRow, flagRows } from "./flag-table.ts";
 
 /** One flag as it was typed; `row` is undefined for `config-file` and `version`. */

@@ -6,7 +6,7 @@
  */
 
 import { formatGoDuration } from "../lib/go-duration.ts";
-import type { Parsed } from "../membership/index.ts";
+import type { Parsed } from "../state/membership/index.ts";
 import type { TypedFlag } from "./command-line.ts";
 import { type FlagRow, flagRows } from "./flag-table.ts";
 import { asksForProtection, describeUnknown, type UnknownSetting } from "./unknown-settings.ts";

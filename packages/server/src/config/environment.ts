@@ -3,7 +3,7 @@
  * contradicts stops the start, and one that is no flag of this release gets a warning: Kubernetes sets some for a service called
  * etcd, images for themselves, and others are left from an older release. Their values are not logged: some are passwords.
  */
-import type { Parsed } from "../membership/index.ts";
+import type { Parsed } from "../state/membership/index.ts";
 import type { TypedFlag } from "./command-line.ts";
 import { type Compat, isLegacy } from "./compat.ts";
 import { type FlagRow, flagRows } from "./flag-table.ts";

@@ -5,7 +5,7 @@
  */
 
 import { parseGoDuration } from "../lib/go-duration.ts";
-import { type MemberUrl, type Parsed, parseUrls, quote } from "../membership/index.ts";
+import { type MemberUrl, type Parsed, parseUrls, quote } from "../state/membership/index.ts";
 import { type Compat, isLegacy } from "./compat.ts";
 import type { FlagRow } from "./flag-table.ts";
 import { parseMemoryLimit } from "./memory-limit.ts";

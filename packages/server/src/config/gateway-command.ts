@@ -1,6 +1,6 @@
 /** The flags of `etcd gateway start`, a TCP proxy in front of the members. Source: etcd 3.7's command of that name. */
 import { parseGoDuration } from "../lib/go-duration.ts";
-import type { Parsed } from "../membership/index.ts";
+import type { Parsed } from "../state/membership/index.ts";
 import { parseSwitch } from "./flag-value.ts";
 import { parseSubcommandLine, splitListFlag } from "./subcommand-line.ts";
 

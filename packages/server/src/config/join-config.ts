@@ -1,6 +1,6 @@
 /** Reads `--join`, `--bootstrap-expect` and the settings that authenticate joining. */
-import type { JoinConfig, PeerAuthConfig } from "../joining/index.ts";
-import { canConnectTo, isSecure, type Parsed } from "../membership/index.ts";
+import type { JoinConfig, PeerAuthConfig } from "../features/joining/index.ts";
+import { canConnectTo, isSecure, type Parsed } from "../state/membership/index.ts";
 import { isLegacy } from "./compat.ts";
 import { discovers } from "./discovery-config.ts";
 import type { Settings } from "./settings.ts";

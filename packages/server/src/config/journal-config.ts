@@ -1,5 +1,5 @@
 /** Reads the flags of the PostgreSQL journal. The URL is parsed by the adapter, and never quoted here: it may hold a password. */
-import type { Parsed } from "../membership/index.ts";
+import type { Parsed } from "../state/membership/index.ts";
 import { isLegacy } from "./compat.ts";
 import type { Settings } from "./settings.ts";
 

@@ -1,5 +1,5 @@
 /** Selects the addresses of a `--listen-…` flag that need a socket of their own. */
-import { isUnix, type MemberUrl } from "../membership/index.ts";
+import { isUnix, type MemberUrl } from "../state/membership/index.ts";
 import type { Settings } from "./settings.ts";
 
 /**

@@ -1,6 +1,7 @@
 /** Reads `--log-rotation-config-json`: the settings of lumberjack, which rotates etcd's log. */
-import type { Parsed } from "../membership/index.ts";
+
 import type { LogRotation } from "../ports/index.ts";
+import type { Parsed } from "../state/membership/index.ts";
 import type { Settings } from "./settings.ts";
 
 const bytesPerMegabyte = 1024 * 1024;

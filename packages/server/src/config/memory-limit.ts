@@ -1,5 +1,5 @@
 /** Parses the value of `--memory-limit`. */
-import type { Parsed } from "../membership/index.ts";
+import type { Parsed } from "../state/membership/index.ts";
 
 /** An idle member needs about half of this. */
 const limitBytesMin = 128 * 1024 * 1024;

@@ -3,7 +3,7 @@
  * function passed in, nothing is printed, nothing stops the process; the caller does what the result says.
  */
 import { redactQuotedDatabaseUrls } from "../lib/redact-url.ts";
-import { type Parsed, quote } from "../membership/index.ts";
+import { type Parsed, quote } from "../state/membership/index.ts";
 import { buildConfig } from "./build-config.ts";
 import { checkSettings } from "./checks.ts";
 import { namesOf, parseCommandLine, type TypedFlag } from "./command-line.ts";

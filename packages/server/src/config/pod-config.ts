@@ -1,5 +1,5 @@
 /** Reads the environment variables through which the Helm chart and Kubernetes describe a pod to `etcd statefulset`. */
-import type { Parsed } from "../membership/index.ts";
+import type { Parsed } from "../state/membership/index.ts";
 
 /** A pod of a StatefulSet, and the way to the Kubernetes API. */
 export interface PodConfig {

@@ -1,6 +1,6 @@
 /** Reads the flags of a replica cluster. */
-import { parseArchiveUrl } from "../backup/archive/index.ts";
-import type { Parsed } from "../membership/index.ts";
+import { parseArchiveUrl } from "../features/backup/archive/index.ts";
+import type { Parsed } from "../state/membership/index.ts";
 import { isLegacy } from "./compat.ts";
 import type { Settings } from "./settings.ts";
 

@@ -3,10 +3,10 @@
  * environment and config file. Immutable; times in milliseconds, sizes in bytes.
  */
 
-import type { JoinConfig, PeerAuthConfig } from "../joining/index.ts";
+import type { JoinConfig, PeerAuthConfig } from "../features/joining/index.ts";
 import type { AutopilotSettings } from "../member/index.ts";
-import type { MemberUrl } from "../membership/index.ts";
 import type { LogLevel, LogRotation, TlsConfig } from "../ports/index.ts";
+import type { MemberUrl } from "../state/membership/index.ts";
 import type { AuditConfig } from "./audit-config.ts";
 import type { AuthTokenConfig } from "./auth-token.ts";
 import type { BackupConfig } from "./backup-config.ts";

@@ -2,8 +2,8 @@
  * All flags with their values: what was set, or else the default of the release being imitated. Also the gate between
  * "known" and "works": a flag whose feature is not there yet may only have its default.
  */
-import type { MemberUrl, Parsed } from "../membership/index.ts";
-import { quote } from "../membership/index.ts";
+import type { MemberUrl, Parsed } from "../state/membership/index.ts";
+import { quote } from "../state/membership/index.ts";
 import { notDefined, type TypedFlag } from "./command-line.ts";
 import { type Compat, isLegacy } from "./compat.ts";
 import { type FlagRow, flagRows } from "./flag-table.ts";

@@ -3,7 +3,7 @@
  * before or after the command `start`. A boolean flag takes a value only after `=`. The server's own flags use the
  * syntax of Go's `flag` package instead; see `command-line.ts`.
  */
-import type { Parsed } from "../membership/index.ts";
+import type { Parsed } from "../state/membership/index.ts";
 
 /** The flags of one subcommand. */
 export interface SubcommandFlags<Name extends string> {

@@ -1,5 +1,5 @@
 /** Reads the flags about distributed tracing. */
-import type { Parsed } from "../membership/index.ts";
+import type { Parsed } from "../state/membership/index.ts";
 import type { Settings } from "./settings.ts";
 
 const samplesMax = 1_000_000;

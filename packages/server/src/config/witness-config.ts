@@ -1,6 +1,6 @@
 /** Reads the flag of the witness. */
-import { parseArchiveUrl } from "../backup/archive/index.ts";
-import type { Parsed } from "../membership/index.ts";
+import { parseArchiveUrl } from "../features/backup/archive/index.ts";
+import type { Parsed } from "../state/membership/index.ts";
 import type { Settings } from "./settings.ts";
 
 const conflicts = {

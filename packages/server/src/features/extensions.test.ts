@@ -1,13 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { etcdError } from "@etcd-ts/proto";
-import { type CoreState, type Extension, Extensions, replicatedSetting, snapshotPrefixesOf } from "../apply/index.ts";
-import { nobody } from "../auth/index.ts";
-import { detachFromCluster } from "../backup/index.ts";
 import { ended } from "../lib/ended.ts";
 import type { MemberState } from "../member/index.ts";
 import { FakeCluster, text } from "../member/testing/index.ts";
+import {
+  type CoreState,
+  type Extension,
+  Extensions,
+  replicatedSetting,
+  snapshotPrefixesOf,
+} from "../state/apply/index.ts";
+import { nobody } from "../state/auth/index.ts";
 import { MemoryArchive } from "../testing/index.ts";
+import { detachFromCluster } from "./backup/index.ts";
 import { extensionKinds, extensions as released } from "./extensions.ts";
 
 const codec = {

@@ -1,10 +1,10 @@
 /** The one list of replicated extensions. Everything that applies, copies or exports the state takes them from here. */
 
-import { type Extension, type Extensions, kindsOf, snapshotPrefixesOf } from "../apply/index.ts";
-import { autopilotExtension } from "../autopilot/index.ts";
-import { quotaExtension } from "../limits/index.ts";
-import { replicaExtension } from "../replica/index.ts";
-import { witnessExtension } from "../witness/index.ts";
+import { type Extension, type Extensions, kindsOf, snapshotPrefixesOf } from "../state/apply/index.ts";
+import { autopilotExtension } from "./autopilot/index.ts";
+import { quotaExtension } from "./limits/index.ts";
+import { replicaExtension } from "./replica/index.ts";
+import { witnessExtension } from "./witness/index.ts";
 
 const byName = {
   replica: replicaExtension,

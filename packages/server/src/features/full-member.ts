@@ -1,18 +1,5 @@
 /** A member with all optional features. This is the only place that connects features to the core, and to each other. */
 
-import type { Extension } from "../apply/index.ts";
-import { Autopilot } from "../autopilot/index.ts";
-import { Backup, type BackupOptions, type BackupStatus } from "../backup/index.ts";
-import { Doctor, RejoinCheck } from "../doctor/index.ts";
-import type { PeerAuth } from "../joining/index.ts";
-import { type JournalStart, startJournalServer } from "../journal/index.ts";
-import {
-  type ClientTraffic,
-  createOverload,
-  limitPendingWrites,
-  type Overload,
-  trackTraffic,
-} from "../limits/index.ts";
 import {
   type CreateMember,
   type CreateReplication,
@@ -25,9 +12,16 @@ import {
   type MemberStart,
   startRaftMember,
 } from "../member/index.ts";
-import { installCheckpoint, Replica, type ReplicaSource } from "../replica/index.ts";
-import { Witness, type WitnessOptions } from "../witness/index.ts";
+import type { Extension } from "../state/apply/index.ts";
+import { Autopilot } from "./autopilot/index.ts";
+import { Backup, type BackupOptions, type BackupStatus } from "./backup/index.ts";
+import { Doctor, RejoinCheck } from "./doctor/index.ts";
 import { type ExtensionStates, extensions, statesOf } from "./extensions.ts";
+import type { PeerAuth } from "./joining/index.ts";
+import { type JournalStart, startJournalServer } from "./journal/index.ts";
+import { type ClientTraffic, createOverload, limitPendingWrites, type Overload, trackTraffic } from "./limits/index.ts";
+import { installCheckpoint, Replica, type ReplicaSource } from "./replica/index.ts";
+import { Witness, type WitnessOptions } from "./witness/index.ts";
 
 /** The ports that only optional features use. */
 export interface FeaturePorts {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { detachFromCluster } from "../backup/index.ts";
 import { FakeCluster } from "../member/testing/index.ts";
 import { MemoryArchive } from "../testing/index.ts";
-import { witnessExtension } from "../witness/index.ts";
+import { detachFromCluster } from "./backup/index.ts";
+import { witnessExtension } from "./witness/index.ts";
 
 test("a restored cluster and a replica do not get the primary's witness, and an export warns of it", async () => {
   const archive = new MemoryArchive();

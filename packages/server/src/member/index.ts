@@ -1,4 +1,4 @@
-export type { LeaseTimeToLive } from "../lease/index.ts";
+export type { LeaseTimeToLive } from "../state/lease/index.ts";
 export { confirmLeadership } from "./cluster/confirm-leadership.ts";
 export {
   entriesAfter,

@@ -7,16 +7,16 @@
  */
 
 import { type EtcdError, Request, type ResponseHeader, wrapInternalRequest } from "@etcd-ts/proto";
-import type { Alarms } from "../alarm/index.ts";
-import { encodeExtension, type RequestField, type Setting, snapshotPrefixesOf } from "../apply/index.ts";
-import { type Auth, nobody, type Requester, rootName } from "../auth/index.ts";
-import { chooseLeaseId, type Lessor } from "../lease/index.ts";
-import type { Membership } from "../membership/index.ts";
-import type { MvccStore } from "../mvcc/index.ts";
-import type { WatchHub } from "../mvcc/watch/index.ts";
 import type { DirectoryLock } from "../ports/index.ts";
-import { type QuotaStore, UsageScanner } from "../quota/index.ts";
-import { isReadAlike, type V2Store, v2Methods } from "../v2/index.ts";
+import type { Alarms } from "../state/alarm/index.ts";
+import { encodeExtension, type RequestField, type Setting, snapshotPrefixesOf } from "../state/apply/index.ts";
+import { type Auth, nobody, type Requester, rootName } from "../state/auth/index.ts";
+import { chooseLeaseId, type Lessor } from "../state/lease/index.ts";
+import type { Membership } from "../state/membership/index.ts";
+import type { MvccStore } from "../state/mvcc/index.ts";
+import type { WatchHub } from "../state/mvcc/watch/index.ts";
+import { type QuotaStore, UsageScanner } from "../state/quota/index.ts";
+import { isReadAlike, type V2Store, v2Methods } from "../state/v2/index.ts";
 import { createLeaderHint, type LeaderHint } from "./election/leader-hint.ts";
 import { Lifetime } from "./lifetime.ts";
 import { MemberEvents } from "./member-events.ts";
@@ -233,7 +233,7 @@ export class MemberCore {
 
   /**
    * Proposes an encoded request. `done` is called once, when the request is applied, is rejected or times out. Authorization is
-   * not checked here: the entry records the requester, and every member checks it at apply time (`auth/authorizer.ts`).
+   * not checked here: the entry records the requester, and every member checks it at apply time (`state/auth/authorizer.ts`).
    */
   propose<Field extends RequestField>(
     field: Field,

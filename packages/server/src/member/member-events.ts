@@ -1,6 +1,6 @@
 /** The events of a member. Components and services subscribe in their constructors. */
 import type { Entry, Message } from "@etcd-ts/raft";
-import type { ReadonlyMember } from "../membership/index.ts";
+import type { ReadonlyMember } from "../state/membership/index.ts";
 
 /** A change of the cluster that no client requested. */
 export interface AutomaticAction {

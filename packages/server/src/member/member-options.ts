@@ -3,8 +3,6 @@
  * in another process, or on fakes in a simulation.
  */
 
-import type { Extension } from "../apply/index.ts";
-import type { Generation } from "../membership/index.ts";
 import type {
   Backend,
   Clock,
@@ -20,7 +18,9 @@ import type {
   ProcessMemory,
   Random,
 } from "../ports/index.ts";
-import type { WalTuning } from "../wal/index.ts";
+import type { Extension } from "../state/apply/index.ts";
+import type { Generation } from "../state/membership/index.ts";
+import type { WalTuning } from "../storage/wal/index.ts";
 import type { AutoCompactionPolicy } from "./leader/auto-compactor.ts";
 
 /** The I/O interfaces of a member: clock, randomness, disk, network, logging and metrics. */

@@ -1,5 +1,5 @@
 /** Records a change that a member made to the cluster on its own, in its log and in the audit log. */
-import { formatId } from "../membership/index.ts";
+import { formatId } from "../state/membership/index.ts";
 import type { MemberCore } from "./member-core.ts";
 import type { AutomaticAction } from "./member-events.ts";
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, type TestContext, test } from "node:test";
 import { PutRequest, wrapInternalRequest } from "@etcd-ts/proto";
 import type { Entry } from "@etcd-ts/raft";
-import { JournalLog } from "../journal/index.ts";
+import { JournalLog } from "../features/journal/index.ts";
 import { equalBytes } from "../lib/bytes.ts";
 import { RaftReplica } from "./raft/raft-replica.ts";
 import type { LogConsumer, ReplicatedLog } from "./replicated-log.ts";

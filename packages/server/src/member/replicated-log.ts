@@ -6,7 +6,7 @@
 
 import type { ConfChangeV2, ConfState, Entry, HardState, ProposeResult, ReadState, Snapshot } from "@etcd-ts/raft";
 import type { PeerNetwork } from "../ports/index.ts";
-import type { WantedEntries } from "../wal/index.ts";
+import type { WantedEntries } from "../storage/wal/index.ts";
 
 /** The current leader and term. Changes are announced through `MemberEvents`. */
 export interface LeaderView {

@@ -6,8 +6,8 @@
  */
 
 import type { BasicStatus } from "@etcd-ts/raft";
-import type { TokenDigests } from "../auth/index.ts";
 import type { PeerNetwork, PeerRequest, PeerResponse } from "../ports/index.ts";
+import type { TokenDigests } from "../state/auth/index.ts";
 import type { Downgrades } from "./cluster/downgrades.ts";
 import type { Isolation } from "./cluster/isolation.ts";
 import type { LeaseCalls } from "./cluster/lease-calls.ts";

@@ -4,7 +4,6 @@
  */
 import { extensionKinds } from "../features/index.ts";
 import { compareMinor } from "../lib/compare-minor.ts";
-import { formatId, parseId } from "../membership/index.ts";
 import {
   type LinkHeaders,
   type LinkResponse,
@@ -12,6 +11,7 @@ import {
   type PeerRelease,
   releaseHeader,
 } from "../ports/index.ts";
+import { formatId, parseId } from "../state/membership/index.ts";
 
 /** The oldest cluster version that a member of this release works with, as etcd reports it. */
 export const minClusterVersion = "3.0.0";

@@ -1,6 +1,7 @@
 /** The `etcd_network_*` metrics of the traffic between members; names and labels are etcd's. */
-import { formatId } from "../membership/index.ts";
+
 import type { Counter, Gauge, Histogram, Metrics } from "../ports/index.ts";
+import { formatId } from "../state/membership/index.ts";
 
 const roundTripBuckets = Array.from({ length: 16 }, (_, i) => 0.0001 * 2 ** i);
 const snapshotBuckets = Array.from({ length: 10 }, (_, i) => 0.1 * 2 ** i);

@@ -2,8 +2,9 @@
  * Whether a peer can be reached: it is active while at least one stream with it is open. Changes are logged and counted
  * once each; a failure that repeats is not logged again.
  */
-import { formatId } from "../membership/index.ts";
+
 import type { Clock, Logger } from "../ports/index.ts";
+import { formatId } from "../state/membership/index.ts";
 import type { PeerMetrics } from "./peer-metrics.ts";
 
 /** Collaborators of the status: a clock, a log, and the receiver of changes. */

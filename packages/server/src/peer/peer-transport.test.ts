@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request, wrapInternalRequest } from "@etcd-ts/proto";
 import { type Entry, EntryType, type Message, MessageType, newMessage } from "@etcd-ts/raft";
-import { entriesForRelease } from "../apply/index.ts";
 import { joined } from "../lib/bytes.ts";
 import {
   type LinkHeaders,
@@ -12,6 +11,7 @@ import {
   type StreamEvents,
   silentLogger,
 } from "../ports/index.ts";
+import { entriesForRelease } from "../state/apply/index.ts";
 import { FakeClock, fromHex, RecordedMetrics, recordedEntries, toHex } from "../testing/index.ts";
 import { AppendDecoder } from "./append-codec.ts";
 import { PeerTransport } from "./peer-transport.ts";

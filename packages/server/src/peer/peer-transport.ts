@@ -4,7 +4,6 @@
  */
 import type { Message } from "@etcd-ts/raft";
 import { assert } from "../lib/assert.ts";
-import { formatId } from "../membership/index.ts";
 import type {
   Clock,
   Logger,
@@ -19,6 +18,7 @@ import type {
   PeerResponse,
   Timer,
 } from "../ports/index.ts";
+import { formatId } from "../state/membership/index.ts";
 import { EntriesEncoder } from "./entries-encoder.ts";
 import { Peer } from "./peer.ts";
 import { requestHeaders } from "./peer-headers.ts";

@@ -4,9 +4,7 @@
  * connection.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
-import { entriesForFirstRelease, entriesForRelease, unsupportedExtensionIn } from "../apply/index.ts";
 import { formatGoDuration } from "../lib/go-duration.ts";
-import { formatId } from "../membership/index.ts";
 import {
   type Clock,
   forwardTypes,
@@ -21,6 +19,8 @@ import {
   silenceReason,
   type Timer,
 } from "../ports/index.ts";
+import { entriesForFirstRelease, entriesForRelease, unsupportedExtensionIn } from "../state/apply/index.ts";
+import { formatId } from "../state/membership/index.ts";
 import { AppendDecoder, AppendEncoder } from "./append-codec.ts";
 import type { EntriesEncoder } from "./entries-encoder.ts";
 import { type PeerMetrics, peerMetrics } from "./peer-metrics.ts";

@@ -6,7 +6,6 @@ import { DecodeError } from "@etcd-ts/proto";
 import type { Message } from "@etcd-ts/raft";
 import { MessageType } from "@etcd-ts/raft";
 import { FrameBuffer } from "../lib/frame-buffer.ts";
-import { formatId, parseId, parseUrls } from "../membership/index.ts";
 import type {
   ArrivedRequest,
   Clock,
@@ -17,6 +16,7 @@ import type {
   PeerReceiver,
   StreamSink,
 } from "../ports/index.ts";
+import { formatId, parseId, parseUrls } from "../state/membership/index.ts";
 import { type Peer, type StreamKind, streamKinds } from "./peer.ts";
 import { emptyResponse, incompatibility, refusals, responseHeaders, textResponse } from "./peer-headers.ts";
 import type { PeerStats } from "./peer-stats.ts";

@@ -4,8 +4,8 @@
  * they are probed. No other member receives it: a Go member would replace its store with it, and could then neither continue nor restart.
  */
 import type { Message } from "@etcd-ts/raft";
-import { formatId } from "../membership/index.ts";
 import type { Clock, Logger, PeerConnector, PeerIdentity } from "../ports/index.ts";
+import { formatId } from "../state/membership/index.ts";
 import { requestHeaders, textOf } from "./peer-headers.ts";
 import type { PeerMetrics } from "./peer-metrics.ts";
 import { encodeFrame } from "./stream-codec.ts";

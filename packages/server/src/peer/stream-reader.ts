@@ -3,7 +3,6 @@
  * only if it differs from the previous one.
  */
 import type { Message } from "@etcd-ts/raft";
-import { formatId } from "../membership/index.ts";
 import type {
   Clock,
   LinkHeaders,
@@ -13,6 +12,7 @@ import type {
   PeerIdentity,
   Timer,
 } from "../ports/index.ts";
+import { formatId } from "../state/membership/index.ts";
 import { guardRefusal, requestHeaders, textOf } from "./peer-headers.ts";
 import type { StreamDecoder } from "./stream-codec.ts";
 import type { UrlPicker } from "./url-picker.ts";

@@ -100,7 +100,7 @@ export interface PeerRelease {
   readonly isOurs: boolean;
   /** Set for this server's first release (commit 0d187ec), which silently skips entries that it does not know: auth, downgrades, carried ones. */
   readonly isFirstRelease?: true;
-  /** The kinds of extension requests that the peer can apply (`apply/extension.ts`); absent if it advertises none. */
+  /** The kinds of extension requests that the peer can apply (`state/apply/extension.ts`); absent if it advertises none. */
   readonly extensions?: readonly string[];
   /** Set if the peer supports numbered forwards (`forward-types.ts`). */
   readonly acceptsForwards?: true;

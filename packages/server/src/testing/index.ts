@@ -2,7 +2,8 @@ export { SeededRandom } from "@etcd-ts/raft/testing";
 export { openSha256, PostgresJournal } from "../adapters/index.ts";
 export { MemoryNetwork, type NetworkFaults } from "../adapters/memory/index.ts";
 export { clientRouteRules, defaultRouteRule, peerRouteRules, type RouteRule, routeRuleOf } from "../api/http/index.ts";
-export { nobody } from "../auth/index.ts";
+export { localFacts } from "../composition/index.ts";
+export { type FlagRow, flagRows, parseConfig, type ServerConfig } from "../config/index.ts";
 export {
   ArchiveError,
   ArchiveGapError,
@@ -14,10 +15,8 @@ export {
   obsoleteTimelines,
   setDefaultTimeline,
   standingOf,
-} from "../backup/archive/index.ts";
-export { detachFromCluster } from "../backup/index.ts";
-export { localFacts } from "../composition/index.ts";
-export { type FlagRow, flagRows, parseConfig, type ServerConfig } from "../config/index.ts";
+} from "../features/backup/archive/index.ts";
+export { detachFromCluster } from "../features/backup/index.ts";
 export { extensionKinds, startJournalMember } from "../features/index.ts";
 export {
   Joining,
@@ -26,13 +25,22 @@ export {
   requestRejoin,
   type WaitingReport,
   waitingPage,
-} from "../joining/index.ts";
-export { type JournalDatabase, JournalError, type JournalOrigin, JournalUnavailableError } from "../journal/index.ts";
-export { type JournalLink, journalDatabaseContract, MemoryJournal } from "../journal/testing/index.ts";
+} from "../features/joining/index.ts";
+export {
+  type JournalDatabase,
+  JournalError,
+  type JournalOrigin,
+  JournalUnavailableError,
+} from "../features/journal/index.ts";
+export { type JournalLink, journalDatabaseContract, MemoryJournal } from "../features/journal/testing/index.ts";
+export {
+  type RecoveryOptions,
+  type RecoveryResult,
+  RecoveryTrigger,
+  requestRecovery,
+} from "../features/recovery/index.ts";
 export { AssertionError } from "../lib/assert.ts";
 export { memberPaths, restoreMember } from "../member/index.ts";
-export { formatId } from "../membership/index.ts";
-export { isFailure } from "../mvcc/index.ts";
 export { PeerTransport } from "../peer/index.ts";
 export type {
   ArrivedRequest,
@@ -53,8 +61,10 @@ export {
   silenceReason,
   witnessStoreContract,
 } from "../ports/index.ts";
-export { type RecoveryOptions, type RecoveryResult, RecoveryTrigger, requestRecovery } from "../recovery/index.ts";
-export { WalCorruptionError, WalFailedError } from "../wal/index.ts";
+export { nobody } from "../state/auth/index.ts";
+export { formatId } from "../state/membership/index.ts";
+export { isFailure } from "../state/mvcc/index.ts";
+export { WalCorruptionError, WalFailedError } from "../storage/wal/index.ts";
 export { baseOptions } from "./base-options.ts";
 export { DatagramReceiver } from "./datagram-receiver.ts";
 export type { DiskFault, DiskOperation } from "./disk-operation.ts";

@@ -7,9 +7,9 @@ import {
   listTimelines,
   locateTarget,
   type TimelineOverview,
-} from "../backup/archive/index.ts";
-import type { Verified } from "../backup/index.ts";
-import { type Replay, restorePoint, verifyTimeline } from "../backup/index.ts";
+} from "../features/backup/archive/index.ts";
+import type { Verified } from "../features/backup/index.ts";
+import { type Replay, restorePoint, verifyTimeline } from "../features/backup/index.ts";
 import { extensions } from "../features/index.ts";
 import { type Backend, type Clock, silentLogger } from "../ports/index.ts";
 import { MemoryBackend } from "./memory-backend.ts";

@@ -7,7 +7,6 @@
  */
 
 import { RamContent } from "../adapters/memory/index.ts";
-import { BackendOverlay, CommitQueue, type Layer, stageLast } from "../backend/index.ts";
 import { assert } from "../lib/assert.ts";
 import type { SortedBytesMap } from "../lib/sorted-bytes-map.ts";
 import type {
@@ -19,6 +18,7 @@ import type {
   SliceRange,
   VisitEntry,
 } from "../ports/index.ts";
+import { BackendOverlay, CommitQueue, type Layer, stageLast } from "../storage/backend/index.ts";
 
 /** Called when a commit has been cut and before it is durable; may wait, and may throw to fail it. */
 export type BeforeCommit = () => Promise<void>;

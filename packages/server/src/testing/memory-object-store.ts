@@ -1,5 +1,5 @@
 /** An object store in memory, for tests and the simulation. */
-import { isHeartbeatName } from "../backup/archive/index.ts";
+import { isHeartbeatName } from "../features/backup/archive/index.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../ports/index.ts";
 
 /** An operation of the store, and the object or folder that it is about. */

@@ -3,7 +3,7 @@ import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type FolderLocation, parseArchiveUrl } from "../../backup/archive/index.ts";
+import { type FolderLocation, parseArchiveUrl } from "../../features/backup/archive/index.ts";
 import { FolderStore } from "./folder-store.ts";
 
 for (const [query, modes] of [

@@ -5,7 +5,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { basename, dirname, resolve } from "node:path";
-import type { FolderLocation } from "../../backup/archive/index.ts";
+import type { FolderLocation } from "../../features/backup/archive/index.ts";
 import { Semaphore } from "../../lib/semaphore.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
 import { freeBytesAt } from "../os/free-space.ts";

@@ -1,5 +1,5 @@
 /** Opens the object store of an archive. The S3 and LZ4 libraries are loaded here, on first use. */
-import { parseArchiveUrl } from "../../backup/archive/index.ts";
+import { parseArchiveUrl } from "../../features/backup/archive/index.ts";
 import type { ObjectStore } from "../../ports/index.ts";
 import { FolderStore } from "./folder-store.ts";
 import { readKeyFiles } from "./read-key-file.ts";

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { type PutObjectCommandInput, type S3ClientConfig, S3ServiceException } from "@aws-sdk/client-s3";
 import { loadConfig } from "@smithy/core/config";
-import type { S3Location } from "../../backup/archive/index.ts";
+import type { S3Location } from "../../features/backup/archive/index.ts";
 import { forwardingAgent, type ProxyChoice, proxyOfEnvironment, tunnellingAgent } from "../http/proxy-agents.ts";
 import { parseProxy } from "../http/proxy-tunnel.ts";
 

@@ -4,7 +4,7 @@
  */
 import { S3Client, type S3ClientConfig, type S3ServiceException } from "@aws-sdk/client-s3";
 import { loadSharedConfigFiles } from "@smithy/core/config";
-import type { S3Location } from "../../backup/archive/index.ts";
+import type { S3Location } from "../../features/backup/archive/index.ts";
 import { s3ConfigOf } from "./s3-client.ts";
 
 /** How often the files are read without a denial, and credentials are requested anew although the files are unchanged. */

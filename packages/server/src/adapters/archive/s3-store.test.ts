@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { after, beforeEach, type TestContext, test } from "node:test";
-import { parseArchiveUrl, type S3Location } from "../../backup/archive/index.ts";
+import { parseArchiveUrl, type S3Location } from "../../features/backup/archive/index.ts";
 import { proxyOfEnvironment } from "../http/proxy-agents.ts";
 import { Authority } from "../testing/authority.ts";
 import { S3Store } from "./s3-store.ts";

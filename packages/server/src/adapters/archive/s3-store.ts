@@ -13,7 +13,7 @@ import {
   type S3ClientConfig,
   type S3ServiceException,
 } from "@aws-sdk/client-s3";
-import type { S3Location } from "../../backup/archive/index.ts";
+import type { S3Location } from "../../features/backup/archive/index.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
 import { describeS3Failure, putRequest } from "./s3-client.ts";
 import { S3Connection } from "./s3-connection.ts";

@@ -12,7 +12,7 @@
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from "node:crypto";
 // The asynchronous functions of lz4-napi 2.10 never free their native copy of the data.
 import { compressSync, uncompressSync } from "lz4-napi";
-import { isHeartbeatName } from "../../backup/archive/index.ts";
+import { isHeartbeatName } from "../../features/backup/archive/index.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
 
 const magic = Buffer.from("etcdarc");

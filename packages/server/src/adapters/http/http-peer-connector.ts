@@ -7,7 +7,6 @@ import { type ClientRequest, Agent as HttpAgent, request as httpRequest, type In
 import { type AgentOptions, type Agent as HttpsAgent, request as httpsRequest, type RequestOptions } from "node:https";
 import type { TcpNetConnectOpts } from "node:net";
 import { TlsDialer } from "@etcd-ts/wire/node";
-import { isSecure, isUnix, type MemberUrl, parseUrl } from "../../membership/index.ts";
 import {
   type LinkHeaders,
   type LinkRequest,
@@ -17,6 +16,7 @@ import {
   type StreamEvents,
   silenceReason,
 } from "../../ports/index.ts";
+import { isSecure, isUnix, type MemberUrl, parseUrl } from "../../state/membership/index.ts";
 import { SystemHosts } from "../net/system-hosts.ts";
 import { PeerTlsAgent, type PeerTlsMaterial } from "../tls/peer-tls-material.ts";
 import { openPlainStream } from "./plain-stream.ts";

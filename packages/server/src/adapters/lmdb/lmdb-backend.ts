@@ -5,7 +5,6 @@
  * Damage is reported, never served: the file is verified before LMDB maps it, and every record when it is read.
  */
 import { open as openFile, rename } from "node:fs/promises";
-import { BackendOverlay, CommitQueue, stageLast } from "../../backend/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { successor } from "../../lib/bytes.ts";
 import {
@@ -21,6 +20,7 @@ import {
   StoreCorruptionError,
   type VisitEntry,
 } from "../../ports/index.ts";
+import { BackendOverlay, CommitQueue, stageLast } from "../../storage/backend/index.ts";
 import { nextTurn, sleep } from "../os/real-timers.ts";
 import type { CommitTimes } from "./commit.ts";
 import { compressionFromBytes } from "./compression.ts";

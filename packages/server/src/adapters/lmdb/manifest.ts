@@ -5,7 +5,7 @@
  *   | CRC-32C of the rest, 4 bytes little endian | JSON: { "format": 2, "sums": { BUCKET: sum modulo 2^32, … }, "uncommittedFrom": HEX } |
  */
 import type { Bucket } from "../../ports/index.ts";
-import { updateCrc32c } from "../../wal/index.ts";
+import { updateCrc32c } from "../../storage/wal/index.ts";
 import { allBuckets, bodyDatabases, storedChecksum } from "./record-format.ts";
 
 /** The sum of the record checksums of each bucket, modulo 2^32. */

@@ -4,9 +4,9 @@
  * are noted and copied again. Bucket "key" comes last: the cursor itself follows what is appended there.
  */
 
-import { BackendOverlay, type Layer } from "../../backend/index.ts";
 import { SortedBytesMap } from "../../lib/sorted-bytes-map.ts";
 import { type Bucket, buckets } from "../../ports/index.ts";
+import { BackendOverlay, type Layer } from "../../storage/backend/index.ts";
 import { sleep } from "../os/real-timers.ts";
 import { assertSpace, type Environment } from "./environment.ts";
 import { allBuckets } from "./record-format.ts";

@@ -3,7 +3,7 @@
  * the next read from any store. Every function returns undefined for a damaged record.
  */
 import type { Bucket } from "../../ports/index.ts";
-import { updateCrc32c } from "../../wal/index.ts";
+import { updateCrc32c } from "../../storage/wal/index.ts";
 import { compressedBytesMax, decompress, slackBytes, type Workspace } from "./compression.ts";
 import {
   checksumOf,

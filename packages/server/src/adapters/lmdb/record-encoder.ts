@@ -1,6 +1,6 @@
 /** Chooses the layout of a record and encodes it: see `record-format.ts`. */
 import { type Bucket, buckets } from "../../ports/index.ts";
-import { updateCrc32c } from "../../wal/index.ts";
+import { updateCrc32c } from "../../storage/wal/index.ts";
 import { compress } from "./compression.ts";
 import { nodeBytesMax, nodeHeadBytes, pageHeadBytes } from "./file/index.ts";
 import { checksumOf, headerBytes, layouts, outlinedHead, pageBytes, type StoredRecord } from "./record-format.ts";

@@ -14,7 +14,7 @@
  * to the end of the outline takes the place of the value. The payload checksum is that of the payload as it is stored.
  */
 import { type Bucket, buckets } from "../../ports/index.ts";
-import { updateCrc32c } from "../../wal/index.ts";
+import { updateCrc32c } from "../../storage/wal/index.ts";
 
 /** The page size of the data file, on every platform. */
 export const pageBytes = 4096;

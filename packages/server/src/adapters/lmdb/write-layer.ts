@@ -4,9 +4,9 @@
  * ahead in transactions of their own, marked in the manifest as uncommitted. Views skip them, and after a crash they are removed.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Layer, Staged } from "../../backend/index.ts";
 import { compareBytes, successor } from "../../lib/bytes.ts";
 import { type Bucket, buckets } from "../../ports/index.ts";
+import type { Layer, Staged } from "../../storage/backend/index.ts";
 import { type Commit, type CommitTimes, committed } from "./commit.ts";
 import { type Environment, lastKeyOf, manifestOf, pagesOf, statsOf } from "./environment.ts";
 import { type ChecksumSums, encodeManifest, manifestDatabase, manifestKey } from "./manifest.ts";

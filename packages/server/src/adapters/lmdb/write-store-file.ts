@@ -1,6 +1,5 @@
 /** Writes a whole data file of stored format 2 at once: for a new store, a snapshot, a restore or a migration. */
 import { closeSync, fsyncSync, openSync, writeSync } from "node:fs";
-import { BackendOverlay } from "../../backend/index.ts";
 import { ended } from "../../lib/ended.ts";
 import {
   type BackendEntry,
@@ -10,6 +9,7 @@ import {
   type PairSlice,
   slicesOf,
 } from "../../ports/index.ts";
+import { BackendOverlay } from "../../storage/backend/index.ts";
 import { NodeDisk } from "../os/node-disk.ts";
 import { compressionFromBytes } from "./compression.ts";
 import { assertSpace, dataFileOf, openEnvironment } from "./environment.ts";

@@ -1,5 +1,5 @@
 /** An in-memory backend for embedded members. A commit is a copy-on-write copy of all bucket maps. */
-import { CommitQueue, stageLast } from "../../backend/index.ts";
+
 import { assert } from "../../lib/assert.ts";
 import { successor } from "../../lib/bytes.ts";
 import { SortedBytesMap } from "../../lib/sorted-bytes-map.ts";
@@ -13,6 +13,7 @@ import {
   type SliceRange,
   type VisitEntry,
 } from "../../ports/index.ts";
+import { CommitQueue, stageLast } from "../../storage/backend/index.ts";
 
 const firstKey = new Uint8Array(0);
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server } from "node:net";
 import { test } from "node:test";
-import { EndpointPool } from "../../discovery/index.ts";
+import { EndpointPool } from "../../features/discovery/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { FakeClock, SeededRandom } from "../../testing/index.ts";
 import { TcpGateway } from "./tcp-gateway.ts";

@@ -3,7 +3,7 @@
  * endpoints in turn. An unreachable endpoint is deactivated until it accepts connections again.
  */
 import { connect, createServer, type Server, type Socket } from "node:net";
-import type { ClientEndpoint, EndpointPool } from "../../discovery/index.ts";
+import type { ClientEndpoint, EndpointPool } from "../../features/discovery/index.ts";
 import { shortageOf } from "../../lib/shortage.ts";
 import type { Clock, Logger, Timer } from "../../ports/index.ts";
 import { RejectionLog } from "../tls/rejection-log.ts";

@@ -2,7 +2,7 @@
 import { createRequire } from "node:module";
 import { Socket } from "node:net";
 import type { Client } from "pg";
-import { JournalError, JournalUnavailableError } from "../../journal/index.ts";
+import { JournalError, JournalUnavailableError } from "../../features/journal/index.ts";
 import { type ConnectionSettings, formatHost, type PostgresHost } from "./connection-settings.ts";
 import { passwordFor, tlsOptionsFor } from "./credentials.ts";
 

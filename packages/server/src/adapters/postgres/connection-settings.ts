@@ -6,7 +6,7 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { homedir, userInfo } from "node:os";
-import { JournalError } from "../../journal/index.ts";
+import { JournalError } from "../../features/journal/index.ts";
 
 const sslModes = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] as const;
 /** Where libpq builds look for the Unix socket when no host is given. */

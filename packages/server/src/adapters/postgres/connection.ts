@@ -4,7 +4,7 @@
  * The connection is closed instead, and the outcome is unknown.
  */
 import type { Socket } from "node:net";
-import { JournalError, JournalUnavailableError } from "../../journal/index.ts";
+import { JournalError, JournalUnavailableError } from "../../features/journal/index.ts";
 import { connectToPrimary, messageOf, type OpenConnection, sqlStateOf } from "./connect.ts";
 import type { ConnectionSettings, PostgresHost } from "./connection-settings.ts";
 

@@ -9,7 +9,7 @@ import {
   type SecureContextOptions,
   type SecureVersion,
 } from "node:tls";
-import { JournalError } from "../../journal/index.ts";
+import { JournalError } from "../../features/journal/index.ts";
 import type { ConnectionSettings, PostgresHost } from "./connection-settings.ts";
 
 /** Returns the password for a server that requires one. Throws a `JournalError` if there is none. */

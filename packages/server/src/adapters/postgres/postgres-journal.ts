@@ -16,7 +16,7 @@ import {
   JournalUnavailableError,
   journalFormat,
   type ServerRecord,
-} from "../../journal/index.ts";
+} from "../../features/journal/index.ts";
 import type { Logger } from "../../ports/index.ts";
 import { compress, decompress } from "./compression.ts";
 import type { OpenConnection } from "./connect.ts";

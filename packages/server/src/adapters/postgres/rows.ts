@@ -1,5 +1,5 @@
 /** Converts rows of the journal's tables, as the driver returns them, to the types of the port. A bigint column arrives as text. */
-import type { JournalHead, JournalOrigin, StoredBatch } from "../../journal/index.ts";
+import type { JournalHead, JournalOrigin, StoredBatch } from "../../features/journal/index.ts";
 
 /** The columns that the head and a batch have in common. */
 export interface BatchRow {

@@ -1,5 +1,5 @@
 /** Keeps a server from using the journal in another schema than its own, which would merge two clusters. */
-import { JournalError } from "../../journal/index.ts";
+import { JournalError } from "../../features/journal/index.ts";
 
 /** The first schema of the session's `search_path` that exists, and the schema in which the session finds a journal. */
 export interface Schemas {

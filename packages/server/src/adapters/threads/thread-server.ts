@@ -283,7 +283,7 @@ export class ThreadServer {
     this.#channel.send(threadKinds.report, 0, undefined, [receivedBytes, sentBytes, shedCount]);
   }
 
-  /** Applies the rule of `limits/memory-guard.ts`, and returns the number of streams reset. A thread may use what the others leave. */
+  /** Applies the rule of `features/limits/memory-guard.ts`, and returns the number of streams reset. A thread may use what the others leave. */
   #shed(): number {
     const { budgets, shared, index } = this.#settings;
     if (!Number.isFinite(budgets.connectionBytes)) return 0;

@@ -10,7 +10,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { dirname } from "node:path";
-import type { FolderLocation } from "../../backup/archive/index.ts";
+import type { FolderLocation } from "../../features/backup/archive/index.ts";
 import {
   ObjectStoreError,
   type Swap,

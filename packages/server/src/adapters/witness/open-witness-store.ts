@@ -1,6 +1,6 @@
 /** Opens the store of a witness. The S3 library is loaded here, on first use. */
 import { resolve } from "node:path";
-import { parseArchiveUrl } from "../../backup/archive/index.ts";
+import { parseArchiveUrl } from "../../features/backup/archive/index.ts";
 import type { WitnessStore } from "../../ports/index.ts";
 import { FolderWitnessStore } from "./folder-witness-store.ts";
 

@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
+import { probeStore } from "../../features/witness/index.ts";
 import { SeededRandom } from "../../testing/index.ts";
-import { probeStore } from "../../witness/index.ts";
 import { openArchive } from "../archive/open-archive.ts";
 import { openWitnessStore } from "./open-witness-store.ts";
 

@@ -8,7 +8,7 @@
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { GetObjectCommand, PutObjectCommand, type S3ServiceException } from "@aws-sdk/client-s3";
-import type { S3Location } from "../../backup/archive/index.ts";
+import type { S3Location } from "../../features/backup/archive/index.ts";
 import {
   ObjectStoreError,
   type Swap,

@@ -13,8 +13,8 @@ import type {
   RequestResult,
   WatchCreation,
 } from "../../member/index.ts";
-import { formatId } from "../../membership/index.ts";
 import type { Clock } from "../../ports/index.ts";
+import { formatId } from "../../state/membership/index.ts";
 import type { AuditEvent } from "./audit-event.ts";
 import type { AuditWriter } from "./audit-writer.ts";
 import { auditKeyOf, describeCall, isDeniedCall } from "./describe-call.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { WatchFixture } from "../../mvcc/watch/testing/index.ts";
+import { WatchFixture } from "../../state/mvcc/watch/testing/index.ts";
 import { ChangeStreams } from "./change-stream.ts";
 
 const pauseMs = 1_000;

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { compareBytes } from "../../lib/bytes.ts";
 import { keyBytes, keyString } from "../../lib/key-string.ts";
-import type { KeyInterval } from "../../mvcc/index.ts";
+import type { KeyInterval } from "../../state/mvcc/index.ts";
 import { childrenOf } from "./children.ts";
 
 /** Answers like the store, from a sorted list. */

@@ -4,7 +4,7 @@
  */
 import { equalBytes, joined, successor } from "../../lib/bytes.ts";
 import { prefixRange } from "../../lib/prefix.ts";
-import type { MvccStore } from "../../mvcc/index.ts";
+import type { MvccStore } from "../../state/mvcc/index.ts";
 
 /** Where to look for children, and which. */
 export interface ChildrenRequest {

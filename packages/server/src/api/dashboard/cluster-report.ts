@@ -1,8 +1,8 @@
 /** The cluster as one member sees it: its own state, what the others say of themselves, and for those that say nothing what raft knows. */
 import { AlarmType } from "@etcd-ts/proto";
-import { alarmName } from "../../alarm/index.ts";
 import type { FullMember } from "../../features/index.ts";
-import { formatId, type ReadonlyMember } from "../../membership/index.ts";
+import { alarmName } from "../../state/alarm/index.ts";
+import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
 import { type MemberReport, reportOf } from "./member-report.ts";
 import type { ReportCollector } from "./report-collector.ts";

@@ -3,10 +3,10 @@
  * once a second at what this member knows anyway, so that a user who opens the page later can read what happened.
  */
 import { AlarmType } from "@etcd-ts/proto";
-import { alarmName } from "../../alarm/index.ts";
 import type { FullMember } from "../../features/index.ts";
-import { formatId, type ReadonlyMember } from "../../membership/index.ts";
 import type { Clock } from "../../ports/index.ts";
+import { alarmName } from "../../state/alarm/index.ts";
+import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
 import type { ClusterEvent } from "./reports.ts";
 
 const eventsMax = 200;

@@ -1,10 +1,10 @@
 /** The routes below `api/` that the page requests, but for those of v3 and v2. With `member=ID`, some are forwarded to another member. */
 import { grpcCodes, KeyValue } from "@etcd-ts/proto";
-import { diagnose } from "../../doctor/index.ts";
+import { diagnose } from "../../features/doctor/index.ts";
 import { joined } from "../../lib/bytes.ts";
 import { keysBelow } from "../../lib/prefix.ts";
-import { formatId, parseId } from "../../membership/index.ts";
 import type { Clock, HttpRequest, HttpResponse } from "../../ports/index.ts";
+import { formatId, parseId } from "../../state/membership/index.ts";
 import { bytesFromBase64, bytesToBase64 } from "./base64.ts";
 import type { ChangeStreams } from "./change-stream.ts";
 import { childrenOf } from "./children.ts";

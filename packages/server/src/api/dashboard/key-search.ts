@@ -1,7 +1,7 @@
 /** Substring search in key names. It reads only the index, in steps short enough not to delay other requests. */
 import { successor } from "../../lib/bytes.ts";
 import { prefixRange } from "../../lib/prefix.ts";
-import type { MvccStore } from "../../mvcc/index.ts";
+import type { MvccStore } from "../../state/mvcc/index.ts";
 
 const examinedMax = 5_000;
 const foundMax = 200;

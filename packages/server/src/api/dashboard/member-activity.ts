@@ -5,7 +5,7 @@
 
 import type { FullMember } from "../../features/index.ts";
 import { keyBytes } from "../../lib/key-string.ts";
-import { formatId } from "../../membership/index.ts";
+import { formatId } from "../../state/membership/index.ts";
 import { bytesToBase64 } from "./base64.ts";
 import type { LeaseOwner, LeaseOwners } from "./lease-owners.ts";
 import { locksMax, locksOf } from "./locks.ts";

@@ -2,7 +2,7 @@
 
 import type { FullMember } from "../../features/index.ts";
 import { jsonSection, type ReportSection } from "../../member/index.ts";
-import { formatId } from "../../membership/index.ts";
+import { formatId } from "../../state/membership/index.ts";
 import type { MemberResources, WitnessHealth } from "./reports.ts";
 
 /** A member by its own word. */

@@ -3,8 +3,8 @@
  * before it has responded. One that stands still keeps its connections for seconds; here it shows by its silence.
  */
 import { requestSection } from "../../member/index.ts";
-import type { ReadonlyMember } from "../../membership/index.ts";
 import type { Clock, PeerClient, PeerRequest } from "../../ports/index.ts";
+import type { ReadonlyMember } from "../../state/membership/index.ts";
 import { dashboardSection, type MemberReport } from "./member-report.ts";
 
 const pauseMs = 450;

@@ -3,8 +3,8 @@
  * Each request is checked by the v3 call that would reveal the same data, so rate limits and the audit log apply to it too.
  */
 import { grpcCodes } from "@etcd-ts/proto";
-import type { Auth } from "../../auth/index.ts";
 import type { HttpRequest, HttpResponse, HttpRoute } from "../../ports/index.ts";
+import type { Auth } from "../../state/auth/index.ts";
 import { bytesToBase64 } from "./base64.ts";
 import { errorResponse } from "./json-responses.ts";
 

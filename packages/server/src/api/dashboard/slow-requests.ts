@@ -12,8 +12,8 @@ import {
   TxnRequest,
 } from "@etcd-ts/proto";
 import type { HandledCall } from "@etcd-ts/wire";
-import type { NamedKeys } from "../../auth/index.ts";
 import type { Clock } from "../../ports/index.ts";
+import type { NamedKeys } from "../../state/auth/index.ts";
 
 const minuteMs = 60_000;
 const minutesKept = 15;

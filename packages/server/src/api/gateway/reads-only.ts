@@ -1,7 +1,7 @@
 /** Distinguishes read-only gateway requests from those that may change something. */
 import { AlarmAction, AlarmRequest, methodRulesOf, services, TxnRequest } from "@etcd-ts/proto";
-import { isReadOnly } from "../../mvcc/index.ts";
 import type { HttpRequest } from "../../ports/index.ts";
+import { isReadOnly } from "../../state/mvcc/index.ts";
 import { messageFromJson } from "./json-reader.ts";
 import { jsonValues } from "./json-values.ts";
 

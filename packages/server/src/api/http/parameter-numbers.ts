@@ -1,5 +1,5 @@
 /** Numbers in the parameters of the APIs before v3: of 64 bits there, and mostly counted exactly here. */
-import { nanosOf } from "../../v2/index.ts";
+import { nanosOf } from "../../state/v2/index.ts";
 
 const unsignedMax = 18_446_744_073_709_551_615n;
 

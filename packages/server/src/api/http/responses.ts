@@ -2,7 +2,7 @@
 import { v2Errors } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
 import type { HttpResponse } from "../../ports/index.ts";
-import type { V2Failure } from "../../v2/index.ts";
+import type { V2Failure } from "../../state/v2/index.ts";
 
 /** Returns an error as plain text, in the form of Go's HTTP library. */
 export function plainError(status: number, text: string, headers: Readonly<Record<string, string>> = {}): HttpResponse {

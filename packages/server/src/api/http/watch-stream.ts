@@ -1,6 +1,6 @@
 /** A watch as the body of a response: events as they come, until the first, the last, or the client goes. */
 import type { ClientSignal } from "../../ports/index.ts";
-import type { V2Event, V2Watcher } from "../../v2/index.ts";
+import type { V2Event, V2Watcher } from "../../state/v2/index.ts";
 
 /** The form of a body of events, and its end. */
 export interface EventStreamOptions {

@@ -3,7 +3,7 @@
  * one is replaced. Values below the least are raised to it.
  */
 import { Request } from "@etcd-ts/proto";
-import { clusterConfigPath } from "../../v2/index.ts";
+import { clusterConfigPath } from "../../state/v2/index.ts";
 import type { V2Member } from "../v2/index.ts";
 
 /** The configuration of a 0.4 cluster; times in seconds. */

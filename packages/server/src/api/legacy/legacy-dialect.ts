@@ -1,6 +1,6 @@
 /** The releases before 2.0, and their differences beyond the rules of the tree: one line a trait. */
 import type { HttpRequest } from "../../ports/index.ts";
-import type { WatchRules } from "../../v2/index.ts";
+import type { WatchRules } from "../../state/v2/index.ts";
 import type { V2AuthGuard, V2Member } from "../v2/index.ts";
 
 /** One of the releases before 2.0 that are served. */

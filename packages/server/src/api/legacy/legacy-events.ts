@@ -12,7 +12,7 @@ import {
   type V2Event,
   v2Actions,
   zeroTimeNs,
-} from "../../v2/index.ts";
+} from "../../state/v2/index.ts";
 import type { LegacyParts, LegacyTraits } from "./legacy-dialect.ts";
 
 /** Returns an event as the body of a response or of a watch. */

@@ -1,7 +1,7 @@
 /** `/v2/keys` as releases before 2.0 serve it: few parameters are checked, and those only where they are used. */
 import { Request, type V2ErrorCode } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
-import { isCreated, namespaces, nanosOf, type V2Failure, v2Methods } from "../../v2/index.ts";
+import { isCreated, namespaces, nanosOf, type V2Failure, v2Methods } from "../../state/v2/index.ts";
 import { expirationAfter, isLossyPath, parseForm, parseUnsigned } from "../http/index.ts";
 import { propose } from "../v2/index.ts";
 import type { KeysCall, LegacyParts } from "./legacy-dialect.ts";

@@ -1,7 +1,7 @@
 /** The shapes of responses before 2.0: events with their headers, numbered errors, redirects to the leader. */
 import { type V2Error, type V2ErrorCode, v2Errors } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
-import { namespaces, parentPath, type V2Failure } from "../../v2/index.ts";
+import { namespaces, parentPath, type V2Failure } from "../../state/v2/index.ts";
 import { escapeHtml, failureBody, type RedirectForm } from "../http/index.ts";
 import { guessedType, type LegacyParts } from "./legacy-dialect.ts";
 

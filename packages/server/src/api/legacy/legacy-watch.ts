@@ -1,6 +1,6 @@
 /** Watches before 2.0: 0.4 sends its headers at once, earlier releases with the first event. */
 import type { ClientSignal, HttpResponse } from "../../ports/index.ts";
-import type { V2Event, V2Watcher, WatchRules } from "../../v2/index.ts";
+import type { V2Event, V2Watcher, WatchRules } from "../../state/v2/index.ts";
 import { atMostSafe, closeOnAbort, encodesOnce, eventStream, parseUnsigned } from "../http/index.ts";
 import type { KeysCall, LegacyParts } from "./legacy-dialect.ts";
 import { legacyEvent } from "./legacy-events.ts";

@@ -13,7 +13,7 @@ import {
   type V2Failure,
   type V2Result,
   v2Methods,
-} from "../../v2/index.ts";
+} from "../../state/v2/index.ts";
 import { closeOnAbort, expirationAfter, failureBody, plainError } from "../http/index.ts";
 import { propose, type V2Member } from "../v2/index.ts";
 import { guessedType } from "./legacy-dialect.ts";

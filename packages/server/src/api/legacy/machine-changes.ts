@@ -1,7 +1,7 @@
 /** Machines that come and go, as releases before 2.0 reported to each other at their peer ports. */
 import { EtcdError } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
-import { machinesPath, recordMachine, recordMachineGone } from "../../v2/index.ts";
+import { machinesPath, recordMachine, recordMachineGone } from "../../state/v2/index.ts";
 import { plainError } from "../http/index.ts";
 import { type ClusterMember, propose, type V2Member } from "../v2/index.ts";
 import { parseFields } from "./cluster-config.ts";

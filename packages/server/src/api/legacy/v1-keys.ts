@@ -1,7 +1,7 @@
 /** `/v1/keys` and `/v1/watch`: the first API, a view of the same tree. */
 import { Request } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
-import { namespaces, nanosOf, type V2Event } from "../../v2/index.ts";
+import { namespaces, nanosOf, type V2Event } from "../../state/v2/index.ts";
 import { atMostSafe, closeOnAbort, parseForm, parseUnsigned } from "../http/index.ts";
 import { propose } from "../v2/index.ts";
 import type { KeysCall, LegacyParts } from "./legacy-dialect.ts";

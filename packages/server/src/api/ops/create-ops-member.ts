@@ -1,10 +1,10 @@
 /** A member as the pages for operators see it. */
 import { AlarmType, etcdError, RangeRequest } from "@etcd-ts/proto";
 import { Role } from "@etcd-ts/raft";
-import { alarmName } from "../../alarm/index.ts";
 import { waitMs } from "../../lib/wait.ts";
 import type { Member } from "../../member/index.ts";
 import type { LogLevel } from "../../ports/index.ts";
+import { alarmName } from "../../state/alarm/index.ts";
 import type { OpsMember } from "./ops-member.ts";
 
 /** A leadership transfer leaves a member without a leader for one round of votes, which is no failure. */

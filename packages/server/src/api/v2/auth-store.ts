@@ -4,7 +4,7 @@
  */
 import { Request } from "@etcd-ts/proto";
 import type { Passwords } from "../../ports/index.ts";
-import { nameOf, namespaces, nanosOf, type V2Failure } from "../../v2/index.ts";
+import { nameOf, namespaces, nanosOf, type V2Failure } from "../../state/v2/index.ts";
 import { type AuthProblem, authProblem, changedRole, changedUser, isAuthProblem, sameTexts } from "./auth-changes.ts";
 import {
   formatRole,

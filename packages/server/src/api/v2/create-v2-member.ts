@@ -4,7 +4,7 @@ import type { FullMember } from "../../features/index.ts";
 import type { ChangeOutcome, IsAwaited, RequestDone } from "../../member/index.ts";
 import type { PeerStats } from "../../peer/index.ts";
 import type { Clock } from "../../ports/index.ts";
-import { type V2Result, v2Methods } from "../../v2/index.ts";
+import { type V2Result, v2Methods } from "../../state/v2/index.ts";
 import type { MembershipOutcome, V2Member } from "./v2-member.ts";
 
 /** Collaborators of the view: a clock, and what passed between members. */

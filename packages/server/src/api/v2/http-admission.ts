@@ -1,6 +1,6 @@
 /** Brings the requests of the v2 and 0.x APIs and of the operational endpoints to `Admission`. The JSON gateway's pass the v3 gate. */
 import { type GrpcCode, gatewayStatusOf, grpcCodes, type RequestKind } from "@etcd-ts/proto";
-import type { ClientTraffic } from "../../limits/index.ts";
+import type { ClientTraffic } from "../../features/limits/index.ts";
 import { type Admission, type ClientRequest, clientAddressOf, isDelay, type Refusal } from "../../member/index.ts";
 import type { HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import {

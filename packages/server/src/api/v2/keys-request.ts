@@ -1,6 +1,6 @@
 /** Reads a request on `/v2/keys` as releases from 2.0 on do: each parameter checked, whether it is used or not. */
 import { Request, type V2ErrorCode } from "@etcd-ts/proto";
-import { cleanPath, namespaces, nanosOf, type V2Failure } from "../../v2/index.ts";
+import { cleanPath, namespaces, nanosOf, type V2Failure } from "../../state/v2/index.ts";
 import { atMostSafe, expirationAfter, type Form, parseUnsigned, pathProblem } from "../http/index.ts";
 
 /** A request on keys, ready for the log or the tree. */

@@ -3,7 +3,7 @@
  * log; a watch sends its headers at once and its events as they come.
  */
 import { etcdError, type Request } from "@etcd-ts/proto";
-import type { Overload } from "../../limits/index.ts";
+import type { Overload } from "../../features/limits/index.ts";
 import type { ClientSignal, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import {
   formatEvent,
@@ -18,7 +18,7 @@ import {
   v2Actions,
   v2Methods,
   type WatchRules,
-} from "../../v2/index.ts";
+} from "../../state/v2/index.ts";
 import { encodesOnce, eventStream, failureResponse, parseForm, refuseMethod } from "../http/index.ts";
 import type { V2AuthGuard } from "./auth-guard.ts";
 import { isProblem, type KeysRequest, parseKeysRequest } from "./keys-request.ts";

@@ -1,8 +1,8 @@
 /** `/v2/members`: the members of the cluster, one added, removed or given other peer URLs. */
 import { EtcdError } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
-import { canConnectTo, parseUrl } from "../../membership/index.ts";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
+import { canConnectTo, parseUrl } from "../../state/membership/index.ts";
 import { jsonResponse, messageResponse, parseMediaType, plainError, refuseMethod } from "../http/index.ts";
 import type { V2AuthGuard } from "./auth-guard.ts";
 import type { ClusterMember, MembershipOutcome, V2Member } from "./v2-member.ts";

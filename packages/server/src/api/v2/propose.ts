@@ -1,6 +1,6 @@
 /** Proposals of handlers, whose errors become responses. */
 import { EtcdError, type Request } from "@etcd-ts/proto";
-import type { V2Result } from "../../v2/index.ts";
+import type { V2Result } from "../../state/v2/index.ts";
 import type { V2Member } from "./v2-member.ts";
 
 /** Proposes; what the member cannot do now is an internal error with its text for a cause. */

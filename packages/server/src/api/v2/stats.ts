@@ -1,7 +1,7 @@
 /** The figures of `/v2/stats`, as releases from 2.0 on write them. */
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import type { FollowerStats, HttpResponse } from "../../ports/index.ts";
-import { formatTime, nanosOf } from "../../v2/index.ts";
+import { formatTime, nanosOf } from "../../state/v2/index.ts";
 import { jsonResponse, messageResponse } from "../http/index.ts";
 import type { SelfStats, V2Member } from "./v2-member.ts";
 

@@ -3,9 +3,17 @@
  * changes goes through the log. Whatever a member cannot do now it refuses with an `EtcdError`, whose text clients see.
  */
 import type { Request } from "@etcd-ts/proto";
-import type { Overload } from "../../limits/index.ts";
+import type { Overload } from "../../features/limits/index.ts";
 import type { AppendCounts, AppendRates, FollowerStats } from "../../ports/index.ts";
-import type { NodeView, ReadOptions, V2Failure, V2Result, V2Stats, V2Watcher, WatchOptions } from "../../v2/index.ts";
+import type {
+  NodeView,
+  ReadOptions,
+  V2Failure,
+  V2Result,
+  V2Stats,
+  V2Watcher,
+  WatchOptions,
+} from "../../state/v2/index.ts";
 
 /** A member of the cluster. */
 export interface ClusterMember {

@@ -5,9 +5,9 @@
  */
 import { AuthUserAddRequest, AuthUserChangePasswordRequest, etcdError, type ResponseHeader } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
-import type { AppliedResponses, AuthResponses } from "../../apply/index.ts";
-import { diagnosticLogin } from "../../doctor/index.ts";
+import { diagnosticLogin } from "../../features/doctor/index.ts";
 import { type Logger, type Passwords, PasswordsBusyError } from "../../ports/index.ts";
+import type { AppliedResponses, AuthResponses } from "../../state/apply/index.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
 import { clientWaitOf } from "./client-wait.ts";
 import type { LocalLogins } from "./local-logins.ts";

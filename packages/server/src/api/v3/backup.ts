@@ -1,5 +1,5 @@
 /** The Backup service, an extension to etcd's API: reports the continuous backup of this member. */
-import { backupStatusResponse } from "../../backup/index.ts";
+import { backupStatusResponse } from "../../features/backup/index.ts";
 import { type Handlers, unary } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 

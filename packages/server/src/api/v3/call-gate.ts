@@ -28,8 +28,8 @@ import {
 import type { GrpcServer, ServerCall, StreamCall, UnaryCall } from "@etcd-ts/wire";
 import { PlacedList } from "../../lib/placed-list.ts";
 import { type Admission, type Delay, isDelay } from "../../member/index.ts";
-import { isReadOnly } from "../../mvcc/index.ts";
 import type { Logger } from "../../ports/index.ts";
+import { isReadOnly } from "../../state/mvcc/index.ts";
 import { type AdmittedCallParts, AdmittedStream, AdmittedUnary } from "./admitted-call.ts";
 import type { Callers } from "./callers.ts";
 import { clientWaitOf } from "./client-wait.ts";

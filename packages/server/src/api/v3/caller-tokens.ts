@@ -2,8 +2,9 @@
  * Issues and validates the two kinds of auth token. A simple token is known to every member that has applied the log
  * entry that created it. A JWT carries its user name, and its signature is verified once and cached.
  */
-import { type Auth, digestPrefix, type Requester } from "../../auth/index.ts";
+
 import type { Clock, TokenSigner, VerifiedToken } from "../../ports/index.ts";
+import { type Auth, digestPrefix, type Requester } from "../../state/auth/index.ts";
 import type { V3Member } from "./v3-member.ts";
 
 const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";

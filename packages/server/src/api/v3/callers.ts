@@ -7,8 +7,8 @@
  */
 import { etcdError, services, type TxnRequest } from "@etcd-ts/proto";
 import type { Metadata, ServerCall } from "@etcd-ts/wire";
-import { type Auth, type AuthRefusal, type NamedKeys, nobody, type Requester } from "../../auth/index.ts";
 import { type Client, clientAddressOf } from "../../member/index.ts";
+import { type Auth, type AuthRefusal, type NamedKeys, nobody, type Requester } from "../../state/auth/index.ts";
 import type { CallPeer } from "./caller.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
 import type { LocalLogins } from "./local-logins.ts";

@@ -4,7 +4,7 @@
  */
 import type { MemberListRequest, MemberListResponse, Member as MemberMessage, ResponseHeader } from "@etcd-ts/proto";
 import type { ChangeOutcome } from "../../member/index.ts";
-import type { ReadonlyMember } from "../../membership/index.ts";
+import type { ReadonlyMember } from "../../state/membership/index.ts";
 import { type Handlers, type Reply, unary } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 

@@ -4,9 +4,9 @@
  */
 import { type CompactionResponse, DeleteRangeRequest, etcdError, PutRequest, raw, TxnRequest } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
-import { nobody } from "../../auth/index.ts";
 import { putCostBytes, type RequestDone, txnCostBytes } from "../../member/index.ts";
-import { type CheckOptions, checkDeleteRange, checkPut, checkTxn, isReadOnly } from "../../mvcc/index.ts";
+import { nobody } from "../../state/auth/index.ts";
+import { type CheckOptions, checkDeleteRange, checkPut, checkTxn, isReadOnly } from "../../state/mvcc/index.ts";
 import { clientWaitOf } from "./client-wait.ts";
 import { respondToDelete } from "./delete-response.ts";
 import { failCall } from "./fail-call.ts";

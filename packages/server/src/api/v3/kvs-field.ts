@@ -3,7 +3,7 @@
  * allocation per key-value.
  */
 import { type ResponseHeader, raw, sizeOfVarint32, writeBytes } from "@etcd-ts/proto";
-import type { RangeCursor, SliceBudget } from "../../mvcc/index.ts";
+import type { RangeCursor, SliceBudget } from "../../state/mvcc/index.ts";
 
 /** The tag of the field. */
 export const kvsTag = 0x12;

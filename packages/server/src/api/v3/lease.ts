@@ -13,9 +13,9 @@ import {
   type LeaseTimeToLiveRequest,
   type LeaseTimeToLiveResponse,
 } from "@etcd-ts/proto";
-import { nobody } from "../../auth/index.ts";
 import type { IsAwaited } from "../../member/index.ts";
 import { type LeaseTimeToLive, leaseGrantCostBytes } from "../../member/index.ts";
+import { nobody } from "../../state/auth/index.ts";
 import { refusalIn } from "./callers.ts";
 import { clientWaitOf } from "./client-wait.ts";
 import { RenewalStream } from "./renewal-stream.ts";

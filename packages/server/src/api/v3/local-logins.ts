@@ -7,8 +7,8 @@
  * - A diagnostic token, which `etcdctl doctor` requests, covers only the status of members. It reads no key.
  */
 import { etcdError, methodRulesOf, services } from "@etcd-ts/proto";
-import { type Requester, SimpleTokens } from "../../auth/index.ts";
 import type { Clock, Random } from "../../ports/index.ts";
+import { type Requester, SimpleTokens } from "../../state/auth/index.ts";
 import type { CallPeer } from "./caller.ts";
 import type { V3Member } from "./v3-member.ts";
 

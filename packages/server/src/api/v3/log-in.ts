@@ -10,7 +10,7 @@ import {
   grpcCodes,
   InternalAuthenticateRequest,
 } from "@etcd-ts/proto";
-import { diagnosticLogin } from "../../doctor/index.ts";
+import { diagnosticLogin } from "../../features/doctor/index.ts";
 import { ended } from "../../lib/ended.ts";
 import { within } from "../../lib/wait.ts";
 import type { Logger, Passwords } from "../../ports/index.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FairScheduler } from "../../limits/index.ts";
+import { FairScheduler } from "../../features/limits/index.ts";
 import { type LongRead, LongReads } from "./long-reads.ts";
 
 /** A scheduler whose event loop iterations the test runs explicitly, and a log of what its reads did. */

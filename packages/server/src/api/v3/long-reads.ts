@@ -4,7 +4,7 @@
  * put or a heartbeat.
  */
 import { errorCodeOfText, etcdError } from "@etcd-ts/proto";
-import { ConnectionQueue, FairScheduler, type MemoryGuard } from "../../limits/index.ts";
+import { ConnectionQueue, FairScheduler, type MemoryGuard } from "../../features/limits/index.ts";
 import type { Refusal } from "../../member/index.ts";
 
 /** Limit of concurrent reads that collect, sort or measure; each may buffer 1 MiB. */

@@ -15,8 +15,8 @@ import {
   type HashResponse,
   StatusResponse,
 } from "@etcd-ts/proto";
-import { alarmName } from "../../alarm/index.ts";
-import { isFailure } from "../../mvcc/index.ts";
+import { alarmName } from "../../state/alarm/index.ts";
+import { isFailure } from "../../state/mvcc/index.ts";
 import { type Handlers, type Reply, unary, type V3Router } from "./unary.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
 

@@ -1,9 +1,9 @@
 /** The Quota service, an extension to etcd's API: usage reports, client statistics, prefix quotas and rate limits. */
 import { EtcdError, etcdError, quotapb } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
-import { encodeExtension } from "../../apply/index.ts";
 import { keysBelow } from "../../lib/prefix.ts";
-import { canonicalLimitName, checkQuotaChange, entryKindOf, newLimitName } from "../../quota/index.ts";
+import { encodeExtension } from "../../state/apply/index.ts";
+import { canonicalLimitName, checkQuotaChange, entryKindOf, newLimitName } from "../../state/quota/index.ts";
 import { refusalIn } from "./callers.ts";
 import { clientWaitOf } from "./client-wait.ts";
 import { guard } from "./fail-call.ts";

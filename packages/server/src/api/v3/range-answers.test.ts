@@ -12,8 +12,8 @@ import {
   services,
 } from "@etcd-ts/proto";
 import type { EncodeMessage } from "@etcd-ts/wire";
-import { applyPut, isFailure, MvccStore } from "../../mvcc/index.ts";
 import { silentLogger } from "../../ports/index.ts";
+import { applyPut, isFailure, MvccStore } from "../../state/mvcc/index.ts";
 import { FakeClock, MemoryBackend, MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
 import { LongReads } from "./long-reads.ts";
 import { rangeHandler } from "./range.ts";

@@ -6,7 +6,7 @@
 import { etcdError, type RangeRequest, raw, SortOrder, SortTarget } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
 import { joined } from "../../lib/bytes.ts";
-import { checkRange, type Failure, failure, isFailure } from "../../mvcc/index.ts";
+import { checkRange, type Failure, failure, isFailure } from "../../state/mvcc/index.ts";
 import { refusalIn } from "./callers.ts";
 import { statusOf } from "./fail-call.ts";
 import { envelopeOf, readKvs } from "./kvs-field.ts";

@@ -5,8 +5,8 @@
  */
 import { etcdError, grpcCodes, RangeRequest, raw } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
-import { checkRange, type Failure, isFailure, type RangeCursor, type RangeResult } from "../../mvcc/index.ts";
 import type { LocatedRecord, MaybeThreaded, RemoteKvs } from "../../ports/index.ts";
+import { checkRange, type Failure, isFailure, type RangeCursor, type RangeResult } from "../../state/mvcc/index.ts";
 import { failCall, guard } from "./fail-call.ts";
 import { bufferBytesMax, KvsBuffer, KvsMemory } from "./kvs-buffer.ts";
 import { envelopeOf, messageBytesMax, readKvs } from "./kvs-field.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest, RangeRequest, RequestOp, type ResponseHeader, TxnRequest, TxnResponse } from "@etcd-ts/proto";
-import { applyPut, type LeaseAttachments, MvccStore } from "../../mvcc/index.ts";
 import { silentLogger } from "../../ports/index.ts";
+import { applyPut, type LeaseAttachments, MvccStore } from "../../state/mvcc/index.ts";
 import { FakeClock, MemoryBackend, MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
 import { LongReads } from "./long-reads.ts";
 import { type ReadTxnParts, readTxn } from "./read-txn.ts";

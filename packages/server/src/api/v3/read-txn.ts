@@ -5,7 +5,7 @@
  */
 import { etcdError, raw, type TxnRequest } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
-import { deferReads, isFailure, type MvccStore, TxnReading } from "../../mvcc/index.ts";
+import { deferReads, isFailure, type MvccStore, TxnReading } from "../../state/mvcc/index.ts";
 import { failCall, guard } from "./fail-call.ts";
 import type { LongRead, LongReads } from "./long-reads.ts";
 import { TxnStream } from "./txn-stream.ts";

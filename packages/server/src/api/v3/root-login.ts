@@ -3,8 +3,9 @@
  * by basic authentication, by a token or, without an `Authorization` header, by the common name of a verified client
  * certificate.
  */
-import type { Auth } from "../../auth/index.ts";
+
 import type { HttpRequest, Passwords } from "../../ports/index.ts";
+import type { Auth } from "../../state/auth/index.ts";
 import { type BasicCredentials, parseBasicCredentials } from "../http/index.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
 

@@ -10,8 +10,8 @@
  */
 import { SnapshotResponse } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
-import { storageVersionOf, writeDatabase } from "../../bolt/index.ts";
 import type { Logger, OpenDigest } from "../../ports/index.ts";
+import { storageVersionOf, writeDatabase } from "../../storage/bolt/index.ts";
 import { statusOf } from "./fail-call.ts";
 import type { LongRead, LongReads, Writable } from "./long-reads.ts";
 import { streaming } from "./stream.ts";

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, raw, TxnRequest } from "@etcd-ts/proto";
 import fc from "fast-check";
-import { applyPut, applyTxn, checkTxn, isFailure, MvccStore } from "../../mvcc/index.ts";
 import { silentLogger } from "../../ports/index.ts";
+import { applyPut, applyTxn, checkTxn, isFailure, MvccStore } from "../../state/mvcc/index.ts";
 import { FakeClock, MemoryBackend, MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
 import { TxnStream } from "./txn-stream.ts";
 

@@ -14,7 +14,7 @@ import {
   type RangeCursor,
   revisionHeader,
   type TxnParts,
-} from "../../mvcc/index.ts";
+} from "../../state/mvcc/index.ts";
 import { envelopeOf, fieldBytes, messageBytesMax, readKvs } from "./kvs-field.ts";
 import type { LongRead, LongReads } from "./long-reads.ts";
 

@@ -14,7 +14,7 @@ import {
 } from "@etcd-ts/proto";
 import type { StreamCall } from "@etcd-ts/wire";
 import type { Client } from "../../member/index.ts";
-import type { WatchSink } from "../../mvcc/watch/index.ts";
+import type { WatchSink } from "../../state/mvcc/watch/index.ts";
 import type { CallPeer } from "./caller.ts";
 import { refusalIn } from "./callers.ts";
 import { streaming } from "./stream.ts";

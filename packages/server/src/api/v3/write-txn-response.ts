@@ -4,7 +4,7 @@
  */
 import { etcdError, type ResponseHeader, raw } from "@etcd-ts/proto";
 import type { GrpcStatus, UnaryCall } from "@etcd-ts/wire";
-import type { AppliedTxn, TxnParts } from "../../mvcc/index.ts";
+import type { AppliedTxn, TxnParts } from "../../state/mvcc/index.ts";
 import { AdmittedUnary } from "./admitted-call.ts";
 import { failCall } from "./fail-call.ts";
 import type { LongRead, Writable } from "./long-reads.ts";

@@ -8,8 +8,8 @@ import {
   openTlsMaterial,
 } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
-import { isSecure, isUnix, type MemberUrl } from "../../membership/index.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
+import { isSecure, isUnix, type MemberUrl } from "../../state/membership/index.ts";
 
 /** Handlers for the connections of an address, one per protocol. */
 export type ClientTargets = ClientListenerOptions["targets"];

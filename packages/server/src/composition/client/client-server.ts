@@ -35,10 +35,10 @@ import {
 import { createMetricsRoutes, type OpsOptions } from "../../api/ops/index.ts";
 import { createV2Routes, RequestMeter, type V2Auth, type V2Member } from "../../api/v2/index.ts";
 import { type AuditSearch, createCallers, type LoginParts, registerV3 } from "../../api/v3/index.ts";
-import { describeRequest } from "../../apply/index.ts";
 import type { Dialect, ServerConfig } from "../../config/index.ts";
 import type { FullMember } from "../../features/index.ts";
 import type { Clock, HttpHandler, HttpRoute, Logger, Metrics, MetricsReader, PeerClient } from "../../ports/index.ts";
+import { describeRequest } from "../../state/apply/index.ts";
 import { startTracing, type Tracing } from "../tracing/start-tracing.ts";
 import { type ClientTargets, openClientListeners } from "./client-listeners.ts";
 import { createClientPages } from "./client-pages.ts";

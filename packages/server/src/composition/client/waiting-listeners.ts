@@ -1,7 +1,7 @@
 /** Serves probes and `etcdctl doctor` on the client and metrics URLs, while the server waits for an operator. */
 import { PageServer } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
-import { type Waiting, waitingPage } from "../../joining/index.ts";
+import { type Waiting, waitingPage } from "../../features/joining/index.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { type ClientTargets, openClientListeners } from "./client-listeners.ts";
 

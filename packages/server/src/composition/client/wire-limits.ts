@@ -4,7 +4,7 @@
 import { defaultLimits, UploadPool, type WireClock, type WireLimits } from "@etcd-ts/wire";
 import type { Http1Limits, ThreadMemory } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
-import { type MemoryGuard, memoryPressures, takesUploads } from "../../limits/index.ts";
+import { type MemoryGuard, memoryPressures, takesUploads } from "../../features/limits/index.ts";
 
 /** One frame. A larger request takes one more round trip. */
 const streamWindowSizeMin = 16 * 1024;

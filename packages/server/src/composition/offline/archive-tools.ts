@@ -25,7 +25,7 @@ import {
   type TimelineOverview,
   type TimelineParent,
   type TimelineStanding,
-} from "../../backup/archive/index.ts";
+} from "../../features/backup/archive/index.ts";
 import {
   detachFromCluster,
   type Replay,
@@ -33,11 +33,11 @@ import {
   restorePoint,
   type Verified,
   verifyTimeline,
-} from "../../backup/index.ts";
-import { databasePieces, storageVersionOf, writeDatabase } from "../../bolt/index.ts";
+} from "../../features/backup/index.ts";
 import { extensions, snapshotPrefixes } from "../../features/index.ts";
 import { type RestoreOptions, restoreMember } from "../../member/index.ts";
 import { type Backend, type ObjectStore, silentLogger } from "../../ports/index.ts";
+import { databasePieces, storageVersionOf, writeDatabase } from "../../storage/bolt/index.ts";
 import { unreadMetrics } from "./data-directory.ts";
 
 /** Old revisions that a restore keeps until it deletes them, if it marks them compacted anyway: about 8 MB of index. */

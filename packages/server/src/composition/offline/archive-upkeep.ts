@@ -8,7 +8,7 @@ import {
   obsoleteTimelines,
   setDefaultTimeline,
   standingOf,
-} from "../../backup/archive/index.ts";
+} from "../../features/backup/archive/index.ts";
 import { withArchive } from "./archive-tools.ts";
 
 /** A timeline that is, or would be, deleted. */

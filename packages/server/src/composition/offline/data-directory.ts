@@ -2,11 +2,11 @@
 
 import type { BoltFile } from "@etcd-ts/bbolt";
 import { LmdbBackend, NodeClock, NodeDisk, NodeRandom, rewriteBoltFile } from "../../adapters/index.ts";
-import { readDatabase } from "../../bolt/index.ts";
 import { snapshotPrefixes } from "../../features/index.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { backUpV2, memberPaths, type RestoreOptions, refuseIncomplete, restoreMember } from "../../member/index.ts";
 import { DiskError, diskErrorCodes, type Logger, type Metrics, silentLogger } from "../../ports/index.ts";
+import { readDatabase } from "../../storage/bolt/index.ts";
 
 const unread = { inc() {}, dec() {}, set() {}, observe() {} };
 /** No-op metrics for short-lived command line tools. */

@@ -11,8 +11,8 @@ import {
   memberPaths,
 } from "../../member/index.ts";
 import { silentLogger } from "../../ports/index.ts";
-import type { QuotaRules } from "../../quota/index.ts";
-import { readQuotaRules } from "../../quota/index.ts";
+import type { QuotaRules } from "../../state/quota/index.ts";
+import { readQuotaRules } from "../../state/quota/index.ts";
 import { unreadMetrics, whileStopped } from "./data-directory.ts";
 
 /** The default of `--bcrypt-cost`, for passwords that a member of etcd 3.4 wrote to the WAL in plain text. */

@@ -1,14 +1,14 @@
 /** Implements `etcdutl recover-quorum` for a local data directory. */
 import { LmdbBackend, NodeClock, NodeDisk, NodeRandom, openArchive, openWitnessStore } from "../../adapters/index.ts";
-import { isJournalDirectory } from "../../member/index.ts";
-import { silentLogger } from "../../ports/index.ts";
 import {
   type RecoveryOptions,
   type RecoveryResult,
   type RequestPorts,
   removeRequest,
   requestRecovery,
-} from "../../recovery/index.ts";
+} from "../../features/recovery/index.ts";
+import { isJournalDirectory } from "../../member/index.ts";
+import { silentLogger } from "../../ports/index.ts";
 import { whileStopped } from "./data-directory.ts";
 
 /** The arguments of a recovery, and the time to wait for the member to stop; 0 waits forever. */

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { isFailure } from "../../mvcc/index.ts";
 import { type Backend, type Bucket, buckets } from "../../ports/index.ts";
+import { isFailure } from "../../state/mvcc/index.ts";
 import {
   type ArchiveSource,
   type ListedTimeline,

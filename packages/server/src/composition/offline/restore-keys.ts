@@ -1,10 +1,10 @@
 /** Creates a data directory from the keys of one revision. The store looks as if it had been compacted at that revision. */
 import { KeyValue } from "@etcd-ts/proto";
 import { LmdbBackend, NodeClock, NodeDisk } from "../../adapters/index.ts";
-import { encodeLeaseRecord, leaseKey, leaseTtlMax } from "../../lease/index.ts";
 import { type RestoreOptions, restoreMember } from "../../member/index.ts";
-import { bumpedRevisionMax, encodeRevisionKey, writeScheduledCompaction } from "../../mvcc/index.ts";
 import { type Backend, buckets, silentLogger } from "../../ports/index.ts";
+import { encodeLeaseRecord, leaseKey, leaseTtlMax } from "../../state/lease/index.ts";
+import { bumpedRevisionMax, encodeRevisionKey, writeScheduledCompaction } from "../../state/mvcc/index.ts";
 import { type RestoredMember, unreadMetrics } from "./data-directory.ts";
 
 const commitBytes = 16 * 1024 * 1024;

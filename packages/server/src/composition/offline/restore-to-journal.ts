@@ -1,6 +1,6 @@
 /** Restores to a PostgreSQL journal by way of a temporary data directory, so that every kind of restore can end in a journal. */
 import { LmdbBackend, NodeDisk, NodeRandom, openSha256, PostgresJournal } from "../../adapters/index.ts";
-import { checkRestorable, JournalUnavailableError, restoreJournal } from "../../journal/index.ts";
+import { checkRestorable, JournalUnavailableError, restoreJournal } from "../../features/journal/index.ts";
 import { memberPaths } from "../../member/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 

@@ -8,7 +8,7 @@ import {
   discoverV3,
   GrpcKeys,
   joinByPeers,
-} from "../../discovery/index.ts";
+} from "../../features/discovery/index.ts";
 import type { Clock, ClusterDiscovery, DiscoveringMember, DnsResolver, Logger, PeerClient } from "../../ports/index.ts";
 
 /** Returns the DNS resolver and the cluster discovery, which is undefined if no discovery flag is set. */

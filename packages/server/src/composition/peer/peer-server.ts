@@ -11,7 +11,6 @@ import {
   type PeerTlsMaterial,
 } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
-import { isSecure, isUnix } from "../../membership/index.ts";
 import { addressMismatch, type PeerStats, PeerTransport } from "../../peer/index.ts";
 import type {
   Clock,
@@ -28,6 +27,7 @@ import type {
   PeerRequest,
   PeerResponse,
 } from "../../ports/index.ts";
+import { isSecure, isUnix } from "../../state/membership/index.ts";
 
 /** Configuration and dependencies of a `PeerServer`. */
 export interface PeerServerParts {

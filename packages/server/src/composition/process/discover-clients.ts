@@ -2,9 +2,9 @@
  * Discovers client endpoints from DNS SRV records for proxies and gateways, and drops those that fail TLS verification.
  */
 import { NodeDns, provesDomain } from "../../adapters/index.ts";
-import { clientEndpointsOf, type DiscoveredEndpoint } from "../../discovery/index.ts";
-import { joinHostPort } from "../../membership/index.ts";
+import { clientEndpointsOf, type DiscoveredEndpoint } from "../../features/discovery/index.ts";
 import type { Logger } from "../../ports/index.ts";
+import { joinHostPort } from "../../state/membership/index.ts";
 
 /** The discovery domain, and how to verify its endpoints. */
 export interface ClientDiscovery {

@@ -1,6 +1,6 @@
 /** Implements `etcd leave`: asks the cluster to remove members, with the credentials that a member's configuration has for joining. */
-import { requestLeave } from "../../autopilot/index.ts";
-import { PeerAuth } from "../../joining/index.ts";
+import { requestLeave } from "../../features/autopilot/index.ts";
+import { PeerAuth } from "../../features/joining/index.ts";
 import type { Disk } from "../../ports/index.ts";
 import { PeerServer, type PeerServerParts } from "../peer/peer-server.ts";
 

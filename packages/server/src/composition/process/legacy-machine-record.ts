@@ -8,7 +8,7 @@ import { isLegacy, type ServerConfig } from "../../config/index.ts";
 import type { FullMember } from "../../features/index.ts";
 import { waitMs } from "../../lib/wait.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
-import { clusterConfigPath, machinesPath, recordMachine, type V2Result } from "../../v2/index.ts";
+import { clusterConfigPath, machinesPath, recordMachine, type V2Result } from "../../state/v2/index.ts";
 
 const retryMs = 100;
 

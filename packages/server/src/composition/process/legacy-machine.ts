@@ -13,9 +13,9 @@ import {
   StandBy,
   type StandbyInfo,
   writeStandbyFile,
-} from "../../discovery/index.ts";
+} from "../../features/discovery/index.ts";
 import { memberPaths } from "../../member/index.ts";
-import { Wal } from "../../wal/index.ts";
+import { Wal } from "../../storage/wal/index.ts";
 import { StandbyServer } from "./standby-server.ts";
 import { peerUrlsOfOthers, RemovedError, type RunningServer, type ServerParts, startServer } from "./start-server.ts";
 

@@ -1,9 +1,9 @@
 /** The part of a member's report for `etcdctl doctor` that comes from its configuration and its optional features. */
 import { doctorpb } from "@etcd-ts/proto";
 import { absolutePath, certificateExpiries } from "../../adapters/index.ts";
-import { backupStatusResponse } from "../../backup/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
-import { shellWord } from "../../doctor/index.ts";
+import { backupStatusResponse } from "../../features/backup/index.ts";
+import { shellWord } from "../../features/doctor/index.ts";
 import type { FullMember } from "../../features/index.ts";
 import { formatGoDuration } from "../../lib/go-duration.ts";
 

@@ -1,8 +1,8 @@
 /** Server-level log lines with etcd's messages: the configuration, and the addresses being served. */
 import type { ServerConfig } from "../../config/index.ts";
 import { formatGoDuration } from "../../lib/go-duration.ts";
-import { isSecure, type MemberUrl } from "../../membership/index.ts";
 import type { LogFields, Logger } from "../../ports/index.ts";
+import { isSecure, type MemberUrl } from "../../state/membership/index.ts";
 
 /** The runtime, operating system and architecture of this process. */
 export interface ProcessFacts {

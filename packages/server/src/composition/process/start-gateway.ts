@@ -4,9 +4,9 @@
  */
 import { TcpGateway } from "../../adapters/index.ts";
 import type { GatewayConfig } from "../../config/index.ts";
-import { type ClientEndpoint, EndpointPool } from "../../discovery/index.ts";
-import { joinHostPort } from "../../membership/index.ts";
+import { type ClientEndpoint, EndpointPool } from "../../features/discovery/index.ts";
 import type { Clock, Logger, Random } from "../../ports/index.ts";
+import { joinHostPort } from "../../state/membership/index.ts";
 import { discoverClients } from "./discover-clients.ts";
 
 /** Dependencies of a gateway: clock, random source and logger. */

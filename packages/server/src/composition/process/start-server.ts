@@ -20,7 +20,7 @@ import { createV2Auth, createV2Member } from "../../api/v2/index.ts";
 import { isLegacy, reportedVersions, type ServerConfig } from "../../config/index.ts";
 import type { FullMemberPorts } from "../../features/index.ts";
 import { type FullMember, startMember } from "../../features/index.ts";
-import { Joining, type JoiningOptions, PeerAuth } from "../../joining/index.ts";
+import { Joining, type JoiningOptions, PeerAuth } from "../../features/joining/index.ts";
 import type { MemberOptions, MemberPorts } from "../../member/index.ts";
 import type { Clock, Passwords } from "../../ports/index.ts";
 import { ClientServer } from "../client/client-server.ts";

@@ -7,11 +7,11 @@
  */
 import { modifiedMs, readStatefulSetSize, runProgram } from "../../adapters/index.ts";
 import type { PodConfig, ServerConfig } from "../../config/index.ts";
-import { surveyPeers } from "../../joining/index.ts";
+import { surveyPeers } from "../../features/joining/index.ts";
+import { RecoveryTrigger } from "../../features/recovery/index.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { type Member, memberPaths } from "../../member/index.ts";
 import type { Clock, Disk, Logger, Metrics } from "../../ports/index.ts";
-import { RecoveryTrigger } from "../../recovery/index.ts";
 import { PeerServer } from "../peer/peer-server.ts";
 import { leaveCluster } from "./leave-cluster.ts";
 

@@ -13,7 +13,7 @@ import {
   TxnRequest,
   WatchRequest,
 } from "@etcd-ts/proto";
-import { isReadOnly } from "../../mvcc/index.ts";
+import { isReadOnly } from "../../state/mvcc/index.ts";
 import type { Attributes } from "./otlp.ts";
 
 /** A span's name and attributes. */

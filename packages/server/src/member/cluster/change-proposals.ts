@@ -4,7 +4,7 @@
  */
 
 import { etcdError } from "@etcd-ts/proto";
-import type { ReadonlyMember } from "../../membership/index.ts";
+import type { ReadonlyMember } from "../../state/membership/index.ts";
 import type { MemberCore } from "../member-core.ts";
 import type { RaftControl } from "../raft/raft-control.ts";
 import type { ChangeOutcome, ProposedChange } from "./membership-changes.ts";

@@ -9,7 +9,7 @@ import {
   PutRequest,
   WatchResponse,
 } from "@etcd-ts/proto";
-import type { RequestField } from "../../apply/index.ts";
+import type { RequestField } from "../../state/apply/index.ts";
 import type { Member } from "../member.ts";
 import { type ClusterHost, FakeCluster } from "../testing/fake-cluster.ts";
 import { text } from "../testing/fake-host.ts";

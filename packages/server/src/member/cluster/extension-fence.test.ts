@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
-import { type CoreState, Extensions } from "../../apply/index.ts";
-import { quotaExtension } from "../../limits/index.ts";
+import { quotaExtension } from "../../features/limits/index.ts";
+import { type ReplicaMachine, replicaExtension } from "../../features/replica/index.ts";
 import { type PeerRelease, silentLogger } from "../../ports/index.ts";
-import { type ReplicaMachine, replicaExtension } from "../../replica/index.ts";
+import { type CoreState, Extensions } from "../../state/apply/index.ts";
 import { FakeClock } from "../../testing/index.ts";
 import { ExtensionFence } from "./extension-fence.ts";
 

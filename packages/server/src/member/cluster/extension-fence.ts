@@ -4,9 +4,9 @@
  * nor count toward its quorum. Afterwards they catch up by a snapshot, because they cannot replay the log of that time.
  */
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
-import type { Extensions } from "../../apply/index.ts";
-import { formatId } from "../../membership/index.ts";
 import type { Clock, Logger, PeerNetwork } from "../../ports/index.ts";
+import type { Extensions } from "../../state/apply/index.ts";
+import { formatId } from "../../state/membership/index.ts";
 
 /** Dependencies of `ExtensionFence`: this member's state, the peers' releases and the snapshot sender. */
 export interface ExtensionFenceParts {

@@ -3,10 +3,10 @@
  * back up the last copy of the data. It stays isolated, and reports that it is not ready, until it has published its attributes.
  */
 import { type Entry, EntryType, type MemoryStorage } from "@etcd-ts/raft";
-import { readLogRequest } from "../../apply/index.ts";
-import type { Membership } from "../../membership/index.ts";
 import type { Logger } from "../../ports/index.ts";
-import { namespaces } from "../../v2/index.ts";
+import { readLogRequest } from "../../state/apply/index.ts";
+import type { Membership } from "../../state/membership/index.ts";
+import { namespaces } from "../../state/v2/index.ts";
 
 /** Dependencies of `Isolation`: the member's applied state, and the Raft log, which may be ahead of that state. */
 export interface IsolationParts {

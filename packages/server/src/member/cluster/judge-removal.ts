@@ -6,10 +6,10 @@
  */
 import { ExtensionRequest } from "@etcd-ts/proto";
 import { type Entry, EntryType, type MemoryStorage } from "@etcd-ts/raft";
-import { decodeCommittedChange, readLogRequest } from "../../apply/index.ts";
 import { assert } from "../../lib/assert.ts";
-import { compareLineage, type Generation, generationName, parseLineage } from "../../membership/index.ts";
-import { namespaces } from "../../v2/index.ts";
+import { decodeCommittedChange, readLogRequest } from "../../state/apply/index.ts";
+import { compareLineage, type Generation, generationName, parseLineage } from "../../state/membership/index.ts";
+import { namespaces } from "../../state/v2/index.ts";
 
 /** A member's log, and the state that it has applied. */
 export interface OwnHistory {

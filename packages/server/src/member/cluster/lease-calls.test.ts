@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Lessor } from "../../lease/index.ts";
 import { silentLogger } from "../../ports/index.ts";
+import { Lessor } from "../../state/lease/index.ts";
 import { FakeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
 import { LeaseCalls } from "./lease-calls.ts";
 

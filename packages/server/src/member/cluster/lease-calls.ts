@@ -10,10 +10,10 @@ import {
   type LeaseTimeToLiveResponse,
   leasepb,
 } from "@etcd-ts/proto";
-import type { LeaseTimeToLive, Lessor } from "../../lease/index.ts";
 import { waitMs } from "../../lib/wait.ts";
-import type { MvccStore } from "../../mvcc/index.ts";
 import type { Clock, PeerNetwork, PeerResponse } from "../../ports/index.ts";
+import type { LeaseTimeToLive, Lessor } from "../../state/lease/index.ts";
+import type { MvccStore } from "../../state/mvcc/index.ts";
 
 const retryMs = 50;
 

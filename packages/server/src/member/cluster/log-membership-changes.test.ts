@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ReadonlyMember } from "../../membership/index.ts";
+import type { ReadonlyMember } from "../../state/membership/index.ts";
 import { logMembershipChanges } from "./log-membership-changes.ts";
 
 const member = (id: bigint, changes: Partial<ReadonlyMember> = {}): ReadonlyMember => {

@@ -1,6 +1,7 @@
 /** Logs membership changes with etcd's messages, which operators' alerts match on. */
-import { formatId, type ReadonlyMember } from "../../membership/index.ts";
+
 import type { Logger } from "../../ports/index.ts";
+import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
 
 /** The logger, and the IDs to include in each log line. */
 export interface LogContext {

@@ -5,9 +5,9 @@
 
 import { compareMinor } from "../../lib/compare-minor.ts";
 import { waitMs } from "../../lib/wait.ts";
-import type { ReadonlyMember } from "../../membership/index.ts";
 import type { PeerNetwork, PeerRelease, Timer } from "../../ports/index.ts";
-import type { Wal } from "../../wal/index.ts";
+import type { ReadonlyMember } from "../../state/membership/index.ts";
+import type { Wal } from "../../storage/wal/index.ts";
 import { EarlyElection } from "../election/early-election.ts";
 import { ElectionRetry } from "../election/election-retry.ts";
 import { FirstElection } from "../election/first-election.ts";

@@ -3,8 +3,8 @@
  * list in sync with the membership.
  */
 import type { Message } from "@etcd-ts/raft";
-import type { Membership, ReadonlyMember } from "../../membership/index.ts";
 import type { PeerNetwork, PeerReceiver, PeerRequest, PeerResponse } from "../../ports/index.ts";
+import type { Membership, ReadonlyMember } from "../../state/membership/index.ts";
 import type { EarlyElection } from "../election/early-election.ts";
 import type { RaftControl } from "../raft/raft-control.ts";
 import type { WitnessLink } from "../raft/witness-link.ts";

@@ -6,6 +6,7 @@
 import { type EtcdError, type EtcdErrorCode, errorCodeOfText, etcdError } from "@etcd-ts/proto";
 import { type ConfChange, ConfChangeType, noBytes, type Status } from "@etcd-ts/raft";
 import { waitMs } from "../../lib/wait.ts";
+import type { Clock, Logger, PeerNetwork, PeerResponse } from "../../ports/index.ts";
 import {
   canAddVoter,
   canConnectTo,
@@ -21,8 +22,7 @@ import {
   parseUrls,
   type ReadonlyMember,
   type RemovalCause,
-} from "../../membership/index.ts";
-import type { Clock, Logger, PeerNetwork, PeerResponse } from "../../ports/index.ts";
+} from "../../state/membership/index.ts";
 import type { MemberCounters } from "../member-metrics.ts";
 
 /** Minimum connection age for a peer to count as healthy. */

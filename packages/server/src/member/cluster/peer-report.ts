@@ -6,8 +6,8 @@
  */
 import { reportpb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
-import { formatId } from "../../membership/index.ts";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
+import { formatId } from "../../state/membership/index.ts";
 
 const reportPrefix = "/raft/report/";
 const protobufType = "application/protobuf";

@@ -3,10 +3,10 @@
  * requests. Paths, status codes and messages match etcd's.
  */
 import { EtcdError, LeaseKeepAliveRequest, LeaseKeepAliveResponse, leasepb, type ResponseHeader } from "@etcd-ts/proto";
-import { encodeMembers, type Membership } from "../../membership/index.ts";
-import type { MvccStore } from "../../mvcc/index.ts";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
-import type { V2Store } from "../../v2/index.ts";
+import { encodeMembers, type Membership } from "../../state/membership/index.ts";
+import type { MvccStore } from "../../state/mvcc/index.ts";
+import type { V2Store } from "../../state/v2/index.ts";
 import { hashKvPath, serveHashKv } from "../integrity/peer-hashes.ts";
 import { catchUp } from "../requests/catch-up.ts";
 import type { ReadDone } from "../requests/read-queue.ts";

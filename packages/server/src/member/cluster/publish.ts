@@ -1,7 +1,7 @@
 /**
  * Proposes a started member's attributes (name and client URLs) and the cluster version that the leader decided. A member is not
  * ready until both are applied, which ensures that it has joined the cluster and caught up. Peers that expect these requests in
- * another form receive them converted (`apply/entry-forms.ts`).
+ * another form receive them converted (`state/apply/entry-forms.ts`).
  */
 import { membershippb } from "@etcd-ts/proto";
 import { waitMs } from "../../lib/wait.ts";

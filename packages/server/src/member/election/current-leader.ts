@@ -2,7 +2,7 @@
 
 import { Role, type SoftState } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
-import { formatId } from "../../membership/index.ts";
+import { formatId } from "../../state/membership/index.ts";
 import type { MemberCore } from "../member-core.ts";
 
 /** Describes a leader change in the wording of etcd's Raft library, which operators search logs for. */

@@ -7,8 +7,8 @@
  * feature is disabled without pre-vote.
  */
 
-import { formatId } from "../../membership/index.ts";
 import type { Clock, Logger, Random, Timer } from "../../ports/index.ts";
+import { formatId } from "../../state/membership/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 
 /** Maximum random delay before campaigning, as a fraction of the election timeout. The jitter avoids split votes. */

@@ -8,8 +8,9 @@
  * before it expires once two peers are connected, which leaves time for a heartbeat to arrive. A member that has too few peers
  * after five seconds waits for the normal timeout.
  */
-import type { Membership } from "../../membership/index.ts";
+
 import type { Clock, Logger, PeerNetwork, Timer } from "../../ports/index.ts";
+import type { Membership } from "../../state/membership/index.ts";
 import { electionTicks, type MemberOptions } from "../member-options.ts";
 
 const lookEveryMs = 10;

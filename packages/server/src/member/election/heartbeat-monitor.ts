@@ -3,8 +3,8 @@
  * is overloaded, usually by a slow disk. Late heartbeats are counted and logged as in etcd.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
-import { formatId } from "../../membership/index.ts";
 import type { Clock, Counter, Logger } from "../../ports/index.ts";
+import { formatId } from "../../state/membership/index.ts";
 
 /** The clock that times heartbeats, and the counter and logger for late ones. */
 export interface HeartbeatMonitorParts {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { grpcCodes } from "@etcd-ts/proto";
-import type { ReadonlyMember } from "../../membership/index.ts";
+import type { ReadonlyMember } from "../../state/membership/index.ts";
 import { FakeClock } from "../../testing/index.ts";
 import { LeaderHistory } from "./leader-history.ts";
 

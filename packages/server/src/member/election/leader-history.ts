@@ -3,8 +3,8 @@
  * and conditions, which clients and operators rely on), and how long calls that require a leader wait for one.
  */
 import { type EtcdError, etcdError, grpcCodes } from "@etcd-ts/proto";
-import type { Membership } from "../../membership/index.ts";
 import type { Clock, PeerNetwork } from "../../ports/index.ts";
+import type { Membership } from "../../state/membership/index.ts";
 
 /** Number of election timeouts without a leader after which streams that require one are closed, as in etcd. */
 const missingElections = 3;

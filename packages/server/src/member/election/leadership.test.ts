@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ProgressStatus } from "@etcd-ts/raft";
-import type { ReadonlyMember } from "../../membership/index.ts";
 import { silentLogger } from "../../ports/index.ts";
+import type { ReadonlyMember } from "../../state/membership/index.ts";
 import { FakeClock } from "../../testing/index.ts";
 import { Leadership } from "./leadership.ts";
 

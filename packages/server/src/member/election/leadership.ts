@@ -5,8 +5,8 @@
 import { etcdError } from "@etcd-ts/proto";
 import type { Status } from "@etcd-ts/raft";
 import { waitMs } from "../../lib/wait.ts";
-import { formatId, type Membership } from "../../membership/index.ts";
 import type { Clock, Logger, PeerNetwork } from "../../ports/index.ts";
+import { formatId, type Membership } from "../../state/membership/index.ts";
 
 const lookEveryMs = 20;
 /** Maximum number of transfer attempts in one `transferToSuccessor` call. */

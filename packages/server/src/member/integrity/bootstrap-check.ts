@@ -3,8 +3,8 @@
  * so this member would never receive it. With etcd peers before 3.6 it would serve different data; with later ones it would wait
  * forever for a cluster version.
  */
-import { formatId } from "../../membership/index.ts";
-import type { MvccStore } from "../../mvcc/index.ts";
+import { formatId } from "../../state/membership/index.ts";
+import type { MvccStore } from "../../state/mvcc/index.ts";
 import type { PeerHashes } from "./peer-hashes.ts";
 
 /** The local store, and access to the peers' revisions. */

@@ -4,8 +4,8 @@
  */
 
 import { formatGoDuration } from "../../lib/go-duration.ts";
-import { formatId } from "../../membership/index.ts";
-import type { HashKv } from "../../mvcc/index.ts";
+import { formatId } from "../../state/membership/index.ts";
+import type { HashKv } from "../../state/mvcc/index.ts";
 import { findOutvoted, type Vote } from "./outvoted.ts";
 import type { CheckParts, PeerHash } from "./peer-hashes.ts";
 

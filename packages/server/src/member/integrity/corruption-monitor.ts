@@ -7,8 +7,8 @@
 import { AlarmAction, AlarmRequest, AlarmType } from "@etcd-ts/proto";
 import { ended } from "../../lib/ended.ts";
 import { formatGoDuration } from "../../lib/go-duration.ts";
-import { formatId } from "../../membership/index.ts";
 import type { Timer } from "../../ports/index.ts";
+import { formatId } from "../../state/membership/index.ts";
 import type { MemberCore } from "../member-core.ts";
 import { requestTimeoutMs } from "../member-options.ts";
 import { CompactHashCheck } from "./compact-hash-check.ts";

@@ -4,8 +4,8 @@
  */
 
 import { formatGoDuration } from "../../lib/go-duration.ts";
-import { formatId } from "../../membership/index.ts";
-import { isFailure } from "../../mvcc/index.ts";
+import { formatId } from "../../state/membership/index.ts";
+import { isFailure } from "../../state/mvcc/index.ts";
 import type { CheckParts, PeerHash, PeerHashFailure } from "./peer-hashes.ts";
 
 /** Throws if a peer has a different hash at the same revision and compact revision. */

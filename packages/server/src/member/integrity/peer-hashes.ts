@@ -2,9 +2,10 @@
  * Requests and serves key-value hashes at a revision. It uses etcd's peer endpoint and JSON format, so that this implementation
  * and Go etcd can check each other. A missing or failed response is not evidence of corruption.
  */
-import { formatId, type Membership } from "../../membership/index.ts";
-import { type Failure, type HashKv, isFailure, type MvccStore } from "../../mvcc/index.ts";
+
 import type { Logger, PeerNetwork, PeerResponse } from "../../ports/index.ts";
+import { formatId, type Membership } from "../../state/membership/index.ts";
+import { type Failure, type HashKv, isFailure, type MvccStore } from "../../state/mvcc/index.ts";
 
 /** The peer endpoint that serves key-value hashes. */
 export const hashKvPath = "/members/hashkv";

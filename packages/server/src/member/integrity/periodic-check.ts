@@ -3,9 +3,9 @@
  * revision. A CORRUPT alarm is raised for each member that differs from the majority, or for member 0 if there is no majority.
  */
 
-import { formatId } from "../../membership/index.ts";
-import { type HashKv, isFailure, type MvccStore } from "../../mvcc/index.ts";
 import type { Logger } from "../../ports/index.ts";
+import { formatId } from "../../state/membership/index.ts";
+import { type HashKv, isFailure, type MvccStore } from "../../state/mvcc/index.ts";
 import { findOutvoted } from "./outvoted.ts";
 import type { CheckParts, MemberHash, PeerHash } from "./peer-hashes.ts";
 

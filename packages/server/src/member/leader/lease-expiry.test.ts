@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseCheckpointRequest, LeaseRevokeRequest } from "@etcd-ts/proto";
-import { Lessor } from "../../lease/index.ts";
 import { silentLogger } from "../../ports/index.ts";
+import { Lessor } from "../../state/lease/index.ts";
 import { FakeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
 import { LeaseExpiry } from "./lease-expiry.ts";
 

@@ -8,8 +8,8 @@
  * Bounds: at most `revokesPerRoundMax` revocations per round, and one round per `intervalMs`, as in etcd.
  */
 import { LeaseCheckpointRequest, LeaseRevokeRequest } from "@etcd-ts/proto";
-import { type Lessor, leaseTickMs } from "../../lease/index.ts";
 import type { Clock, Timer } from "../../ports/index.ts";
+import { type Lessor, leaseTickMs } from "../../state/lease/index.ts";
 
 const intervalMs = 500;
 const revokesPerRoundMax = 500;

@@ -7,7 +7,7 @@
  */
 import { Request } from "@etcd-ts/proto";
 import type { Clock, Timer } from "../../ports/index.ts";
-import { nanosOf, type V2Store, v2Methods } from "../../v2/index.ts";
+import { nanosOf, type V2Store, v2Methods } from "../../state/v2/index.ts";
 
 const intervalMs = 500;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ReadonlyMember } from "../../membership/index.ts";
 import { silentLogger } from "../../ports/index.ts";
+import type { ReadonlyMember } from "../../state/membership/index.ts";
 import { FakeClock } from "../../testing/index.ts";
 import { clusterVersionOf, VersionMonitor } from "./version-monitor.ts";
 

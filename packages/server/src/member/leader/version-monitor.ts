@@ -4,8 +4,8 @@
  * until all members run that version or the downgrade is cancelled. Members report their version at `/version`.
  */
 import { compareMinor } from "../../lib/compare-minor.ts";
-import { formatId, type Membership } from "../../membership/index.ts";
 import { type Clock, type Logger, type PeerNetwork, releaseHeader, type Timer } from "../../ports/index.ts";
+import { formatId, type Membership } from "../../state/membership/index.ts";
 import { versionsIn } from "../start/plan-start.ts";
 
 const intervalMs = 5_000;

@@ -15,8 +15,8 @@ import {
   MessageType,
   type RawNode,
 } from "@etcd-ts/raft";
-import { decodeCommittedChange } from "../../apply/index.ts";
 import { assert } from "../../lib/assert.ts";
+import { decodeCommittedChange } from "../../state/apply/index.ts";
 
 /** The Raft core of this member, and its log as loaded at startup. */
 export interface ChangeCommitsParts {

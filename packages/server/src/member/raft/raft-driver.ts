@@ -26,7 +26,7 @@ import {
   type WitnessRequest,
 } from "@etcd-ts/raft";
 import { type Clock, forwardTypes, type PeerNetwork } from "../../ports/index.ts";
-import type { LogWriter, WalBatch } from "../../wal/index.ts";
+import type { LogWriter, WalBatch } from "../../storage/wal/index.ts";
 import type { CurrentLeader } from "../election/current-leader.ts";
 import type { HeartbeatMonitor } from "../election/heartbeat-monitor.ts";
 import type { StallGuard } from "../election/stall-guard.ts";

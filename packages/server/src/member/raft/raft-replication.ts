@@ -1,8 +1,8 @@
 /** Creates and wires the components of a member that exist only under Raft: the core, elections, snapshots and peers. */
 
-import type { ReadonlyMember } from "../../membership/index.ts";
 import type { PeerNetwork } from "../../ports/index.ts";
-import { readCommittedEntries } from "../../wal/index.ts";
+import type { ReadonlyMember } from "../../state/membership/index.ts";
+import { readCommittedEntries } from "../../storage/wal/index.ts";
 import type { MemberClusterParts } from "../cluster/member-cluster.ts";
 import { MemberCluster } from "../cluster/member-cluster.ts";
 import { publishSelf } from "../cluster/publish.ts";

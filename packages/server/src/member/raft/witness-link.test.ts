@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
-import { writeDatabase } from "../../bolt/index.ts";
 import { joined } from "../../lib/bytes.ts";
-import { parseId } from "../../membership/index.ts";
 import { buckets } from "../../ports/index.ts";
+import { parseId } from "../../state/membership/index.ts";
+import { writeDatabase } from "../../storage/bolt/index.ts";
 import { type ClusterHost, FakeCluster } from "../testing/fake-cluster.ts";
 import { text } from "../testing/fake-host.ts";
 import type { WitnessLink } from "./witness-link.ts";

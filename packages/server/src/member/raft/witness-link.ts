@@ -3,14 +3,14 @@
  * replicated setting. The record's I/O is outside, behind `connect`.
  */
 import { type ConfChange, type Message, stepWitness, type WitnessRequest, type WitnessRole } from "@etcd-ts/raft";
+import type { Clock, Logger, Timer } from "../../ports/index.ts";
 import {
   formatId,
   type Membership,
   type WitnessChange,
   type WitnessSetting,
   witnessConfChange,
-} from "../../membership/index.ts";
-import type { Clock, Logger, Timer } from "../../ports/index.ts";
+} from "../../state/membership/index.ts";
 import type { RaftControl } from "./raft-control.ts";
 
 /** Election timeouts after which a request counts as failed. It may still take effect, which is safe. */

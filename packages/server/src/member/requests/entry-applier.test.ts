@@ -10,8 +10,8 @@ import {
   encodeConfChange,
   noBytes,
 } from "@etcd-ts/raft";
-import type { StateMachine } from "../../apply/index.ts";
 import { silentLogger } from "../../ports/index.ts";
+import type { StateMachine } from "../../state/apply/index.ts";
 import { FakeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
 import { Lifetime } from "../lifetime.ts";
 import { MemberEvents } from "../member-events.ts";

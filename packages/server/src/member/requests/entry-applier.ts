@@ -16,11 +16,16 @@ import {
   EntryType,
   emptyConfState,
 } from "@etcd-ts/raft";
-import { type AppliedRequest, decodeCommittedChange, describeEntry, UnknownRequestError } from "../../apply/index.ts";
 import { assert } from "../../lib/assert.ts";
 import type { Slices } from "../../lib/slices.ts";
 import { waitMs } from "../../lib/wait.ts";
 import type { Clock, Counter } from "../../ports/index.ts";
+import {
+  type AppliedRequest,
+  decodeCommittedChange,
+  describeEntry,
+  UnknownRequestError,
+} from "../../state/apply/index.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { MemberEvents } from "../member-events.ts";
 import type { OpenedLog } from "../replicated-log.ts";

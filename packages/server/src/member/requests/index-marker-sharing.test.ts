@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
-import { writeDatabase } from "../../bolt/index.ts";
+import { indexMarkerPath, recordClusterVersion } from "../../state/v2/index.ts";
+import { writeDatabase } from "../../storage/bolt/index.ts";
 import { MemoryBackend, MemoryDisk } from "../../testing/index.ts";
-import { indexMarkerPath, recordClusterVersion } from "../../v2/index.ts";
 import { type ClusterHost, FakeCluster } from "../testing/fake-cluster.ts";
 
 const post = Request.create({ method: "POST", path: "/1/queue", val: "item" });

@@ -1,6 +1,6 @@
-/** Replicates a v2 index marker that only this member has: step 2 of `v2/index-marker.ts`. */
+/** Replicates a v2 index marker that only this member has: step 2 of `state/v2/index-marker.ts`. */
 import type { Request } from "@etcd-ts/proto";
-import { indexMarkerPath, recordIndexMarker, type V2Store } from "../../v2/index.ts";
+import { indexMarkerPath, recordIndexMarker, type V2Store } from "../../state/v2/index.ts";
 
 /** Returns a function that proposes the marker while it is local, one proposal at a time; `propose` calls `done` whatever the outcome. */
 export function createIndexMarkerSharing(

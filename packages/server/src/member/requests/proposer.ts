@@ -8,8 +8,8 @@
  * bytes, or is a single larger entry.
  */
 import { etcdError } from "@etcd-ts/proto";
-import type { AppliedResponses, RequestField } from "../../apply/index.ts";
 import type { Clock, Counter } from "../../ports/index.ts";
+import type { AppliedResponses, RequestField } from "../../state/apply/index.ts";
 import type { TimedOutRequest } from "../election/leader-history.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { LeaderView, ReplicatedLog, Submission } from "../replicated-log.ts";

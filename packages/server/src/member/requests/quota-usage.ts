@@ -6,8 +6,9 @@
  * import must not raise the NOSPACE alarm. So the growth caused by an import is not counted. This allowance never grows, and it
  * shrinks in proportion when the store does.
  */
-import { settleImportedSize } from "../../bolt/index.ts";
+
 import type { Backend } from "../../ports/index.ts";
+import { settleImportedSize } from "../../storage/bolt/index.ts";
 
 /** The subset of the backend that is needed to measure quota usage. */
 export type MeasuredStore = Pick<

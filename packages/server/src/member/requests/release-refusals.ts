@@ -1,9 +1,9 @@
 /** Rejects requests that the release of another member cannot apply. */
 
 import { type EtcdError, etcdError } from "@etcd-ts/proto";
-import { isSkippedByFirstRelease, type RequestField } from "../../apply/index.ts";
-import { formatId, type Membership } from "../../membership/index.ts";
 import type { Logger, PeerNetwork, PeerRelease } from "../../ports/index.ts";
+import { isSkippedByFirstRelease, type RequestField } from "../../state/apply/index.ts";
+import { formatId, type Membership } from "../../state/membership/index.ts";
 
 /** The members and their releases, as this member sees them. */
 export interface ClusterReleases {

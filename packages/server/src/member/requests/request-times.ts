@@ -3,7 +3,7 @@
  * etcd, each series is created on its first observation.
  */
 import type { Histogram, HistogramOptions, Metrics } from "../../ports/index.ts";
-import { v2Methods } from "../../v2/index.ts";
+import { v2Methods } from "../../state/v2/index.ts";
 
 /** Latency histograms by request type and success. It runs for every log entry, so an observation costs one map lookup and one update. */
 export class RequestTimes {

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, LeaseGrantRequest, PutRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
-import { readPosition } from "../../journal/index.ts";
-import { isFailure, readAppliedIndex } from "../../mvcc/index.ts";
+import { readPosition } from "../../features/journal/index.ts";
 import { type BackendView, buckets } from "../../ports/index.ts";
+import { isFailure, readAppliedIndex } from "../../state/mvcc/index.ts";
 import { MemoryArchive } from "../../testing/index.ts";
 import type { Member } from "../member.ts";
 import { FakeJournalCluster } from "../testing/fake-journal-cluster.ts";

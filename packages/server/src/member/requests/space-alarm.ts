@@ -3,7 +3,7 @@
  * while the disk is nearly full. The alarm is therefore proposed once, not once per rejected request.
  */
 import { AlarmRequest, AlarmType } from "@etcd-ts/proto";
-import type { Alarms } from "../../alarm/index.ts";
+import type { Alarms } from "../../state/alarm/index.ts";
 import type { Propose } from "./proposer.ts";
 
 /** The subset of `Member` needed to raise the alarm. */

@@ -5,9 +5,9 @@
  */
 import type { Request } from "@etcd-ts/proto";
 import { compareMinor } from "../../lib/compare-minor.ts";
-import { formatId, type Membership, type ReadonlyMember } from "../../membership/index.ts";
 import type { PeerNetwork, PeerRelease } from "../../ports/index.ts";
-import { namespaces, type V2Failure, type V2Store, v2Methods } from "../../v2/index.ts";
+import { formatId, type Membership, type ReadonlyMember } from "../../state/membership/index.ts";
+import { namespaces, type V2Failure, type V2Store, v2Methods } from "../../state/v2/index.ts";
 
 /** The v2 error `Root is read only`. It maps to HTTP 400, so clients report the cause instead of retrying on the next member. */
 const readOnly = 107;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Snapshot } from "@etcd-ts/raft";
-import { Membership } from "../../membership/index.ts";
-import { encodeRevisionKey, readAppliedIndex, readAppliedTerm, writeApplied } from "../../mvcc/index.ts";
 import { type Backend, buckets, silentLogger } from "../../ports/index.ts";
+import { Membership } from "../../state/membership/index.ts";
+import { encodeRevisionKey, readAppliedIndex, readAppliedTerm, writeApplied } from "../../state/mvcc/index.ts";
+import { recordAddedMember, recordAttributes, recordRemovedMember, V2Store } from "../../state/v2/index.ts";
 import { FakeClock, FakeDisk, MemoryBackend, RecordedMetrics, SeededRandom } from "../../testing/index.ts";
-import { recordAddedMember, recordAttributes, recordRemovedMember, V2Store } from "../../v2/index.ts";
 import { readConfState } from "../requests/conf-state-record.ts";
 import { encodeEtcdSnapshot } from "./etcd-snapshot.ts";
 import { SnapshotInbox } from "./snapshot-inbox.ts";

@@ -8,13 +8,12 @@
  */
 import { BoltFile } from "@etcd-ts/bbolt";
 import type { Snapshot } from "@etcd-ts/raft";
-import { databasePieces, readDatabase, storageVersionOf, writeDatabase } from "../../bolt/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { joined } from "../../lib/bytes.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
-import { encodeMember, formatId } from "../../membership/index.ts";
-import { appliedPairs, readAppliedIndex } from "../../mvcc/index.ts";
 import { type BackendPair, type BackendView, buckets, type Clock, type DiskFile } from "../../ports/index.ts";
+import { encodeMember, formatId } from "../../state/membership/index.ts";
+import { appliedPairs, readAppliedIndex } from "../../state/mvcc/index.ts";
 import {
   firstReleaseWithoutTree,
   recordIndexMarker,
@@ -22,7 +21,8 @@ import {
   type SnapshotRecords,
   snapshotRecords,
   storedSnapshotPieces,
-} from "../../v2/index.ts";
+} from "../../state/v2/index.ts";
+import { databasePieces, readDatabase, storageVersionOf, writeDatabase } from "../../storage/bolt/index.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { clusterRequestsIn, clusterVersionIn } from "../start/members-in-database.ts";
 import { membersIn } from "../start/members-in-tree.ts";

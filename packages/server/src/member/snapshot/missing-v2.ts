@@ -2,9 +2,10 @@
  * Protects v2 keys in clusters with etcd 3.6 or later, whose snapshots contain none. A member that installed such a snapshot
  * would lose its v2 keys, or lack those that a peer has, and would diverge once v2 writes are allowed again.
  */
-import type { Membership } from "../../membership/index.ts";
+
 import type { PeerNetwork } from "../../ports/index.ts";
-import type { V2Store } from "../../v2/index.ts";
+import type { Membership } from "../../state/membership/index.ts";
+import type { V2Store } from "../../state/v2/index.ts";
 import { keepsV2 } from "../requests/v2-refusal.ts";
 
 /** The peer endpoint, specific to this implementation, that reports whether a member has v2 keys. */

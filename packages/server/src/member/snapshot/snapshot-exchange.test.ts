@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Message, MessageType, newMessage, noBytes } from "@etcd-ts/raft";
-import { type CoreState, Extensions } from "../../apply/index.ts";
+import { type ReplicaMachine, replicaExtension } from "../../features/replica/index.ts";
 import { silentLogger } from "../../ports/index.ts";
-import { type ReplicaMachine, replicaExtension } from "../../replica/index.ts";
+import { type CoreState, Extensions } from "../../state/apply/index.ts";
 import { FakeClock, FakeDisk, MemoryBackend, RecordedMetrics, SeededRandom } from "../../testing/index.ts";
 import { SnapshotExchange, type SnapshotExchangeParts } from "./snapshot-exchange.ts";
 import { SnapshotInbox } from "./snapshot-inbox.ts";

@@ -8,13 +8,13 @@
  */
 
 import { type ConfState, type HardState, type Message, noBytes, type Snapshot } from "@etcd-ts/raft";
-import type { Extensions } from "../../apply/index.ts";
-import { readExtensionRecords } from "../../bolt/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { endOfTurn } from "../../lib/wait.ts";
-import { formatId, type ReadonlyMember } from "../../membership/index.ts";
-import { readAppliedIndex, readAppliedTerm } from "../../mvcc/index.ts";
 import type { BackendView, Clock, Logger, PeerNetwork } from "../../ports/index.ts";
+import type { Extensions } from "../../state/apply/index.ts";
+import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
+import { readAppliedIndex, readAppliedTerm } from "../../state/mvcc/index.ts";
+import { readExtensionRecords } from "../../storage/bolt/index.ts";
 import type { MemberCounters } from "../member-metrics.ts";
 import type { CommitScheduler } from "../requests/commit-scheduler.ts";
 import { readConfState } from "../requests/conf-state-record.ts";

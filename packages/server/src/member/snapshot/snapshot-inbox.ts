@@ -12,7 +12,6 @@
  */
 import type { HardState, Snapshot } from "@etcd-ts/raft";
 import { ended } from "../../lib/ended.ts";
-import { readAppliedIndex } from "../../mvcc/index.ts";
 import type {
   Backend,
   BackendPair,
@@ -24,7 +23,8 @@ import type {
   Metrics,
   Replacements,
 } from "../../ports/index.ts";
-import type { SnapshotFiles, Wal } from "../../wal/index.ts";
+import { readAppliedIndex } from "../../state/mvcc/index.ts";
+import type { SnapshotFiles, Wal } from "../../storage/wal/index.ts";
 import { ContentFiles, contentSuffix, writeChunks } from "./content-files.ts";
 import { readEtcdSnapshot } from "./etcd-snapshot.ts";
 import { requireRoom } from "./require-room.ts";

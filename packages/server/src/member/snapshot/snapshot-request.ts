@@ -3,8 +3,8 @@
  * sent like any other snapshot, to the peer URL in the membership, so the request discloses no data to its sender.
  */
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
-import { formatId, type Membership, parseId } from "../../membership/index.ts";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
+import { formatId, type Membership, parseId } from "../../state/membership/index.ts";
 
 /** The request's path prefix, which is followed by the ID of the member that needs the snapshot. */
 export const snapshotRequestPrefix = "/raft/rebuild/";

@@ -12,7 +12,7 @@
 import { type ConfState, type MemoryStorage, noBytes, type Snapshot } from "@etcd-ts/raft";
 import { messageWithShortage, shortageOf } from "../../lib/shortage.ts";
 import type { Clock, Histogram, Logger } from "../../ports/index.ts";
-import type { SnapshotFiles, Wal } from "../../wal/index.ts";
+import type { SnapshotFiles, Wal } from "../../storage/wal/index.ts";
 import type { StateReader, StateReading } from "./state-reader.ts";
 
 /** Dependencies of `Snapshotter`: the in-memory log, the WAL, the snapshot files and a reader of the committed state. */

@@ -9,9 +9,9 @@ import { etcdError } from "@etcd-ts/proto";
 import type { ConfState } from "@etcd-ts/raft";
 import { Semaphore } from "../../lib/semaphore.ts";
 import { waitMs } from "../../lib/wait.ts";
-import { readAppliedIndex, readAppliedTerm } from "../../mvcc/index.ts";
 import type { Backend, BackendView, Clock, Histogram } from "../../ports/index.ts";
-import { storedKeysPieces, storedSnapshotPieces, type V2Store } from "../../v2/index.ts";
+import { readAppliedIndex, readAppliedTerm } from "../../state/mvcc/index.ts";
+import { storedKeysPieces, storedSnapshotPieces, type V2Store } from "../../state/v2/index.ts";
 import type { CommitScheduler } from "../requests/commit-scheduler.ts";
 import { readConfState } from "../requests/conf-state-record.ts";
 

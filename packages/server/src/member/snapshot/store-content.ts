@@ -18,7 +18,7 @@ import {
   type PairSlice,
   SlicedPairs,
 } from "../../ports/index.ts";
-import { updateCrc32c } from "../../wal/index.ts";
+import { updateCrc32c } from "../../storage/wal/index.ts";
 
 /** Maximum entries per read (fewer if they are large), which takes a millisecond or two. */
 const sliceEntries = 500;

@@ -4,8 +4,8 @@
  */
 
 import { AlarmAction, AlarmRequest, AlarmType } from "@etcd-ts/proto";
-import { formatId } from "../../membership/index.ts";
 import type { Counter } from "../../ports/index.ts";
+import { formatId } from "../../state/membership/index.ts";
 import type { MemberCore } from "../member-core.ts";
 import type { PeerSpace, SpaceReport } from "./space-report.ts";
 

@@ -1,5 +1,5 @@
 /** The section of the peer report about a member's store. */
-import { formatId } from "../../membership/index.ts";
+import { formatId } from "../../state/membership/index.ts";
 import { jsonSection, type ReportSection, type ReportTarget, requestSection } from "../cluster/peer-report.ts";
 
 /** The defragmentation and quota state of one member's store. */

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EntryType } from "@etcd-ts/raft";
+import { Wal } from "../../storage/wal/index.ts";
 import { type FakeDisk, type MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
-import { Wal } from "../../wal/index.ts";
 import { countOf, FakeHost, put } from "../testing/fake-host.ts";
 
 const walDir = "m1.etcd/member/wal";

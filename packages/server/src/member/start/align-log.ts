@@ -7,9 +7,9 @@
  */
 import { emptyConfState, noBytes } from "@etcd-ts/raft";
 import { ended } from "../../lib/ended.ts";
-import { formatId } from "../../membership/index.ts";
-import { readAppliedTerm } from "../../mvcc/index.ts";
-import { WalCorruptionError } from "../../wal/index.ts";
+import { formatId } from "../../state/membership/index.ts";
+import { readAppliedTerm } from "../../state/mvcc/index.ts";
+import { WalCorruptionError } from "../../storage/wal/index.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 import { recordSnapshot } from "../snapshot/snapshot-inbox.ts";
 import type { MemberState } from "./member-state.ts";

@@ -6,10 +6,10 @@
 import { encodeFile } from "@etcd-ts/bbolt";
 import { etcdserverpb } from "@etcd-ts/proto";
 import { type Entry, EntryType } from "@etcd-ts/raft";
-import { isV2Change } from "../../apply/index.ts";
 import { ended } from "../../lib/ended.ts";
 import { type DirectoryLock, type Disk, DiskError, diskErrorCodes, type Random } from "../../ports/index.ts";
-import { SnapshotFiles, Wal, WalCorruptionError } from "../../wal/index.ts";
+import { isV2Change } from "../../state/apply/index.ts";
+import { SnapshotFiles, Wal, WalCorruptionError } from "../../storage/wal/index.ts";
 import { memberPaths } from "../member-options.ts";
 import { buildDirectory, type DirectoryPaths, refuseIncomplete } from "./new-directory.ts";
 import type { StoragePorts } from "./open-storage.ts";

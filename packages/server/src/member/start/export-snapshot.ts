@@ -7,12 +7,12 @@
  */
 
 import { type Entry, EntryType } from "@etcd-ts/raft";
-import { decodeCommittedChange, snapshotPrefixesOf } from "../../apply/index.ts";
-import { storageVersionOf, writeDatabase } from "../../bolt/index.ts";
-import { Membership } from "../../membership/index.ts";
-import { readAppliedIndex } from "../../mvcc/index.ts";
 import type { Backend, DiskFile, OpenDigest } from "../../ports/index.ts";
-import { SnapshotFiles, Wal } from "../../wal/index.ts";
+import { decodeCommittedChange, snapshotPrefixesOf } from "../../state/apply/index.ts";
+import { Membership } from "../../state/membership/index.ts";
+import { readAppliedIndex } from "../../state/mvcc/index.ts";
+import { storageVersionOf, writeDatabase } from "../../storage/bolt/index.ts";
+import { SnapshotFiles, Wal } from "../../storage/wal/index.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 import { decodeContent, encodeContent } from "../snapshot/store-content.ts";
 import { openState, type StatePorts } from "./member-state.ts";

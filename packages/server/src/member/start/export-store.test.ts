@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
-import { entriesForRelease } from "../../apply/index.ts";
 import { extensions } from "../../features/index.ts";
-import { isFailure } from "../../mvcc/index.ts";
+import { entriesForRelease } from "../../state/apply/index.ts";
+import { isFailure } from "../../state/mvcc/index.ts";
+import { Wal } from "../../storage/wal/index.ts";
 import { MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
-import { Wal } from "../../wal/index.ts";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { baseOptions, FakeHost, put } from "../testing/index.ts";

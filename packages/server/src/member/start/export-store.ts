@@ -13,15 +13,15 @@
  */
 
 import { type Entry, EntryType } from "@etcd-ts/raft";
-import { type Extension, entriesForRelease, isV2Change, unsupportedExtensionIn } from "../../apply/index.ts";
-import { storageVersionOf, writeDatabase } from "../../bolt/index.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
 import { ended } from "../../lib/ended.ts";
-import { Membership } from "../../membership/index.ts";
-import { readAppliedIndex, readAppliedTerm } from "../../mvcc/index.ts";
 import type { Backend, BackendView } from "../../ports/index.ts";
-import { namespaces, storedSnapshotPieces, V2Store } from "../../v2/index.ts";
-import { SnapshotFiles, Wal, type WalBatch } from "../../wal/index.ts";
+import { type Extension, entriesForRelease, isV2Change, unsupportedExtensionIn } from "../../state/apply/index.ts";
+import { Membership } from "../../state/membership/index.ts";
+import { readAppliedIndex, readAppliedTerm } from "../../state/mvcc/index.ts";
+import { namespaces, storedSnapshotPieces, V2Store } from "../../state/v2/index.ts";
+import { storageVersionOf, writeDatabase } from "../../storage/bolt/index.ts";
+import { SnapshotFiles, Wal, type WalBatch } from "../../storage/wal/index.ts";
 import { type MemberOptions, memberPaths } from "../member-options.ts";
 import { readConfState } from "../requests/conf-state-record.ts";
 import { missingLog } from "./missing-log.ts";

@@ -5,8 +5,8 @@
  */
 import type { Message, Snapshot } from "@etcd-ts/raft";
 import { waitMs } from "../../lib/wait.ts";
-import { decodeMembers, formatId } from "../../membership/index.ts";
 import type { Clock, Logger, PeerNetwork, PeerReceiver } from "../../ports/index.ts";
+import { decodeMembers, formatId } from "../../state/membership/index.ts";
 import type { SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
 import { snapshotOnItsWay, snapshotRequest } from "../snapshot/snapshot-request.ts";
 

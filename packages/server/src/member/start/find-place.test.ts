@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseInitialCluster, type ReadonlyMember } from "../../membership/index.ts";
+import { parseInitialCluster, type ReadonlyMember } from "../../state/membership/index.ts";
 import { findPlace } from "./find-place.ts";
 
 const urls = ["http://10.0.0.1:2380", "http://10.0.0.2:2380", "http://10.0.0.3:2380"] as const;

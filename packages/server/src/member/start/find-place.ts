@@ -3,7 +3,7 @@
  * same URL. Taking that member's ID with an empty log could make it vote twice in a term. So the matching member must never have
  * been started, and all peers that list such a member must agree on its ID.
  */
-import { findSelf, formatId, type OwnView, type Parsed, type ReadonlyMember } from "../../membership/index.ts";
+import { findSelf, formatId, type OwnView, type Parsed, type ReadonlyMember } from "../../state/membership/index.ts";
 
 /** The cluster ID and member list, as reported by one member. */
 export interface RunningCluster {

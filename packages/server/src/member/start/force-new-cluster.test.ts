@@ -11,10 +11,10 @@ import {
   MemoryStorage,
   noBytes,
 } from "@etcd-ts/raft";
-import { decodeCommittedChange } from "../../apply/index.ts";
-import { encodeMember, type ReadonlyMember } from "../../membership/index.ts";
 import { silentLogger } from "../../ports/index.ts";
-import type { WalBatch } from "../../wal/index.ts";
+import { decodeCommittedChange } from "../../state/apply/index.ts";
+import { encodeMember, type ReadonlyMember } from "../../state/membership/index.ts";
+import type { WalBatch } from "../../storage/wal/index.ts";
 import type { Member } from "../member.ts";
 import type { RequestDone } from "../requests/proposer.ts";
 import { countOf, FakeHost, put, text } from "../testing/fake-host.ts";

@@ -21,9 +21,10 @@ import {
   type HardState,
   noBytes,
 } from "@etcd-ts/raft";
-import { decodeCommittedChange } from "../../apply/index.ts";
 import { assert } from "../../lib/assert.ts";
 import { ended } from "../../lib/ended.ts";
+import type { Logger } from "../../ports/index.ts";
+import { decodeCommittedChange } from "../../state/apply/index.ts";
 import {
   compareIds,
   encodeConfigChangeContext,
@@ -32,8 +33,7 @@ import {
   generationConfChange,
   type ReadonlyMember,
   witnessConfChange,
-} from "../../membership/index.ts";
-import type { Logger } from "../../ports/index.ts";
+} from "../../state/membership/index.ts";
 import { entriesAfter } from "../cluster/judge-removal.ts";
 import type { RecoveryTerms } from "../member-options.ts";
 import type { MemberStorage } from "./open-storage.ts";

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseGrantRequest, Request } from "@etcd-ts/proto";
-import { writeDatabase } from "../../bolt/index.ts";
 import type { FullMember } from "../../features/index.ts";
-import { isFailure, writeApplied } from "../../mvcc/index.ts";
 import type { Backend, BackendPair } from "../../ports/index.ts";
+import { isFailure, writeApplied } from "../../state/mvcc/index.ts";
+import { writeDatabase } from "../../storage/bolt/index.ts";
 import { MemoryBackend, MemoryDisk } from "../../testing/index.ts";
 import { countOf, FakeHost, put } from "../testing/fake-host.ts";
 

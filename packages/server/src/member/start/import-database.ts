@@ -12,12 +12,8 @@
 
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
 import { type Entry, emptyConfState, type MemoryStorage } from "@etcd-ts/raft";
-import { ClusterReplay, type Extension, snapshotPrefixesOf } from "../../apply/index.ts";
-import { readDatabase, UnsupportedDatabaseError } from "../../bolt/index.ts";
 import { successor } from "../../lib/bytes.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
-import { Membership, type ReadonlyMember } from "../../membership/index.ts";
-import { appliedPairs, readAppliedIndex } from "../../mvcc/index.ts";
 import {
   type Backend,
   type BackendPair,
@@ -28,7 +24,11 @@ import {
   SlicedPairs,
   sliced,
 } from "../../ports/index.ts";
-import { firstReleaseWithoutTree, recordIndexMarker, V2Store } from "../../v2/index.ts";
+import { ClusterReplay, type Extension, snapshotPrefixesOf } from "../../state/apply/index.ts";
+import { Membership, type ReadonlyMember } from "../../state/membership/index.ts";
+import { appliedPairs, readAppliedIndex } from "../../state/mvcc/index.ts";
+import { firstReleaseWithoutTree, recordIndexMarker, V2Store } from "../../state/v2/index.ts";
+import { readDatabase, UnsupportedDatabaseError } from "../../storage/bolt/index.ts";
 import { type LocalPorts, type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { writeRefused } from "../requests/refused-changes.ts";
@@ -267,7 +267,7 @@ function encodeText(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }
 
-/** Sets and commits the index marker (`v2/index-marker.ts`) in a committed store, unless the cluster has one member or etcd maintained the v2 tree. */
+/** Sets and commits the index marker (`state/v2/index-marker.ts`) in a committed store, unless the cluster has one member or etcd maintained the v2 tree. */
 async function markImportedTree(backend: Backend): Promise<void> {
   const { members, clusterVersion } = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
   if (members.length < 2 || compareMinor(clusterVersion ?? "", firstReleaseWithoutTree) < 0) return;

@@ -8,10 +8,10 @@
  */
 
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
-import { Membership } from "../../membership/index.ts";
-import { readAppliedIndex, writeApplied } from "../../mvcc/index.ts";
 import { type Backend, type DiskFile, StoreCorruptionError } from "../../ports/index.ts";
-import { V2Store } from "../../v2/index.ts";
+import { Membership } from "../../state/membership/index.ts";
+import { readAppliedIndex, writeApplied } from "../../state/mvcc/index.ts";
+import { V2Store } from "../../state/v2/index.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { takeMembers, versionPath } from "./members-in-tree.ts";

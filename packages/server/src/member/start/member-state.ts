@@ -4,17 +4,17 @@
  */
 
 import { KeyValue } from "@etcd-ts/proto";
-import { Alarms } from "../../alarm/index.ts";
-import { type CoreState, Extensions, StateMachine } from "../../apply/index.ts";
-import { openAuth, reloadAuth } from "../../auth/index.ts";
-import { Lessor, minLeaseTtl } from "../../lease/index.ts";
 import { assert } from "../../lib/assert.ts";
-import { Membership } from "../../membership/index.ts";
-import { MvccStore, type StoreOptions } from "../../mvcc/index.ts";
-import { WatchHub } from "../../mvcc/watch/index.ts";
 import type { Backend } from "../../ports/index.ts";
-import { declareQuotaMetrics, QuotaStore } from "../../quota/index.ts";
-import { declareV2Metrics, V2Store } from "../../v2/index.ts";
+import { Alarms } from "../../state/alarm/index.ts";
+import { type CoreState, Extensions, StateMachine } from "../../state/apply/index.ts";
+import { openAuth, reloadAuth } from "../../state/auth/index.ts";
+import { Lessor, minLeaseTtl } from "../../state/lease/index.ts";
+import { Membership } from "../../state/membership/index.ts";
+import { MvccStore, type StoreOptions } from "../../state/mvcc/index.ts";
+import { WatchHub } from "../../state/mvcc/watch/index.ts";
+import { declareQuotaMetrics, QuotaStore } from "../../state/quota/index.ts";
+import { declareV2Metrics, V2Store } from "../../state/v2/index.ts";
 import { createLeaderHint } from "../election/leader-hint.ts";
 import { electionTicks, type LocalPorts, type MemberOptions } from "../member-options.ts";
 import type { Identity } from "./open-storage.ts";

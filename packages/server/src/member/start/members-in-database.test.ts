@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Membership } from "../../membership/index.ts";
-import { writeApplied } from "../../mvcc/index.ts";
 import { type Backend, silentLogger } from "../../ports/index.ts";
+import { Membership } from "../../state/membership/index.ts";
+import { writeApplied } from "../../state/mvcc/index.ts";
+import { indexMarkerPath, V2Store } from "../../state/v2/index.ts";
 import { FakeClock, FakeDisk, MemoryBackend, RecordedMetrics, SeededRandom } from "../../testing/index.ts";
-import { indexMarkerPath, V2Store } from "../../v2/index.ts";
 import { encodeEtcdSnapshot } from "../snapshot/etcd-snapshot.ts";
 import { SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
 import { membersIn } from "./members-in-tree.ts";

@@ -1,9 +1,14 @@
 /** Reads the members and the cluster version from etcd's database file, the only place where etcd 3.8 stores them. */
 import type { BoltFile } from "@etcd-ts/bbolt";
 import type { Request } from "@etcd-ts/proto";
-import { decodeMember, parseId } from "../../membership/index.ts";
 import { buckets } from "../../ports/index.ts";
-import { recordAddedMember, recordAttributes, recordClusterVersion, recordRemovedMember } from "../../v2/index.ts";
+import { decodeMember, parseId } from "../../state/membership/index.ts";
+import {
+  recordAddedMember,
+  recordAttributes,
+  recordClusterVersion,
+  recordRemovedMember,
+} from "../../state/v2/index.ts";
 
 /** Returns the v2 requests that record the file's members, removed members and cluster version. Throws when it has no members, or one is corrupt. */
 export async function clusterRequestsIn(database: BoltFile): Promise<Request[]> {

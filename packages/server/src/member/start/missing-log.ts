@@ -1,7 +1,7 @@
 /** Errors for a data directory that has a store but no WAL. The usual cause is a missing `--wal-dir`. */
 
-import { readAppliedIndex } from "../../mvcc/index.ts";
 import type { Disk } from "../../ports/index.ts";
+import { readAppliedIndex } from "../../state/mvcc/index.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 
 /** Returns the error for member data at `path` whose WAL is not in `wal`. */

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { ClusterDiscovery, DiscoveringMember, PeerResponse } from "../../ports/index.ts";
 import {
   computeClusterId,
   computeMemberId,
   encodeMembers,
   formatId,
   type ReadonlyMember,
-} from "../../membership/index.ts";
-import type { ClusterDiscovery, DiscoveringMember, PeerResponse } from "../../ports/index.ts";
+} from "../../state/membership/index.ts";
+import { Wal } from "../../storage/wal/index.ts";
 import { LonelyNetwork } from "../../testing/index.ts";
-import { Wal } from "../../wal/index.ts";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { baseOptions, FakeHost } from "../testing/fake-host.ts";

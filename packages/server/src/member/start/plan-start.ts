@@ -4,6 +4,7 @@
  * written.
  */
 import { compareMinor } from "../../lib/compare-minor.ts";
+import type { Clock, ClusterDiscovery, PeerClient, PeerResponse } from "../../ports/index.ts";
 import {
   bootstrapCluster,
   checkBootstrap,
@@ -22,8 +23,7 @@ import {
   type ReadonlyMember,
   type ResolvedUrls,
   resolveUrls,
-} from "../../membership/index.ts";
-import type { Clock, ClusterDiscovery, PeerClient, PeerResponse } from "../../ports/index.ts";
+} from "../../state/membership/index.ts";
 import type { MemberOptions, MemberPorts } from "../member-options.ts";
 import { findPlace, type RunningCluster } from "./find-place.ts";
 import type { Identity } from "./open-storage.ts";

@@ -6,8 +6,8 @@
  * begins at the first entry, otherwise from a snapshot of another member. The copy is removed last, so an interrupted rebuild resumes.
  */
 import { EntryType, type MemoryStorage, noNode, type Snapshot } from "@etcd-ts/raft";
-import { readAppliedIndex } from "../../mvcc/index.ts";
 import type { Backend, Disk, PeerNetwork } from "../../ports/index.ts";
+import { readAppliedIndex } from "../../state/mvcc/index.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 import { recordSnapshot, type SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
 import { fetchSnapshot } from "./fetch-snapshot.ts";

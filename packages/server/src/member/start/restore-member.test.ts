@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KeyValue } from "@etcd-ts/proto";
-import { encodeRevisionKey } from "../../mvcc/index.ts";
 import { type BackendPair, buckets, silentLogger } from "../../ports/index.ts";
+import { encodeRevisionKey } from "../../state/mvcc/index.ts";
 import { MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
 import { FakeCluster } from "../testing/fake-cluster.ts";
 import { countOf, FakeHost, put, text } from "../testing/index.ts";

@@ -15,25 +15,25 @@ import {
   noNode,
   type Snapshot,
 } from "@etcd-ts/raft";
-import { ClusterReplay } from "../../apply/index.ts";
 import { assert } from "../../lib/assert.ts";
+import { type Backend, type BackendPair, buckets } from "../../ports/index.ts";
+import { ClusterReplay } from "../../state/apply/index.ts";
 import {
   bootstrapCluster,
   checkBootstrap,
   Membership,
   parseInitialCluster,
   type ReadonlyMember,
-} from "../../membership/index.ts";
+} from "../../state/membership/index.ts";
 import {
   bumpedRevisionMax,
   decodeRevisionKey,
   encodeRevisionKey,
   writeApplied,
   writeScheduledCompaction,
-} from "../../mvcc/index.ts";
-import { type Backend, type BackendPair, buckets } from "../../ports/index.ts";
-import { V2Store } from "../../v2/index.ts";
-import { SnapshotFiles, Wal } from "../../wal/index.ts";
+} from "../../state/mvcc/index.ts";
+import { V2Store } from "../../state/v2/index.ts";
+import { SnapshotFiles, Wal } from "../../storage/wal/index.ts";
 import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { recordSnapshot } from "../snapshot/snapshot-inbox.ts";

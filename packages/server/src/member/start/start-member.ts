@@ -3,8 +3,8 @@
  * consistency, and starts the Raft core. On failure it closes what it opened.
  */
 
-import { formatId, type Membership } from "../../membership/index.ts";
 import type { PeerNetwork } from "../../ports/index.ts";
+import { formatId, type Membership } from "../../state/membership/index.ts";
 import { checkBeforeServing } from "../integrity/initial-check.ts";
 import { PeerHashes } from "../integrity/peer-hashes.ts";
 import type { CreateMember, Member } from "../member.ts";

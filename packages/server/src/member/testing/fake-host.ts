@@ -4,9 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { PutRequest, RangeRequest } from "@etcd-ts/proto";
-import type { BackupOptions } from "../../backup/index.ts";
+import type { BackupOptions } from "../../features/backup/index.ts";
 import { type FullMember, startMember } from "../../features/index.ts";
-import { isFailure } from "../../mvcc/index.ts";
 import {
   type Backend,
   type ClusterDiscovery,
@@ -15,6 +14,7 @@ import {
   type PeerClient,
   silentLogger,
 } from "../../ports/index.ts";
+import { isFailure } from "../../state/mvcc/index.ts";
 import {
   baseOptions,
   FakeClock,

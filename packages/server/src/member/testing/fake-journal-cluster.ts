@@ -1,7 +1,7 @@
 /** A cluster of complete members on a fake journal database. Tests control hosts and time as in `FakeCluster`. */
 import { openSha256 } from "../../adapters/index.ts";
 import { type FullMember, startJournalMember } from "../../features/index.ts";
-import { MemoryJournal } from "../../journal/testing/index.ts";
+import { MemoryJournal } from "../../features/journal/testing/index.ts";
 import { LifeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { type ClusterHost, FakeCluster } from "./fake-cluster.ts";

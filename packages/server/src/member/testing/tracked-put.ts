@@ -1,6 +1,6 @@
 /** Puts whose outcome and effect a test can inspect while it controls the time. */
 import { PutRequest } from "@etcd-ts/proto";
-import { nobody } from "../../auth/index.ts";
+import { nobody } from "../../state/auth/index.ts";
 import type { MemberCore } from "../member-core.ts";
 
 /** The state of a put that was proposed. */

@@ -5,7 +5,6 @@
  */
 import { etcdError, Request } from "@etcd-ts/proto";
 import type { Clock, FollowerStats } from "../../../ports/index.ts";
-import { MemoryBackend } from "../../../testing/index.ts";
 import {
   type NodeView,
   nanosOf,
@@ -23,7 +22,8 @@ import {
   V2Store,
   type V2Watcher,
   type WatchOptions,
-} from "../../../v2/index.ts";
+} from "../../../state/v2/index.ts";
+import { MemoryBackend } from "../../../testing/index.ts";
 import type { ClusterMember, MembershipOutcome, SelfStats, V2Member } from "../../v2/index.ts";
 
 import { recordFirstClusterConfig } from "../index.ts";

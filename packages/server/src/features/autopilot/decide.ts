@@ -1,0 +1,259 @@
+/**
+ * Decides the leader's next automatic action. The function is pure: time enters as the durations in `ClusterHealth`.
+ *
+ * Invariants: after a membership change, the healthy voters are a majority of the new voters. Unless a member asked to leave,
+ * nothing happens without a healthy majority of the current voters. A witness is never counted.
+ */
+import { assert } from "../../lib/assert.ts";
+import type { AutopilotSettings } from "../../member/index.ts";
+import type { RemovalCause } from "../../state/membership/index.ts";
+import { defaultSettings, isSameSettings, periods } from "./settings.ts";
+
+/** The health of one member, as the leader has observed it during its current term. */
+export interface MemberHealth {
+  readonly id: bigint;
+  readonly isLearner: boolean;
+  /** How long it has been responding and caught up, without a restart; undefined if it is not healthy now. */
+  readonly healthyMs: number | undefined;
+  /** How long it has been running and connected to the leader, also before this term. */
+  readonly connectedMs: number;
+  /** How long there has been no sign of it; 0 if there is one now. */
+  readonly unreachableMs: number;
+  readonly priority: number;
+  readonly wantsPromotion: boolean;
+  /** Set for a Go member, which cannot join again by itself. */
+  readonly isGo?: boolean;
+  /** Whether its removal has been requested. */
+  readonly isLeaving: boolean;
+  /** The settings in its flags; undefined if it did not report them. */
+  readonly flags: AutopilotSettings | undefined;
+  /** Its median WAL fsync latency; undefined if unknown. */
+  readonly fsyncMs: number | undefined;
+  /** How long its disk has been much faster than the leader's, as `isMuchSlower` defines it. */
+  readonly fasterDiskMs: number;
+  /** How many times in a row it was given leadership and did not take or keep it. */
+  readonly failedTransfers: number;
+}
+
+/** Everything that a decision depends on. `members` includes the leader. */
+export interface ClusterHealth {
+  readonly leaderId: bigint;
+  readonly members: readonly MemberHealth[];
+  /** The settings as the cluster has stored them. */
+  readonly settings: AutopilotSettings;
+  /** The size that the cluster was started with, if the leader knows it. */
+  readonly expectedVoters?: number | undefined;
+  /** Whether every member can apply a change of the settings. */
+  readonly canStoreSettings: boolean;
+  /** Whether an operator chose this leader within `periods.moveLeaderMs`. */
+  readonly isLeaderPinned: boolean;
+}
+
+/** One change of the cluster, with the reason for the log and the audit log. */
+export type Action =
+  | { readonly type: "remove"; readonly id: bigint; readonly cause: RemovalCause; readonly reason: string }
+  | { readonly type: "promote" | "transfer-leadership"; readonly id: bigint; readonly reason: string }
+  | { readonly type: "store-settings"; readonly settings: AutopilotSettings; readonly reason: string };
+
+/** Leadership leaves a disk that is this slow. */
+const muchSlower = { factor: 4, fsyncMsMin: 20 };
+/** Priority does not return leadership to a disk that is this slow. The gap to `muchSlower` prevents flapping. */
+const stillSlower = { factor: 2, fsyncMsMin: 10 };
+/** Failed transfers to a member that do not lengthen its stable period: an operator may restart it a few times. */
+const failedTransfersFree = 2;
+
+/** Returns the one action to take now, if any. Call it again only after that action has been applied or has failed. */
+export function decide(cluster: ClusterHealth): Action | undefined {
+  const action = choose(cluster);
+  if (action !== undefined) assertSafe(action, cluster);
+  return action;
+}
+
+function assertSafe(action: Action, cluster: ClusterHealth): void {
+  if (action.type === "store-settings") return;
+
+  const target = cluster.members.find(({ id }) => id === action.id);
+  assert(target !== undefined && target.id !== cluster.leaderId, "an action concerns a member other than the leader");
+
+  const others = votersOf(cluster).filter((voter) => voter !== target);
+  if (action.type === "remove") {
+    assert(target.isLeaving || target.unreachableMs > 0, "a reachable member is removed only on request");
+    assert(target.isLearner || hasHealthyMajority(others), "a removal leaves a healthy majority");
+    return;
+  }
+
+  assert(isHealthy(target), "only a healthy member gets a vote or the leadership");
+  assert(target.isLearner === (action.type === "promote"), "learners are promoted, and voters lead");
+  assert(hasHealthyMajority([...others, target]), "a promotion or a transfer leaves a healthy majority");
+}
+
+function choose(cluster: ClusterHealth): Action | undefined {
+  const departure = leave(cluster);
+  if (departure !== undefined || !hasHealthyMajority(votersOf(cluster))) return departure;
+  const agreed = pendingSettings(cluster);
+  if (agreed !== undefined && cluster.canStoreSettings)
+    return { type: "store-settings", settings: agreed, reason: "all responding voters have these flags" };
+  // Stored settings that no member has any more must not cause an action.
+  const current = agreed === undefined ? cluster : { ...cluster, settings: defaultSettings };
+  return promote(current) ?? removeSurplus(current) ?? removeDead(current) ?? moveLeadership(current);
+}
+
+/** Returns the settings in the flags of all voters that report any, if they agree and are not stored yet. */
+export function pendingSettings(cluster: ClusterHealth): AutopilotSettings | undefined {
+  const [first, ...others] = votersOf(cluster).flatMap(({ flags }) => flags ?? []);
+  if (first === undefined || isSameSettings(first, cluster.settings)) return undefined;
+  return others.every((flags) => isSameSettings(flags, first)) ? first : undefined;
+}
+
+/** Returns whether one fsync latency is much higher than another. An unknown latency is neither. */
+export function isMuchSlower(
+  [slowMs, fastMs]: readonly [number | undefined, number | undefined],
+  { factor, fsyncMsMin } = muchSlower,
+): boolean {
+  return slowMs !== undefined && fastMs !== undefined && slowMs >= Math.max(fsyncMsMin, factor * fastMs);
+}
+
+/** Returns whether a member has been healthy for long enough to be given leadership. */
+export function isStable(member: MemberHealth): boolean {
+  return isHealthyFor(member, stablePeriodMs(member));
+}
+
+/** Removes members on request: unhealthy ones first, because that makes the others' removal safe, and the leader last. */
+function leave(cluster: ClusterHealth): Action | undefined {
+  const voters = votersOf(cluster);
+  const leaving = cluster.members.filter(({ isLeaving, id }) => isLeaving && id !== cluster.leaderId);
+  const next = leaving
+    .sort((left, right) => Number(isHealthy(left)) - Number(isHealthy(right)))
+    .find((member) => member.isLearner || hasHealthyMajority(voters.filter((voter) => voter !== member)));
+  if (next !== undefined) return { type: "remove", id: next.id, cause: "leave", reason: "it was asked to leave" };
+  if (!leaderOf(cluster).isLeaving || !hasHealthyMajority(voters.filter(({ id }) => id !== cluster.leaderId)))
+    return undefined;
+  return transfer(successorsOf(cluster), () => "the leader was asked to leave");
+}
+
+/**
+ * Promotes a learner. At the target size, an unreachable voter goes first, or dead voters would pile up until they are half of all.
+ * The caller has checked for a healthy majority, which both steps keep.
+ */
+function promote(cluster: ClusterHealth): Action | undefined {
+  const learner = cluster.members.find(
+    (member) =>
+      member.isLearner && member.wantsPromotion && !member.isLeaving && isHealthyFor(member, periods.promotionMs),
+  );
+  if (learner === undefined) return undefined;
+
+  const { targetVoters, minVoters } = cluster.settings;
+  const voters = votersOf(cluster);
+  if (voters.length >= (targetVoters ?? Math.max(minVoters, cluster.expectedVoters ?? 0))) {
+    const absent = longestUnreachable(voters.filter(({ isGo }) => isGo !== true));
+    if (absent !== undefined) return swapOut(absent, "a learner is ready to take its place");
+    if (targetVoters !== undefined) return undefined;
+  }
+
+  return {
+    type: "promote",
+    id: learner.id,
+    reason: `it joined, and has been caught up for ${seconds(learner.healthyMs!)}`,
+  };
+}
+
+function removeSurplus(cluster: ClusterHealth): Action | undefined {
+  const { targetVoters } = cluster.settings;
+  const voters = votersOf(cluster);
+  if (targetVoters === undefined || voters.length <= targetVoters) return undefined;
+
+  const absent = longestUnreachable(voters);
+  return absent && swapOut(absent, `--target-voters is ${targetVoters}`);
+}
+
+/** Removes a voter that the cluster can do without, unless it may only be restarting. */
+function swapOut({ id, unreachableMs }: MemberHealth, why: string): Action | undefined {
+  if (unreachableMs < periods.swapMs) return undefined;
+
+  return {
+    type: "remove",
+    id,
+    cause: "automatic",
+    reason: `it has been unreachable for ${seconds(unreachableMs)}; ${why}`,
+  };
+}
+
+function longestUnreachable(members: readonly MemberHealth[]): MemberHealth | undefined {
+  const unreachable = members.filter(({ unreachableMs }) => unreachableMs > 0);
+  return unreachable.sort((left, right) => right.unreachableMs - left.unreachableMs)[0];
+}
+
+function removeDead(cluster: ClusterHealth): Action | undefined {
+  const { deadMemberMs, minVoters } = cluster.settings;
+  if (deadMemberMs === 0) return undefined;
+  const hasSpareVoter = votersOf(cluster).length > minVoters;
+  const dead = longestUnreachable(cluster.members.filter(({ isLearner }) => isLearner || hasSpareVoter));
+  if (dead === undefined || dead.unreachableMs < deadMemberMs) return undefined;
+  const reason = `it has been unreachable for ${seconds(dead.unreachableMs)}; --dead-member-timeout is ${seconds(deadMemberMs)}`;
+  return { type: "remove", id: dead.id, cause: "automatic", reason };
+}
+
+function moveLeadership(cluster: ClusterHealth): Action | undefined {
+  if (cluster.isLeaderPinned) return undefined;
+  const { slowDiskMs } = cluster.settings;
+  const leader = leaderOf(cluster);
+  const successors = successorsOf(cluster).filter(({ priority }) => priority > 0);
+  const byPriority = ({ priority }: MemberHealth) =>
+    `its priority is ${priority}, and the leader's is ${leader.priority}`;
+  if (leader.priority === 0) {
+    // This leader should not serve a whole stable period, so the time before its term counts too.
+    const running = successors.filter((member) => member.connectedMs >= periods.leadershipMs);
+    const ready = running.filter((member) => isHealthyFor(member, stablePeriodMs(member) - periods.leadershipMs));
+    return transfer(ready, byPriority);
+  }
+  const stable = successors.filter(isStable);
+  const isSlow = ({ fsyncMs }: MemberHealth) => slowDiskMs > 0 && isMuchSlower([fsyncMs, leader.fsyncMs], stillSlower);
+  const preferred = stable.filter((member) => member.priority > leader.priority && !isSlow(member));
+  const faster = stable.filter(({ fasterDiskMs }) => slowDiskMs > 0 && fasterDiskMs >= slowDiskMs);
+  const byDisk = ({ fsyncMs, fasterDiskMs }: MemberHealth) =>
+    `its fsync takes ${fsyncMs?.toFixed(1)} ms, and the leader's ${leader.fsyncMs?.toFixed(1)} ms; ` +
+    `the leader's disk has been much slower for ${seconds(fasterDiskMs)}`;
+  return transfer(preferred, byPriority) ?? transfer(faster, byDisk);
+}
+
+/** Returns the healthy voters that could lead, the best one first. */
+function successorsOf(cluster: ClusterHealth): MemberHealth[] {
+  return votersOf(cluster)
+    .filter((member) => member.id !== cluster.leaderId && isHealthy(member) && !member.isLeaving)
+    .sort((left, right) => right.priority - left.priority || right.healthyMs! - left.healthyMs!);
+}
+
+function transfer([best]: readonly MemberHealth[], reasonOf: (to: MemberHealth) => string): Action | undefined {
+  return best === undefined ? undefined : { type: "transfer-leadership", id: best.id, reason: reasonOf(best) };
+}
+
+function stablePeriodMs({ failedTransfers }: MemberHealth): number {
+  const doublings = Math.max(0, failedTransfers - failedTransfersFree);
+  return Math.min(periods.leadershipMs * 2 ** doublings, periods.leadershipMsMax);
+}
+
+function hasHealthyMajority(voters: readonly MemberHealth[]): boolean {
+  return voters.filter(isHealthy).length > voters.length / 2;
+}
+
+function isHealthy(member: MemberHealth): boolean {
+  return member.healthyMs !== undefined;
+}
+
+function isHealthyFor({ healthyMs }: MemberHealth, periodMs: number): boolean {
+  return healthyMs !== undefined && healthyMs >= periodMs;
+}
+
+function votersOf({ members }: ClusterHealth): MemberHealth[] {
+  return members.filter(({ isLearner }) => !isLearner);
+}
+
+function leaderOf({ members, leaderId }: ClusterHealth): MemberHealth {
+  const leader = members.find(({ id }) => id === leaderId);
+  assert(leader !== undefined, "the leader is in the member list");
+  return leader;
+}
+
+function seconds(durationMs: number): string {
+  return `${Math.round(durationMs / 1000)} s`;
+}

@@ -1,0 +1,55 @@
+/** The section of the peer report from which the leader decides on automatic actions. */
+
+import { type AutopilotSettings, jsonSection, type Member, type ReportSection } from "../../member/index.ts";
+import { formatId } from "../../state/membership/index.ts";
+import { isAmount, settingsOf } from "./settings.ts";
+
+/** The section that holds a `HealthReport`. */
+export const healthSection: ReportSection<HealthReport> = {
+  name: "health",
+  olderPath: "/raft/health",
+  codec: jsonSection(validated),
+};
+
+/** One member's view of itself. IDs are hexadecimal, and times are durations, so that clocks need not agree. */
+export interface HealthReport {
+  readonly id: string;
+  /** The leader that it follows; "0" if it has none, or is shutting down. */
+  readonly leader: string;
+  readonly appliedIndex: number;
+  /** The time since it started to serve clients; undefined before that. */
+  readonly servingMs: number | undefined;
+  readonly priority: number;
+  readonly wantsPromotion: boolean;
+  readonly flags: AutopilotSettings;
+  readonly fsyncMs: number | undefined;
+  /** The target of the last `move-leader` that it received as the leader, and how long ago that was. */
+  readonly movedTo: string | undefined;
+  readonly movedAgoMs: number | undefined;
+}
+
+/** Requests a member's report. Resolves with undefined if there is no valid one, or another member responds at its URL. */
+export async function requestHealthReport(member: Member, id: bigint): Promise<HealthReport | undefined> {
+  const { value } = await member.reportOf(id, healthSection);
+  return value?.id === formatId(id) ? value : undefined;
+}
+
+function validated(fields: Record<string, unknown>): HealthReport | undefined {
+  const { id, leader, appliedIndex, priority } = fields;
+  const flags = settingsOf(fields["flags"]);
+  if (typeof id !== "string" || !isAmount(appliedIndex) || !isAmount(priority) || flags === undefined) return undefined;
+
+  const amount = (value: unknown) => (isAmount(value) ? value : undefined);
+  return {
+    id,
+    leader: String(leader),
+    appliedIndex,
+    servingMs: amount(fields["servingMs"]),
+    priority,
+    wantsPromotion: fields["wantsPromotion"] === true,
+    flags,
+    fsyncMs: amount(fields["fsyncMs"]),
+    movedTo: typeof fields["movedTo"] === "string" ? fields["movedTo"] : undefined,
+    movedAgoMs: amount(fields["movedAgoMs"]),
+  };
+}

@@ -1,0 +1,105 @@
+/**
+ * Both sides of `etcd leave`: a request on the peer port that asks the leader to remove members. It is authenticated like a join, so
+ * it gives nobody more than they have: whoever may join gets all data and a vote.
+ *
+ * The requester repeats the request until the members are gone. The leader keeps no lasting state, so a change of leader loses nothing.
+ */
+
+import { waitMs } from "../../lib/wait.ts";
+import { confirmLeadership, type Member } from "../../member/index.ts";
+import type { Clock, Logger, PeerClient, PeerResponse } from "../../ports/index.ts";
+import { fieldsOf, json, jsonResponse, type PeerAuth, textsOf } from "../joining/index.ts";
+
+/** The peer endpoint that takes requests to leave. */
+export const leavePath = "/cluster/leave";
+
+const statuses = { gone: 200, waiting: 202, malformed: 400, denied: 403, impossible: 409, notLeader: 503 } as const;
+const refusals: ReadonlySet<number> = new Set([statuses.malformed, statuses.denied, statuses.impossible]);
+const retryMs = 250;
+/** Shorter than the 120 s that the Helm chart gives a pod to stop. */
+const leaveTimeoutMs = 100_000;
+/** Bounds the URLs that other members can make a requester try. */
+const urlsMax = 64;
+
+/** The member that responds to a request to leave, and its access to the rest. */
+export interface LeaveServer {
+  readonly member: Member;
+  readonly auth: PeerAuth;
+  askToLeave(ids: readonly bigint[]): void;
+}
+
+/** Handles one request to leave. */
+export async function answerLeave(server: LeaveServer, body: Uint8Array): Promise<PeerResponse> {
+  const { member } = server;
+  const { membership } = member;
+  const { members, token } = fieldsOf(body);
+  const refusal = await server.auth.refusal(member, token);
+  if (refusal !== undefined) return jsonResponse(statuses.denied, { message: refusal });
+  const names = textsOf(members);
+  if (names.length === 0 || names.includes(""))
+    return jsonResponse(statuses.malformed, { message: "give the name or peer URL of each member that is to leave" });
+  // Only a leader with a quorum knows that a name is not that of a member.
+  if (!(await confirmLeadership(member))) {
+    const leaderUrls = membership.member(member.leaderId)?.peerUrls ?? [];
+    return jsonResponse(statuses.notLeader, { message: "no leader with a quorum has responded", leaderUrls });
+  }
+  const named = (text: string) =>
+    membership.members.filter(({ name, peerUrls }) => name === text || peerUrls.includes(text));
+  const ambiguous = names.find((name) => named(name).length > 1);
+  if (ambiguous !== undefined)
+    return jsonResponse(statuses.impossible, { message: `several members are named ${ambiguous}; give a peer URL` });
+  const leaving = names.flatMap(named);
+  if (leaving.length === 0) {
+    const message = `the members are now: ${membership.members.map(({ name, peerUrls }) => name || peerUrls[0]).join(", ")}`;
+    return jsonResponse(statuses.gone, { message });
+  }
+  if (membership.voters.every((voter) => leaving.includes(voter)))
+    return jsonResponse(statuses.impossible, { message: "no voter would remain; to end a cluster, stop its members" });
+  server.askToLeave(leaving.map(({ id }) => id));
+  const message = "the leader removes a voter only while a majority of the remaining voters is healthy";
+  return jsonResponse(statuses.waiting, { message });
+}
+
+/** The members that are to leave, and the URLs and token for asking. */
+export interface LeaveRequest {
+  /** Peer URLs of any members. Some may be unreachable. */
+  readonly urls: readonly string[];
+  /** Names or peer URLs. One that belongs to no member counts as gone. */
+  readonly members: readonly string[];
+  readonly token: string;
+}
+
+/** Resolves once the leader confirms that the members are gone. Rejects if it refuses, or after 100 s. */
+export async function requestLeave(
+  { client, clock, log }: { readonly client: PeerClient; readonly clock: Clock; readonly log: Logger },
+  { urls, members, token }: LeaveRequest,
+): Promise<void> {
+  const request = { method: "POST", path: leavePath, body: json({ members, token }) } as const;
+  const deadlineMs = clock.nowMs() + leaveTimeoutMs;
+  /** The URL to ask next comes first. */
+  let queue = [...new Set(urls)];
+  const outcomes = new Map<string, string>();
+  while (clock.nowMs() < deadlineMs) {
+    const url = queue[0]!;
+    const { status, message, leaderUrls } = await client.ask(url, request).then(outcomeOf, (error: Error) => ({
+      status: 0,
+      message: error.message,
+      leaderUrls: [],
+    }));
+    if (status === statuses.gone) return log.info(`left the cluster; ${message}`, { members });
+    if (refusals.has(status)) throw new Error(`${url}: ${message}`);
+    if (outcomes.get(url) !== message) log.info("waiting to leave the cluster", { url, reason: message });
+    outcomes.set(url, message);
+    if (status !== statuses.waiting) queue = [...new Set([...leaderUrls, ...queue.slice(1), url])].slice(0, urlsMax);
+    await waitMs(clock, retryMs);
+  }
+  throw new Error(`timed out: ${[...outcomes].map(([url, message]) => `${url}: ${message}`).join("; ")}`);
+}
+
+/** Reads a response. One from another kind of server, or from a member that is starting, gets status 0, like none at all. */
+function outcomeOf({ status, body }: PeerResponse): { status: number; message: string; leaderUrls: string[] } {
+  const { message, leaderUrls } = fieldsOf(body);
+  const isKnown = Object.values<number>(statuses).includes(status);
+  if (isKnown && typeof message === "string") return { status, message, leaderUrls: textsOf(leaderUrls) };
+  return { status: 0, message: `status ${status}: not a running member of etcd-ts 1.1 or later`, leaderUrls: [] };
+}

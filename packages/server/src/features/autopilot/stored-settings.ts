@@ -1,0 +1,24 @@
+/** The replicated record of the shared settings. It is written only once a flag differs from its default. */
+
+import { DecodeError } from "@etcd-ts/proto";
+import type { AutopilotSettings } from "../../member/index.ts";
+import { replicatedSetting } from "../../state/apply/index.ts";
+import { fieldsOf } from "../joining/index.ts";
+import { settingsOf } from "./settings.ts";
+
+/** The kind of entry that stores the settings. A member that advertises it also serves health reports. */
+export const autopilotKind = "autopilot";
+
+/** The extension that holds the settings, as JSON. They stay with the cluster: no snapshot file or replica gets them. */
+export const autopilotExtension = replicatedSetting<AutopilotSettings>({
+  kind: autopilotKind,
+  scope: "cluster",
+  codec: {
+    encode: (settings) => new TextEncoder().encode(JSON.stringify(settings)),
+    decode(bytes) {
+      const settings = settingsOf(fieldsOf(bytes));
+      if (settings === undefined) throw new DecodeError("invalid autopilot settings");
+      return settings;
+    },
+  },
+});

@@ -1,0 +1,23 @@
+/** The error for an archive that cannot satisfy a request. */
+import { ObjectStoreError } from "../../../ports/index.ts";
+import type { ArchivePoint } from "./object-names.ts";
+
+/** The archive is incomplete or inconsistent, or does not contain the requested point. Retrying does not help. */
+export class ArchiveError extends Error {
+  override readonly name: string = "ArchiveError";
+}
+
+/** Entries were never uploaded, because the destination was unavailable for longer than the members kept them. */
+export class ArchiveGapError extends ArchiveError {
+  override readonly name = "ArchiveGapError";
+}
+
+/** Returns whether an error is caused by the content of the archive, as opposed to an outage or a bug. */
+export function isArchiveDamage(error: unknown): error is Error {
+  return error instanceof ArchiveError || (error instanceof ObjectStoreError && error.failure !== "unavailable");
+}
+
+/** Formats a point for a message, as in `revision 7 (2026-01-31T09:30:00.000Z)`. */
+export function describePoint({ revision, timeMs }: Omit<ArchivePoint, "index">): string {
+  return `revision ${revision} (${new Date(timeMs).toISOString()})`;
+}

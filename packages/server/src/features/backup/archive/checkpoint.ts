@@ -1,0 +1,100 @@
+/**
+ * A checkpoint: the whole store at one log index. Its content is cut into parts of a few megabytes, so that neither side holds more
+ * than a few of them in memory. The manifest is written last; parts without one are the remains of a failed upload.
+ */
+import { joined } from "../../../lib/bytes.ts";
+import type { ObjectStore } from "../../../ports/index.ts";
+import { ArchiveError } from "./archive-error.ts";
+import { decodeHeader, encodeHeader } from "./json-header.ts";
+import { listObjects } from "./list-objects.ts";
+import { type CheckpointInfo, partName, partsFolder } from "./object-names.ts";
+import { readAhead } from "./read-ahead.ts";
+
+/** The timeline that another one was restored or forked from, and the last index and revision that they share. */
+export interface TimelineParent {
+  readonly timeline: string;
+  readonly index: number;
+  readonly revision: number;
+}
+
+/** The member settings that affect the result of applying an entry. A replay must use the same values. */
+export interface ApplySettings {
+  readonly heartbeatMs: number;
+  readonly electionMs: number;
+  readonly maxLearners: number;
+}
+
+/** The facts that a checkpoint records in addition to its name and content. */
+export interface CheckpointDetails {
+  readonly parent: TimelineParent | undefined;
+  readonly settings: ApplySettings;
+}
+
+/** The manifest of a complete checkpoint. */
+export interface CheckpointManifest extends CheckpointDetails {
+  readonly partCount: number;
+  /** The size of the content before compression. */
+  readonly contentBytes: number;
+}
+
+/** A checkpoint to upload, with its content in chunks of any size. */
+export interface CheckpointUpload extends CheckpointDetails {
+  readonly name: string;
+  readonly content: AsyncIterable<Uint8Array>;
+}
+
+const partBytes = 2 * 1024 * 1024;
+const partsAhead = 3;
+
+/** Uploads a checkpoint. If it rejects, the checkpoint is either complete or not listed. */
+export async function writeCheckpoint(store: ObjectStore, upload: CheckpointUpload): Promise<void> {
+  const { name, content, parent, settings } = upload;
+  let [partCount, contentBytes] = [0, 0];
+  for await (const part of inParts(content)) {
+    await store.put(partName(name, partCount++), part);
+    contentBytes += part.length;
+  }
+  const manifest: CheckpointManifest = { parent, settings, partCount, contentBytes };
+  // Another member that took over in the meantime deletes parts that have no manifest.
+  await checkParts(store, { name, partCount });
+  await store.put(name, encodeHeader(manifest));
+}
+
+async function* inParts(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  let size = 0;
+  for await (const chunk of content) {
+    chunks.push(chunk);
+    size += chunk.length;
+    if (size < partBytes) continue;
+    size = 0;
+    yield joined(chunks.splice(0));
+  }
+  if (size > 0) yield joined(chunks);
+}
+
+/** Throws an `ArchiveError` that names the first part of a checkpoint that is not listed. */
+export async function checkParts(
+  store: ObjectStore,
+  { name, partCount }: { readonly name: string; readonly partCount: number },
+): Promise<void> {
+  let found = 0;
+  for await (const object of listObjects(store, { folder: partsFolder(name) })) {
+    if (object.name === partName(name, found)) found++;
+  }
+  if (found < partCount) throw new ArchiveError(`object ${partName(name, found)} is missing`);
+}
+
+/** Downloads and decodes the manifest of a checkpoint. */
+export async function readManifest(store: ObjectStore, { name }: CheckpointInfo): Promise<CheckpointManifest> {
+  return decodeHeader(name, await store.get(name)) as CheckpointManifest;
+}
+
+/** Streams the content of a checkpoint, one part at a time. */
+export async function* readContent(store: ObjectStore, checkpoint: CheckpointInfo): AsyncGenerator<Uint8Array> {
+  const { partCount } = await readManifest(store, checkpoint);
+  const names = Array.from({ length: partCount }, (_, part) => partName(checkpoint.name, part));
+  for await (const { result } of readAhead(names, { read: (name) => store.get(name), count: partsAhead })) {
+    yield await result;
+  }
+}

@@ -1,0 +1,119 @@
+/** Finds the timelines of an archive and picks one: the one that the user names, or else the default that `lineage.ts` decides. */
+import { type ObjectStore, ObjectStoreError } from "../../../ports/index.ts";
+import { ArchiveError, describePoint, isArchiveDamage } from "./archive-error.ts";
+import { heartbeatPeriodMs, newestHeartbeat } from "./heartbeat.ts";
+import { currentTimelines, standingOf, type TimelineOverview } from "./lineage.ts";
+import { type CheckpointInfo, compactTime } from "./object-names.ts";
+import { Timeline } from "./timeline.ts";
+
+const clusterPattern = /^[0-9a-f]{1,16}$/;
+const timelinePattern = /^\d{8}T\d{6}Z-[0-9a-f]{8}$/;
+
+/** Returns the ID for a timeline that starts now. IDs sort by time; `random` is a 32-bit number. */
+export function newTimelineId(timeMs: number, random: number): string {
+  return `${compactTime(timeMs).replace(/\.\d+/, "")}-${random.toString(16).padStart(8, "0")}`;
+}
+
+/** Returns the time in the ID of a timeline, rounded up to a whole second. */
+export function startOf({ path }: Timeline): number {
+  return Date.parse(path.replace(/^.*\/(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z.*$/, "$1-$2-$3T$4:$5:$6Z")) + 1000;
+}
+
+/** Lists the timelines that are not empty, oldest first. Throws `ArchiveError` if there is none. */
+export async function listTimelines(store: ObjectStore): Promise<TimelineOverview[]> {
+  const found = await findTimelines(store);
+  if (found.length === 0) throw new ArchiveError(`no backup found at ${store.url}: use the cluster's --backup-url`);
+  return found;
+}
+
+/** Like `listTimelines`, but an empty archive is no error. */
+export async function findTimelines(store: ObjectStore): Promise<TimelineOverview[]> {
+  const found: TimelineOverview[] = [];
+  for (const cluster of (await store.folders("")).filter((name) => clusterPattern.test(name))) {
+    for (const id of (await store.folders(`${cluster}/`)).filter((name) => timelinePattern.test(name))) {
+      const overview = await overviewOf(new Timeline(store, `${cluster}/${id}`));
+      if (overview !== undefined) found.push(overview);
+    }
+  }
+  return found.sort((a, b) => startOf(a.timeline) - startOf(b.timeline) || a.end.timeMs - b.end.timeMs);
+}
+
+async function overviewOf(timeline: Timeline): Promise<TimelineOverview | undefined> {
+  // Read first, so that the listings include everything that it calls complete.
+  const heartbeat = await newestHeartbeat(timeline);
+  const checkpoints = await timeline.checkpoints();
+  const newest = checkpoints.at(-1);
+  const firstIndex = (newest?.index ?? 0) + 1;
+  const complete = heartbeat?.complete ?? { index: 0, timeMs: 0 };
+  const recent = complete.index > firstIndex ? await timeline.lastSegment(complete.index) : undefined;
+  const last = recent ?? (await timeline.lastSegment(firstIndex)) ?? newest;
+  if (last === undefined && heartbeat === undefined) return undefined;
+  const end = last ?? { index: 0, revision: 1, timeMs: startOf(timeline) };
+  const completeAtMs = end.index >= complete.index ? Math.max(end.timeMs, complete.timeMs) : end.timeMs;
+  const origin =
+    heartbeat?.keyId === undefined
+      ? await originIn(timeline, newest)
+      : { parent: heartbeat.header.parent, isEncrypted: heartbeat.keyId !== "" };
+  return { timeline, checkpoints, end, completeAtMs, heartbeat, ...origin };
+}
+
+/** Reads from a manifest what a heartbeat would say. Whether the timeline is encrypted is known only to a reader without a key. */
+async function originIn(timeline: Timeline, checkpoint: CheckpointInfo | undefined) {
+  try {
+    return { parent: checkpoint && (await timeline.manifest(checkpoint)).parent, isEncrypted: false };
+  } catch (error) {
+    if (!isArchiveDamage(error)) throw error;
+    return { parent: undefined, isEncrypted: error instanceof ObjectStoreError && error.failure === "wrongKey" };
+  }
+}
+
+function idOf({ timeline }: TimelineOverview): string {
+  return timeline.path.split("/")[1]!;
+}
+
+/** Returns the timeline with the path or ID `wanted`, or else the default. Throws an `ArchiveError` that lists the choices. */
+export function chooseTimeline(all: readonly TimelineOverview[], wanted: string | undefined): TimelineOverview {
+  const matching =
+    wanted === undefined ? currentTimelines(all) : all.filter((one) => [one.timeline.path, idOf(one)].includes(wanted));
+  if (matching.length === 1) return matching[0]!;
+  const problem =
+    wanted === undefined
+      ? "the archive holds more than one history"
+      : `the archive has no timeline ${JSON.stringify(wanted)}`;
+  const choices = all.map(
+    (one) => `\n  ${one.timeline.path}, up to ${describePoint(one.end)}: ${describeStanding(one, all)}`,
+  );
+  throw new ArchiveError(`${problem}. Choose one with --timeline:${choices.join("")}`);
+}
+
+function describeStanding(one: TimelineOverview, all: readonly TimelineOverview[]): string {
+  const reason = one.heartbeat?.header.reason;
+  const origin = reason === undefined ? "" : `, origin: ${reason}`;
+  return `${standingOf(one, all)}${origin}, complete until ${new Date(one.completeAtMs).toISOString()}`;
+}
+
+/** Returns what the user of a timeline should know before relying on it. `isDefault` says that the user did not name it. */
+export function doubtsAbout(
+  chosen: TimelineOverview,
+  { all, isDefault }: { readonly all: readonly TimelineOverview[]; readonly isDefault: boolean },
+): string[] {
+  const { timeline, heartbeat, end, completeAtMs, parent } = chosen;
+  const doubts: string[] = [];
+  if (heartbeat !== undefined && heartbeat.complete.index > end.index)
+    doubts.push(
+      `the newest objects of timeline ${timeline.path} are missing: entries ${end.index + 1} to ${heartbeat.complete.index} were archived`,
+    );
+  if (!isDefault) return doubts;
+  for (const other of all) {
+    const periodMs = heartbeatPeriodMs(other.heartbeat?.intervalMs ?? 0);
+    if (other !== chosen && other.completeAtMs > completeAtMs + periodMs && other.end.index > 0)
+      doubts.push(
+        `timeline ${other.timeline.path} was written later, but is not the default (${describeStanding(other, all)}). To use it, pass --timeline`,
+      );
+    else if (other.timeline.path === parent?.timeline && other.heartbeat === undefined)
+      doubts.push(
+        `timeline ${timeline.path} branched from ${other.timeline.path}, which has no heartbeats to prove that it had ended. If the branch was a test, pass --timeline ${other.timeline.path}`,
+      );
+  }
+  return doubts;
+}

@@ -1,0 +1,191 @@
+/**
+ * Heartbeats: small unencrypted objects that say where a timeline came from, who writes it, and up to when it is complete. Each one
+ * repeats the timeline's header, so only the newest is needed.
+ *
+ *   heartbeats/<8 digits>/<4 digits>.heartbeat
+ *
+ * They are numbered without gaps, so a reader waits for the next one with a GET, which costs a twelfth of a LIST on S3. The digits
+ * count down, so a listing starts with the newest.
+ */
+import { type Clock, ObjectStoreError } from "../../../ports/index.ts";
+import { isArchiveDamage } from "./archive-error.ts";
+import type { TimelineParent } from "./checkpoint.ts";
+import { decodeHeader, encodeHeader } from "./json-header.ts";
+import { listObjects } from "./list-objects.ts";
+import type { Timeline } from "./timeline.ts";
+
+/**
+ * Why a timeline began. `divergence`: a starting member found another history in its timeline. `fork`: another history appeared in
+ * it while the member ran, so two copies of the cluster were running.
+ */
+export type TimelineReason = "bootstrap" | "restore" | "promotion" | "forced" | "key change" | "divergence" | "fork";
+
+/** The most that a timeline may have written, and still count as ended. */
+export interface TimelineEnd {
+  readonly timeline: string;
+  readonly beat: number;
+  readonly index: number;
+}
+
+/** The part of a heartbeat that relates its timeline to the others. `lineage.ts` interprets it. */
+export interface TimelineHeader {
+  readonly parent?: TimelineParent | undefined;
+  /** Undefined if the timeline began without heartbeats. */
+  readonly reason?: TimelineReason | undefined;
+  /** The timelines that this one replaces, unless they go on. */
+  readonly supersedes: readonly TimelineEnd[];
+  /** The timelines that began while this one's cluster was running. */
+  readonly outlived: readonly string[];
+  /** An operator's choice of this timeline over others. A higher number is a later choice. */
+  readonly choice?: { readonly number: number; readonly over: readonly string[] } | undefined;
+}
+
+/** The content of a heartbeat. */
+export interface Heartbeat {
+  readonly number: number;
+  readonly header: TimelineHeader;
+  /** Counts the heartbeats of the timeline's own cluster; a notice does not advance it. */
+  readonly beat: number;
+  /** Set on a copy of the previous heartbeat by another writer, to make readers compare the timelines. It names a timeline that has just begun, or else this one. */
+  readonly notice?: string | undefined;
+  /** Changes whenever a member starts to upload. */
+  readonly incarnation: string;
+  /** The uploader's last entry, by which a member recognizes its own history. The fingerprint is empty if it is unknown. */
+  readonly applied: { readonly index: number; readonly fingerprint: string };
+  /** Everything that was committed before `timeMs` is archived, and at or before `index`. */
+  readonly complete: { readonly index: number; readonly timeMs: number };
+  /** The key that new objects are encrypted with; empty if they are not, and undefined if only an operator has written heartbeats. */
+  readonly keyId: string | undefined;
+  readonly intervalMs: number;
+  /** `writing` announces segments after a pause; `stopped` is a graceful shutdown. */
+  readonly activity: "running" | "writing" | "stopped";
+  /** Changes when a checkpoint is added or pruned. */
+  readonly checkpoints: string;
+  /** Why a default restore would not give this timeline's state; empty if it would. */
+  readonly problem: string;
+}
+
+/** After this many upload intervals without a segment, the next one is announced by a heartbeat. */
+export const quietIntervals = 10;
+
+const numberMax = 10 ** 12 - 1;
+const namePattern = /\/heartbeats\/(\d{8})\/(\d{4})\.heartbeat$/;
+/** The number of heartbeats that pruning leaves, and that a watcher reads in one poll. */
+const keptCount = 100;
+
+/** Returns the time between two heartbeats of an idle cluster: a minute with the default upload interval. */
+export function heartbeatPeriodMs(intervalMs: number): number {
+  return Math.max(intervalMs, Math.min(60 * intervalMs, 60_000));
+}
+
+/** Returns whether an object is a heartbeat, and so is never encrypted. */
+export function isHeartbeatName(name: string): boolean {
+  return namePattern.test(name);
+}
+
+function nameOf({ path }: Timeline, number: number): string {
+  const digits = String(numberMax - number).padStart(12, "0");
+  return `${path}/heartbeats/${digits.slice(0, 8)}/${digits.slice(8)}.heartbeat`;
+}
+
+/** Uploads a heartbeat. Of two with the same number, the later one stays. */
+export function writeHeartbeat(timeline: Timeline, heartbeat: Heartbeat): Promise<void> {
+  return timeline.store.put(nameOf(timeline, heartbeat.number), encodeHeader(heartbeat));
+}
+
+/** Returns the newest intact heartbeat of a timeline, or undefined if it has none. */
+export async function newestHeartbeat({ store, path }: Timeline): Promise<Heartbeat | undefined> {
+  for (const { name } of await store.list(`${path}/heartbeats/`, { limit: 8 })) {
+    try {
+      if (isHeartbeatName(name)) return decodeHeader(name, await store.get(name)) as Heartbeat;
+    } catch (error) {
+      if (!(error instanceof ObjectStoreError) || !isArchiveDamage(error)) throw error;
+    }
+  }
+  return undefined;
+}
+
+/** Deletes all but the newest heartbeats up to `number`. */
+export async function pruneHeartbeats(timeline: Timeline, number: number): Promise<void> {
+  if (number <= keptCount) return;
+  const listing = { folder: `${timeline.path}/heartbeats/`, startAfter: nameOf(timeline, number - keptCount + 1) };
+  for await (const { name } of listObjects(timeline.store, listing)) await timeline.store.delete(name);
+}
+
+/** Follows the heartbeats of one timeline. */
+export class HeartbeatWatcher {
+  /** The newest heartbeat that was read or written. */
+  newest: Heartbeat | undefined;
+  /** The timelines whose notice arrived between two polls in close succession. */
+  readonly witnessed = new Set<string>();
+  readonly #timeline: Timeline;
+  readonly #clock: Clock;
+  #polledMs = Number.NEGATIVE_INFINITY;
+  #beatMs: number;
+  #listedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(timeline: Timeline, clock: Clock) {
+    this.#timeline = timeline;
+    this.#clock = clock;
+    this.#beatMs = clock.nowMs();
+  }
+
+  /** Whether the timeline's cluster has missed a heartbeat while this watcher ran. */
+  get isOverdue(): boolean {
+    return this.#clock.nowMs() - this.#beatMs > 1.5 * heartbeatPeriodMs(this.#intervalMs);
+  }
+
+  get #intervalMs(): number {
+    return this.newest?.intervalMs ?? 1_000;
+  }
+
+  /** Returns the heartbeats that others have written since the last call, oldest first. After a pause, only the newest. */
+  async poll(): Promise<Heartbeat[]> {
+    const nowMs = this.#clock.nowMs();
+    const isContinuous = nowMs - this.#polledMs <= quietIntervals * this.#intervalMs + 1_000;
+    // The next number never appears if heartbeats were deleted.
+    const mayBeLost = this.isOverdue && nowMs - this.#listedMs > heartbeatPeriodMs(this.#intervalMs);
+    const found = isContinuous && !mayBeLost ? await this.#readNext() : await this.#readNewest();
+    for (const heartbeat of found) {
+      const { notice = this.#timeline.path } = heartbeat;
+      if (isContinuous && notice !== this.#timeline.path) this.witnessed.add(notice);
+      this.#note(heartbeat);
+    }
+    this.#polledMs = nowMs;
+    return found;
+  }
+
+  /** Uploads a heartbeat with the next number. */
+  async write(content: Omit<Heartbeat, "number">): Promise<void> {
+    const heartbeat = { ...content, number: (this.newest?.number ?? 0) + 1 };
+    await writeHeartbeat(this.#timeline, heartbeat);
+    this.#note(heartbeat);
+  }
+
+  #note(heartbeat: Heartbeat): void {
+    if (heartbeat.beat !== this.newest?.beat) this.#beatMs = this.#clock.nowMs();
+    this.newest = heartbeat;
+    for (const timeline of heartbeat.header.outlived) this.witnessed.delete(timeline);
+  }
+
+  async #readNewest(): Promise<Heartbeat[]> {
+    const found = await newestHeartbeat(this.#timeline);
+    this.#listedMs = this.#clock.nowMs();
+    const isKnown = found?.number === this.newest?.number && found?.incarnation === this.newest?.incarnation;
+    return found === undefined || isKnown ? [] : [found];
+  }
+
+  async #readNext(): Promise<Heartbeat[]> {
+    const found: Heartbeat[] = [];
+    for (let count = 1; count <= keptCount; count++) {
+      const name = nameOf(this.#timeline, (this.newest?.number ?? 0) + count);
+      try {
+        found.push(decodeHeader(name, await this.#timeline.store.get(name)) as Heartbeat);
+      } catch (error) {
+        if (!(error instanceof ObjectStoreError) || !isArchiveDamage(error)) throw error;
+        if (error.failure === "missing") break;
+      }
+    }
+    return found;
+  }
+}

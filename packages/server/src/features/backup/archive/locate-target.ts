@@ -1,0 +1,104 @@
+/** Decides from which timeline and checkpoint a point in time or a revision is restored. */
+import type { ObjectStore } from "../../../ports/index.ts";
+import { ArchiveError, describePoint } from "./archive-error.ts";
+import { chooseTimeline, doubtsAbout, listTimelines, startOf } from "./choose-timeline.ts";
+import { type ClusterIdentity, timelineOfCluster } from "./cluster-history.ts";
+import { standingOf, type TimelineOverview } from "./lineage.ts";
+import { locateTime } from "./locate-time.ts";
+import type { ArchivePoint, CheckpointInfo } from "./object-names.ts";
+import type { Timeline } from "./timeline.ts";
+
+/** The point to restore. Without a revision, a time or an index it is the newest one. */
+export interface ArchiveTarget {
+  readonly timeline?: string | undefined;
+  /** The last state that had this revision. Changes to users, leases and v2 keys do not increase the revision. */
+  readonly toRevision?: number | undefined;
+  readonly toTimeMs?: number | undefined;
+  /** The index of the last entry to apply. Unlike a revision or a time, it means the same state while the archive grows. */
+  readonly toIndex?: number | undefined;
+  /** If set, `toRevision` must be part of this cluster's history. */
+  readonly cluster?: ClusterIdentity | undefined;
+}
+
+/** The timeline that holds a target, and the checkpoints from which it can be reached. */
+export interface RestorePlan {
+  readonly timeline: Timeline;
+  /** Newest first, and never empty. */
+  readonly checkpoints: readonly CheckpointInfo[];
+  readonly end: ArchivePoint;
+  /** The time up to which the timeline is known to be complete. */
+  readonly completeAtMs: number;
+  /** With a time: the entries up to this index precede it, whatever their timestamps say. */
+  readonly throughIndex: number | undefined;
+  /** Say why the point may differ from the target. */
+  readonly warnings: readonly string[];
+  /** The highest revision in this timeline and those that descend from it, except side branches. Clients may have seen it. */
+  readonly highestRevision: number;
+}
+
+/**
+ * Finds a target. One that precedes the default timeline is looked for in its ancestors. Throws an `ArchiveError` that names the
+ * oldest restorable point if the target is earlier.
+ */
+export async function locateTarget(store: ObjectStore, target: ArchiveTarget): Promise<RestorePlan> {
+  const { cluster, toTimeMs, toRevision = Number.POSITIVE_INFINITY, toIndex = Number.POSITIVE_INFINITY } = target;
+  const all = await listTimelines(store);
+  const wanted =
+    cluster === undefined
+      ? target.timeline
+      : timelineOfCluster(all, { cluster, revision: toRevision, timeline: target.timeline });
+  let overview = chooseTimeline(all, wanted);
+  const doubts = doubtsAbout(overview, { all, isDefault: wanted === undefined });
+  for (let depth = 0; ; depth++) {
+    const { timeline, parent, end } = overview;
+    const byTime = toTimeMs === undefined ? undefined : await locateTime(overview, toTimeMs);
+    const checkpoints = (byTime ?? overview).checkpoints.filter(
+      ({ revision, index }) => revision <= toRevision && index <= toIndex,
+    );
+    if (checkpoints.length > 0) {
+      return {
+        timeline,
+        checkpoints: checkpoints.reverse(),
+        end,
+        completeAtMs: overview.completeAtMs,
+        throughIndex: byTime?.throughIndex,
+        warnings: [...doubts, ...(byTime?.warning === undefined ? [] : [byTime.warning])],
+        highestRevision: highestRevisionOf(overview, all),
+      };
+    }
+    const ancestor = all.find((other) => other.timeline.path === parent?.timeline);
+    const isInherited =
+      toRevision <= (parent?.revision ?? 0) || (toTimeMs !== undefined && toTimeMs < startOf(timeline));
+    if (ancestor === undefined || !isInherited || wanted !== undefined || depth === all.length) {
+      throw tooEarly(overview, ancestor);
+    }
+    overview = ancestor;
+  }
+}
+
+/** Returns whether retention has deleted a checkpoint since it was listed. It deletes manifests first, and the oldest first. */
+export async function isPruned(timeline: Timeline, checkpoint: CheckpointInfo): Promise<boolean> {
+  const [oldest] = await timeline.checkpoints();
+  return oldest !== undefined && oldest.name > checkpoint.name;
+}
+
+function highestRevisionOf(root: TimelineOverview, all: readonly TimelineOverview[]): number {
+  const family = new Set([root]);
+  for (const { timeline } of family)
+    for (const other of all)
+      if (other.parent?.timeline === timeline.path && standingOf(other, all) !== "side branch") family.add(other);
+  return Math.max(...Array.from(family, ({ end }) => end.revision));
+}
+
+function tooEarly(
+  { timeline, checkpoints: [oldest] }: TimelineOverview,
+  ancestor: TimelineOverview | undefined,
+): ArchiveError {
+  const problem =
+    oldest === undefined
+      ? `nothing in timeline ${timeline.path} can be restored: no snapshot is in ${timeline.path}/checkpoints/`
+      : `the target is before the oldest restorable point of timeline ${timeline.path}, which is ${describePoint(oldest)}`;
+  const advice =
+    ancestor === undefined ? "" : `. For the history that it branched from, pass --timeline ${ancestor.timeline.path}`;
+  return new ArchiveError(problem + advice);
+}

@@ -1,0 +1,130 @@
+/**
+ * Retention. A timeline keeps the newest complete checkpoint from before the retention window and everything after it, so every point
+ * in the window stays restorable, and at least one chain always remains. Manifests are deleted before their parts.
+ */
+import type { ObjectStore } from "../../../ports/index.ts";
+import { isArchiveDamage } from "./archive-error.ts";
+import { checkParts } from "./checkpoint.ts";
+import { currentTimelines, type TimelineOverview } from "./lineage.ts";
+import { listObjects } from "./list-objects.ts";
+import { type CheckpointInfo, parseCheckpointName, partsFolder } from "./object-names.ts";
+import type { Timeline } from "./timeline.ts";
+
+/** An upload without a manifest that began this long ago has failed. */
+const uploadMsMax = 24 * 3_600_000;
+
+/** The retention window, and the uploads that are known to have failed. */
+export interface Pruning {
+  /** The wall clock, which may be wrong. */
+  readonly nowMs: number;
+  readonly retentionMs: number;
+  readonly snapshotIntervalMs: number;
+  /** Returns for how long the caller has known of a checkpoint, by a monotonic clock. */
+  knownForMs(checkpoint: CheckpointInfo): number;
+  readonly failedCheckpoints: readonly string[];
+}
+
+/** Deletes what the retention window does not need, and the parts of failed uploads. Returns the number of deleted objects. */
+export async function pruneTimeline(timeline: Timeline, pruning: Pruning): Promise<number> {
+  const { nowMs, failedCheckpoints } = pruning;
+  const { store, path } = timeline;
+  // Listed first: an upload that completes between the two listings must not look abandoned.
+  const uploads = await store.folders(`${path}/parts/`);
+  const checkpoints = await timeline.checkpoints();
+  const base = await newestComplete(timeline, beforeWindow(checkpoints, pruning));
+  const expired = base === undefined ? [] : checkpoints.slice(0, checkpoints.indexOf(base));
+  const kept = checkpoints.slice(expired.length);
+  let count = expired.length;
+  for (const { name } of expired) await store.delete(name);
+  for (const upload of uploads.map((folder) => parseCheckpointName(`${path}/checkpoints/${folder}.checkpoint`))) {
+    if (upload === undefined || kept.some(({ name }) => name === upload.name)) continue;
+    // Any other upload may be in progress on another member, which would then write a manifest for deleted parts.
+    const isExpired = expired.some(({ name }) => name === upload.name);
+    if (isExpired || upload.timeMs < nowMs - uploadMsMax || failedCheckpoints.includes(upload.name)) {
+      count += await deleteFolder(store, partsFolder(upload.name));
+    }
+  }
+  if (base === undefined) return count;
+  for await (const { name, index } of timeline.segments()) {
+    if (index >= base.index) break;
+    await store.delete(name);
+    count++;
+  }
+  return count;
+}
+
+/**
+ * Returns the checkpoints that are proven to be older than the retention window. A wall clock may have been wrong when it stamped
+ * one, or be wrong now. So the time between two checkpoints counts for at most the snapshot interval, and one interval is held back.
+ */
+function beforeWindow(checkpoints: readonly CheckpointInfo[], pruning: Pruning): CheckpointInfo[] {
+  const { nowMs, retentionMs, snapshotIntervalMs, knownForMs } = pruning;
+  let ageMs = -snapshotIntervalMs;
+  let keptFrom = checkpoints.length;
+  for (const [at, checkpoint] of [...checkpoints.entries()].reverse()) {
+    const next = checkpoints[at + 1];
+    ageMs +=
+      next === undefined
+        ? knownForMs(checkpoint)
+        : Math.min(Math.max(0, next.timeMs - checkpoint.timeMs), snapshotIntervalMs);
+    if (Math.max(knownForMs(checkpoint), Math.min(ageMs, nowMs - checkpoint.timeMs)) < retentionMs) keptFrom = at;
+  }
+  return checkpoints.slice(0, keptFrom);
+}
+
+/**
+ * Returns the timelines that may be deleted, in a safe order: superseded ones and side branches that ended at least `ageMs` before
+ * both `nowMs` and the newest current timeline. One stays if a timeline that stays would become current without it.
+ */
+export function obsoleteTimelines(
+  all: readonly TimelineOverview[],
+  { nowMs, ageMs }: { readonly nowMs: number; readonly ageMs: number },
+): TimelineOverview[] {
+  const current = currentTimelines(all);
+  const limitMs = Math.min(nowMs, Math.max(...current.map(({ completeAtMs }) => completeAtMs))) - ageMs;
+  const obsolete: TimelineOverview[] = [];
+  for (let kept = all; ; ) {
+    const without = (one: TimelineOverview) => kept.filter((other) => other !== one);
+    const next = kept.find(
+      (one) =>
+        !current.includes(one) &&
+        one.completeAtMs <= limitMs &&
+        currentTimelines(without(one)).length === current.length,
+    );
+    if (next === undefined) return obsolete;
+    obsolete.push(next);
+    kept = without(next);
+  }
+}
+
+/** Deletes a whole timeline, and returns the number of objects. The heartbeats go last, so an interruption leaves it related. */
+export async function deleteTimeline({ store, path }: Timeline): Promise<number> {
+  let count = 0;
+  for (const kind of ["checkpoints", "parts", "segments", "heartbeats"])
+    count += await deleteFolder(store, `${path}/${kind}/`);
+  return count;
+}
+
+async function newestComplete(
+  timeline: Timeline,
+  checkpoints: readonly CheckpointInfo[],
+): Promise<CheckpointInfo | undefined> {
+  for (const checkpoint of checkpoints.toReversed()) {
+    try {
+      await checkParts(timeline.store, { ...checkpoint, ...(await timeline.manifest(checkpoint)) });
+      return checkpoint;
+    } catch (error) {
+      if (!isArchiveDamage(error)) throw error;
+    }
+  }
+  return undefined;
+}
+
+async function deleteFolder(store: ObjectStore, folder: string): Promise<number> {
+  let count = 0;
+  for await (const { name } of listObjects(store, { folder })) {
+    await store.delete(name);
+    count++;
+  }
+  return count;
+}

@@ -1,0 +1,150 @@
+/**
+ * A timeline: the checkpoints and segments of one uninterrupted history, in the folder `<cluster ID>/<timeline ID>`. Segments may
+ * overlap, because two members can upload at the same time during a leader change. Their common entries are equal.
+ */
+import type { Entry } from "@etcd-ts/raft";
+import type { ObjectStore } from "../../../ports/index.ts";
+import { ArchiveError, ArchiveGapError, isArchiveDamage } from "./archive-error.ts";
+import { type CheckpointManifest, readContent, readManifest } from "./checkpoint.ts";
+import { listObjects } from "./list-objects.ts";
+import {
+  type ArchivePoint,
+  type CheckpointInfo,
+  parseCheckpointName,
+  parseSegmentName,
+  type SegmentInfo,
+  segmentName,
+  segmentsFrom,
+} from "./object-names.ts";
+import { readAhead } from "./read-ahead.ts";
+import { decodeSegment, encodeSegment, fingerprintOf, type Segment, type Stamp } from "./segment.ts";
+
+/** The entries of one segment that follow those already read, and their stamps. */
+export interface EntryRun {
+  readonly segment: SegmentInfo;
+  readonly entries: readonly Entry[];
+  readonly stamps: readonly Stamp[];
+}
+
+/** The last entry that a reader has. With its `fingerprintOf`, the reader also detects segments of a diverged history. */
+export interface ReadPosition {
+  readonly index: number;
+  readonly fingerprint?: string | undefined;
+}
+
+const segmentsAhead = 6;
+/** How many further segments are tried as a substitute for one that is missing or damaged. */
+const substitutesMax = 16;
+
+/** Reads and appends to one timeline. It caches nothing, so every call sees what has been uploaded since. */
+export class Timeline {
+  readonly store: ObjectStore;
+  /** The folder of the timeline: `<cluster ID>/<timeline ID>`. */
+  readonly path: string;
+
+  constructor(store: ObjectStore, path: string) {
+    this.store = store;
+    this.path = path;
+  }
+
+  /** Lists the complete checkpoints, oldest first. */
+  async checkpoints(): Promise<CheckpointInfo[]> {
+    const found: CheckpointInfo[] = [];
+    for await (const { name } of listObjects(this.store, { folder: `${this.path}/checkpoints/` })) {
+      const checkpoint = parseCheckpointName(name);
+      if (checkpoint !== undefined) found.push(checkpoint);
+    }
+    return found;
+  }
+
+  /** Downloads the manifest of a checkpoint. */
+  manifest(checkpoint: CheckpointInfo): Promise<CheckpointManifest> {
+    return readManifest(this.store, checkpoint);
+  }
+
+  /** Streams the store content of a checkpoint, in the format of `member/snapshot/store-content.ts`. */
+  content(checkpoint: CheckpointInfo): AsyncGenerator<Uint8Array> {
+    return readContent(this.store, checkpoint);
+  }
+
+  /** Lists the segments that end at `index` or later, ordered by their last index. */
+  async *segments(index = 0): AsyncGenerator<SegmentInfo> {
+    const listing = { folder: `${this.path}/segments/`, startAfter: segmentsFrom(this.path, index) };
+    for await (const { name } of listObjects(this.store, listing)) {
+      const segment = parseSegmentName(name);
+      if (segment !== undefined) yield segment;
+    }
+  }
+
+  /** Returns the last of the segments that end at `index` or later, if there is any. */
+  async lastSegment(index: number): Promise<SegmentInfo | undefined> {
+    let last: SegmentInfo | undefined;
+    for await (const segment of this.segments(index)) last = segment;
+    return last;
+  }
+
+  /** Returns the newest archived point, without checking that it can be restored; undefined if the timeline is empty. */
+  async end(): Promise<ArchivePoint | undefined> {
+    const checkpoint = (await this.checkpoints()).at(-1);
+    return (await this.lastSegment((checkpoint?.index ?? 0) + 1)) ?? checkpoint;
+  }
+
+  /** Downloads and decodes a segment. */
+  async read(segment: SegmentInfo): Promise<Segment> {
+    return decodeSegment(segment, await this.store.get(segment.name));
+  }
+
+  /** Uploads a segment. `revision` is the newest revision that its entries are known to reach. */
+  async append(segment: Segment, revision: number): Promise<SegmentInfo> {
+    const { index, timeMs } = segment.stamps.at(-1)!;
+    const covered = { index, firstIndex: segment.entries[0]!.index, revision, timeMs };
+    const name = segmentName(this.path, covered);
+    await this.store.put(name, encodeSegment(segment));
+    return { name, ...covered };
+  }
+
+  /**
+   * Yields every entry after `position` exactly once, in order, up to the present end of the timeline. To follow a growing timeline,
+   * call it again. At a gap, or at an object that is missing or damaged, it throws an error for which `isArchiveDamage` holds.
+   */
+  async *entriesAfter(position: ReadPosition): AsyncGenerator<EntryRun> {
+    let at = position;
+    let obstacle: Error | undefined;
+    let tried = 0;
+    const reading = { read: (segment: SegmentInfo) => this.read(segment), count: segmentsAhead };
+    for await (const { item: segment, result } of readAhead(this.segments(at.index + 1), reading)) {
+      if (segment.index <= at.index) continue;
+      let run: EntryRun;
+      try {
+        run = runAfter(at, { segment, content: await result });
+      } catch (error) {
+        if (!isArchiveDamage(error)) throw error;
+        obstacle ??= error;
+        if (++tried > substitutesMax) break;
+        continue;
+      }
+      [obstacle, tried] = [undefined, 0];
+      at = { index: segment.index, fingerprint: fingerprintOf(run.entries.at(-1)!) };
+      yield run;
+    }
+    if (obstacle !== undefined) throw obstacle;
+  }
+}
+
+/** Returns the part of a segment after `at`. Throws `ArchiveError` if the segment does not continue from there. */
+function runAfter(at: ReadPosition, { segment, content }: { segment: SegmentInfo; content: Segment }): EntryRun {
+  const { previous, entries, stamps } = content;
+  const known = at.index + 1 - segment.firstIndex;
+  if (known < 0) {
+    const absent = `entries ${at.index + 1} to ${segment.firstIndex - 1}`;
+    if (previous !== undefined) throw new ArchiveError(`object ${previous.name} is missing: no object holds ${absent}`);
+    throw new ArchiveGapError(`the archive has a gap before object ${segment.name}: ${absent} were not uploaded`);
+  }
+  const fingerprint = known > 0 ? fingerprintOf(entries[known - 1]!) : previous?.fingerprint;
+  if (fingerprint !== undefined && at.fingerprint !== undefined && fingerprint !== at.fingerprint) {
+    throw new ArchiveError(
+      `object ${segment.name} belongs to a history that has diverged at or before entry ${at.index}`,
+    );
+  }
+  return { segment, entries: entries.slice(known), stamps: stamps.filter(({ index }) => index > at.index) };
+}

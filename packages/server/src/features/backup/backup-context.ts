@@ -1,0 +1,41 @@
+/** The settings of a member's continuous backup, and what its components share. */
+
+import type { Request } from "@etcd-ts/proto";
+import { ended } from "../../lib/ended.ts";
+import type { Member } from "../../member/index.ts";
+import type { ObjectStore } from "../../ports/index.ts";
+import type { TimelineParent } from "./archive/checkpoint.ts";
+import type { BackupCounters } from "./backup-status.ts";
+import type { RecentEntries, RecentLimits } from "./recent-entries.ts";
+
+/** The destination and the schedule of continuous backup. The member closes `store` when it stops. */
+export interface BackupOptions {
+  readonly store: ObjectStore;
+  readonly intervalMs: number;
+  readonly snapshotIntervalMs: number;
+  /** Infinity if nothing is ever deleted. */
+  readonly retentionMs: number;
+  /** Lets a member without a key turn encryption off. */
+  readonly allowsPlaintext?: boolean | undefined;
+  readonly recentLimits?: RecentLimits | undefined;
+}
+
+/** The member, the settings and the state that the components of its backup share. */
+export interface BackupContext {
+  readonly member: Member;
+  readonly options: BackupOptions;
+  readonly recent: RecentEntries;
+  readonly counters: BackupCounters;
+  /** Returns whether the cluster is a replica that was promoted at this point. */
+  isPromotedFrom(parent: TimelineParent): boolean;
+}
+
+/** Resolves once every entry that was committed before the call is applied. */
+export function caughtUp(member: Member): Promise<void> {
+  return ended((done) => member.linearizableRead(done));
+}
+
+/** Proposes a change of the timeline record, and resolves once it is applied. */
+export function proposeRecord(member: Member, request: Request): Promise<void> {
+  return ended((done) => member.proposeV2(request, (error) => done(error)));
+}

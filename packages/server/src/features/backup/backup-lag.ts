@@ -1,0 +1,48 @@
+/** Measures how long changes have waited to become restorable, by the monotonic clock, which no clock step changes. */
+import type { Clock } from "../../ports/index.ts";
+
+const resolutionMs = 50;
+/** During a long outage, later changes count as old as the last mark, which overstates the lag. */
+const marksMax = 4_096;
+
+/** The times at which the entries that are not yet restorable were applied. */
+export class BackupLag {
+  readonly #clock: Clock;
+  /** Each mark covers the entries from its index up to the next mark. */
+  readonly #marks: { readonly index: number; readonly atMs: number }[] = [];
+  #lastIndex = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** The age of the oldest change that is not restorable; 0 if there is none. */
+  get ms(): number {
+    const oldest = this.#marks[0];
+    return oldest === undefined ? 0 : Math.max(1, this.#clock.nowMs() - oldest.atMs);
+  }
+
+  /** Records a range of entries as applied now. */
+  applied(firstIndex: number, lastIndex: number): void {
+    const atMs = this.#clock.nowMs();
+    const newest = this.#marks.at(-1);
+    this.#lastIndex = lastIndex;
+    if (newest === undefined || (atMs - newest.atMs >= resolutionMs && this.#marks.length < marksMax))
+      this.#marks.push({ index: firstIndex, atMs });
+  }
+
+  /** Records the newest restorable entry. If that has moved back, the lost entries count from now on. */
+  restorable(index: number): void {
+    const marks = this.#marks;
+    if (index >= this.#lastIndex) marks.length = 0;
+    else if (marks.length === 0) marks.push({ index: index + 1, atMs: this.#clock.nowMs() });
+    else
+      marks.splice(
+        0,
+        Math.max(
+          0,
+          marks.findLastIndex((mark) => mark.index <= index + 1),
+        ),
+      );
+  }
+}

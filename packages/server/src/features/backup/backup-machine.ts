@@ -1,0 +1,431 @@
+/**
+ * The role of one member in continuous backup:
+ *
+ *   choosing ── the timeline record is usable ──▶ standby ◀──▶ uploading
+ *      ▲                                             │
+ *      └──── another history, or another key ────────┘
+ *
+ * The leader uploads. Any other member takes over when the archive does not advance, as under a leader that runs without backup,
+ * lacks the key or cannot reach the destination. The uploader goes on standby when it sees another member's heartbeat. No lock is
+ * needed, because two members of a cluster can only upload the same entries.
+ */
+
+import { assert } from "../../lib/assert.ts";
+import { formatId } from "../../state/membership/index.ts";
+import {
+  type Heartbeat,
+  HeartbeatWatcher,
+  newTimelineId,
+  Timeline,
+  type TimelineParent,
+  type TimelineReason,
+} from "./archive/index.ts";
+import { ArchiveProgress } from "./archive-progress.ts";
+import { type BackupContext, caughtUp, proposeRecord } from "./backup-context.ts";
+import { BackupLag } from "./backup-lag.ts";
+import { MountGuard } from "./mount-guard.ts";
+import { SegmentWriter } from "./segment-writer.ts";
+import { readTimelineRecord, recordTimeline, type TimelineRecord } from "./timeline-record.ts";
+import { DisplacedError, missingKeyProblem, type Target, Uploader } from "./uploader.ts";
+
+/** Looks for a timeline. `branch` replaces the one that this member must leave; it is kept, so a retried proposal has the same ID. */
+interface Choosing {
+  readonly name: "choosing";
+  readonly branch: { readonly from: string | undefined; readonly to: TimelineRecord } | undefined;
+  readonly sinceMs: number;
+}
+
+/** Watches the archive while another member uploads. */
+interface Standby {
+  readonly name: "standby";
+  readonly target: Target;
+  /** Since when the archive has needed an uploader and has not advanced. */
+  stalledSinceMs: number | undefined;
+  /** The earliest time of the next listing of segments. */
+  listAtMs: number;
+  /** Why this member cannot upload to the timeline with its keys. */
+  keyProblem: string | undefined;
+}
+
+interface Uploading {
+  readonly name: "uploading";
+  readonly target: Target;
+  readonly uploader: Uploader;
+  /** The leader under which this member took over. */
+  readonly leaderId: bigint;
+}
+
+type State = Choosing | Standby | Uploading;
+
+const transitions: Record<State["name"], readonly State["name"][]> = {
+  choosing: ["choosing", "standby"],
+  standby: ["choosing", "uploading"],
+  uploading: ["choosing", "standby"],
+};
+
+/** In intervals: how often a member on standby lists the segments of a busy cluster. */
+const standbyListIntervals = 15;
+/** In intervals: how long a member without the timeline's key leaves it to the others, before it starts a timeline with its own key. */
+const keyChangeIntervals = 45;
+
+/** The status before the first round, which reads the keys. */
+const notStartedProblem = "the backup has not started, because this member has not caught up with a leader";
+
+/** Decides in each round what this member does for the backup, and does it. Rounds must not overlap. */
+export class BackupMachine {
+  readonly lag: BackupLag;
+  readonly #context: BackupContext;
+  readonly #mount: MountGuard;
+  readonly #takeOverMs: number;
+  /** When the store was seen empty, if this member has applied the whole log since. */
+  readonly #emptyAtMs: number | undefined;
+  #state: State;
+  /** The IDs of this member's keys, and the error if the key files have become unreadable since, or were not read yet. */
+  #keys: { readonly ids: readonly string[]; readonly error?: string } = { ids: [], error: notStartedProblem };
+  /** Whether a round has failed since the archive was last complete. */
+  #hadOutage = false;
+
+  constructor(context: BackupContext) {
+    const { member, options } = context;
+    const { ports, state } = member;
+    const { store, v2 } = state;
+    this.#context = context;
+    this.#mount = new MountGuard(context);
+    this.lag = new BackupLag(ports.clock);
+    this.#takeOverMs = 3 * options.intervalMs + ports.random.below(Math.ceil(2 * options.intervalMs));
+    const isEmpty = store.appliedIndex === 0 && store.currentRevision === 1 && v2.index === 0;
+    this.#emptyAtMs = isEmpty ? Math.floor(ports.clock.wallMs()) : undefined;
+    this.#state = { name: "choosing", branch: undefined, sinceMs: ports.clock.nowMs() };
+    if (context.member.options.forceNewCluster === true) this.#leave("forced");
+  }
+
+  get isUploading(): boolean {
+    return this.#state.name === "uploading";
+  }
+
+  /** The listed state of the current timeline; undefined while it has none. */
+  get progress(): ArchiveProgress | undefined {
+    return this.#state.name === "choosing" ? undefined : this.#state.target.progress;
+  }
+
+  /** The ID of the key that encrypts new objects, if there is one. */
+  get keyId(): string | undefined {
+    return this.#keys.ids[0];
+  }
+
+  /** Why this member cannot vouch that a default restore gives the cluster's state as of the lag; undefined if it can. */
+  get problem(): string | undefined {
+    const state = this.#state;
+    if (this.#keys.error !== undefined) return this.#keys.error;
+    if (state.name === "choosing")
+      return this.#lacksRequiredKey() ? missingKeyProblem : "the cluster has no backup timeline yet";
+    const problem = state.name === "uploading" ? state.uploader.problem : standbyProblem(state);
+    if (problem !== undefined || this.#context.member.leader.id !== 0n) return problem;
+    return "this member has no leader, so it cannot tell whether the archive is complete";
+  }
+
+  /** Runs one round. Rejects if the destination or the cluster is unavailable. */
+  async step(): Promise<void> {
+    await this.#round({ isLast: false });
+  }
+
+  /** Runs the last round of a member that stops, and waits for a snapshot upload in progress. */
+  async finish(): Promise<void> {
+    const snapshot = this.#state.name === "uploading" ? this.#state.uploader.finish() : undefined;
+    await this.#round({ isLast: true });
+    await snapshot;
+  }
+
+  /** Retries failed background work at once. Call it when a round succeeds after a failure. */
+  resumed(): void {
+    if (this.#state.name === "uploading") this.#state.uploader.resumed();
+  }
+
+  /** Aborts the background work of the uploader. */
+  abort(): void {
+    if (this.#state.name === "uploading") this.#state.uploader.abort();
+  }
+
+  async #round({ isLast }: { isLast: boolean }): Promise<void> {
+    if (this.#context.member.isReadOnly) return;
+    try {
+      await this.#reloadKeys();
+      await this.#checkMount();
+      if (this.#state.name !== "choosing" && !this.#state.target.isCurrent()) this.#choose(undefined);
+      if (this.#state.name === "choosing" && this.#state.branch === undefined) this.#leaveEarlierGeneration();
+      if (this.#state.name === "choosing") await this.#findTimeline(this.#state, isLast);
+      if (this.#state.name !== "choosing") await this.#watch(this.#state, isLast);
+      if (this.#state.name === "standby") await this.#standBy(this.#state, isLast);
+      // Taking over may have created the folder, which is protected before the backup reports success.
+      if (this.#mount.isNew) await this.#checkMount();
+      if (this.#state.name === "uploading") await this.#upload(this.#state, isLast);
+    } catch (error) {
+      if (error instanceof DisplacedError) return;
+      this.#hadOutage = true;
+      if (this.#state.name === "standby") this.#state.stalledSinceMs = undefined;
+      throw error;
+    } finally {
+      this.#noteProgress();
+    }
+  }
+
+  #enter(next: State): void {
+    const { name } = this.#state;
+    assert(transitions[name].includes(next.name), `the backup cannot go from ${name} to ${next.name}`);
+    this.abort();
+    this.#state = next;
+  }
+
+  #choose(branch: Choosing["branch"]): void {
+    this.#enter({ name: "choosing", branch, sinceMs: this.#context.member.ports.clock.nowMs() });
+  }
+
+  #enterStandby(target: Target): void {
+    this.#enter({ name: "standby", target, stalledSinceMs: undefined, listAtMs: 0, keyProblem: undefined });
+  }
+
+  async #checkMount(): Promise<void> {
+    // The folder that comes back may be empty or older, so nothing that was listed before still counts.
+    const hasReturned = (await this.#mount.check()) === "returned";
+    if (hasReturned && this.#state.name !== "choosing") this.#choose(undefined);
+  }
+
+  async #reloadKeys(): Promise<void> {
+    const { store } = this.#context.options;
+    try {
+      this.#keys = { ids: (await store.reloadKeys?.()) ?? [] };
+    } catch (error) {
+      // The store goes on with its previous keys, which the first round has not learned yet.
+      if (this.#keys.ids.length === 0) throw error;
+      this.#keys = { ids: this.#keys.ids, error: (error as Error).message };
+    }
+  }
+
+  #lacksRequiredKey(): boolean {
+    const { member, options } = this.#context;
+    const { state } = member;
+    return (
+      this.#keys.ids.length === 0 &&
+      options.allowsPlaintext !== true &&
+      readTimelineRecord(state.v2).isEncrypted === true
+    );
+  }
+
+  /** Follows the timeline record, and proposes one if there is none that this cluster may use. */
+  async #findTimeline({ branch, sinceMs }: Choosing, isLast: boolean): Promise<void> {
+    const { member } = this.#context;
+    const { state, clusterId, ports } = member;
+    const isUsable = ({ timeline }: TimelineRecord) =>
+      timeline?.startsWith(`${formatId(clusterId)}/`) === true && timeline !== branch?.from;
+    if (!isUsable(readTimelineRecord(state.v2))) {
+      const isDue = member.leader.isSelf || branch !== undefined || ports.clock.nowMs() - sinceMs >= this.#takeOverMs;
+      if (isLast || !isDue || this.#lacksRequiredKey()) return;
+      await caughtUp(member);
+      const found = readTimelineRecord(state.v2);
+      if (!isUsable(found)) {
+        const record = branch !== undefined && branch.from === found.timeline ? branch.to : this.#leave(undefined);
+        const generationIndex = state.membership.generations.at(-1)?.index;
+        await proposeRecord(
+          member,
+          recordTimeline({ ...record, generationIndex, isEncrypted: this.#keys.ids.length > 0 }),
+        );
+        ports.log.info("started a new backup timeline", {
+          timeline: record.timeline,
+          parent: record.parent?.timeline,
+          reason: record.reason,
+        });
+      }
+    }
+    const record = readTimelineRecord(state.v2);
+    if (isUsable(record)) this.#enterStandby(this.#targetOf(record));
+  }
+
+  /** Decides on a new timeline in place of the recorded one. `shared` is the last point that the two have in common. */
+  #leave(why: TimelineReason | undefined, shared?: Omit<TimelineParent, "timeline">): TimelineRecord {
+    const { member, isPromotedFrom } = this.#context;
+    const { state, clusterId, ports } = member;
+    const { index, revision } = shared ?? { index: state.store.appliedIndex, revision: state.store.currentRevision };
+    const recorded = readTimelineRecord(state.v2);
+    const from = recorded.timeline;
+    const parent = from === undefined ? recorded.parent : { timeline: from, index, revision };
+    const origin = parent === undefined ? "bootstrap" : isPromotedFrom(parent) ? "promotion" : "restore";
+    const timeline = `${formatId(clusterId)}/${newTimelineId(ports.clock.wallMs(), ports.random.below(2 ** 32))}`;
+    const to = { timeline, parent, reason: from === undefined ? origin : (why ?? origin) };
+    this.#choose({ from, to });
+    return to;
+  }
+
+  /** A forced start may have ended before it recorded its new timeline. The members that it removed may still write to the old one. */
+  #leaveEarlierGeneration(): void {
+    const { membership, store, v2 } = this.#context.member.state;
+    const generation = membership.generations.at(-1);
+    const { timeline, generationIndex = 0 } = readTimelineRecord(v2);
+    if (timeline === undefined || generation === undefined || generationIndex >= generation.index) return;
+
+    // The revision at the branch point is not stored. An entry adds at most one, so this one is certainly shared.
+    const revision = Math.max(1, store.currentRevision - (store.appliedIndex - generation.commit));
+    this.#leave("forced", { index: generation.commit, revision });
+  }
+
+  #leaveBecause(
+    { progress, isCurrent, ownPoint }: Target,
+    { reason, detail }: { reason: TimelineReason; detail: string },
+  ): void {
+    if (!isCurrent()) return this.#choose(undefined);
+    this.#context.member.ports.log.warn("leaving the backup timeline", {
+      timeline: progress.timeline.path,
+      reason: detail,
+    });
+    this.#leave(reason, reason === "fork" ? ownPoint : undefined);
+  }
+
+  #targetOf(record: TimelineRecord): Target {
+    const { member, options } = this.#context;
+    const { ports, state } = member;
+    assert(record.timeline !== undefined, "a usable record names a timeline");
+    const timeline = new Timeline(options.store, record.timeline);
+    const progress = new ArchiveProgress(timeline);
+    return {
+      record,
+      progress,
+      writer: new SegmentWriter(this.#context, progress),
+      heartbeats: new HeartbeatWatcher(timeline, ports.clock),
+      isCurrent: () => readTimelineRecord(state.v2).timeline === timeline.path,
+      ownIncarnation: undefined,
+      ownPoint: undefined,
+    };
+  }
+
+  /** Reads new heartbeats. When another incarnation has taken over, checks that it has this cluster's history. */
+  async #watch(state: Standby | Uploading, isLast: boolean): Promise<void> {
+    const { target } = state;
+    if (state.name === "standby") await target.heartbeats.poll();
+    else {
+      const { uploader, leaderId } = state;
+      const isSame =
+        (isLast || leaderId === this.#context.member.leader.id) && uploader.keyId === (this.#keys.ids[0] ?? "");
+      if (!(await uploader.keepsTimeline()) || !isSame) this.#enterStandby(target);
+    }
+    const { newest } = target.heartbeats;
+    if (newest === undefined || newest.incarnation === target.ownIncarnation) return;
+    if (await target.writer.contradicts(newest.applied))
+      return this.#leaveDiverged(target, "another copy of this cluster writes to it");
+    target.ownIncarnation = newest.incarnation;
+  }
+
+  #leaveDiverged(target: Target, detail: string): void {
+    this.#leaveBecause(target, { reason: target.ownIncarnation === undefined ? "divergence" : "fork", detail });
+  }
+
+  async #upload({ target, uploader }: Uploading, isLast: boolean): Promise<void> {
+    const obstacle = await uploader.step({ isLast });
+    if (obstacle?.reason === "divergence") this.#leaveDiverged(target, obstacle.detail);
+    else if (obstacle !== undefined && this.#keys.ids.length > 0) this.#leaveBecause(target, obstacle);
+    else if (obstacle !== undefined) this.#enterStandby(target);
+  }
+
+  /** Keeps track of the archive, and takes over if no other member uploads. */
+  async #standBy(state: Standby, isLast: boolean): Promise<void> {
+    const { member, options } = this.#context;
+    const { ports } = member;
+    const { target } = state;
+    const { ids } = this.#keys;
+    const timelineKey = target.heartbeats.newest?.keyId;
+    if (timelineKey === "" && ids.length > 0)
+      return this.#leaveBecause(target, { reason: "key change", detail: "it is not encrypted" });
+    if (timelineKey !== undefined) state.keyProblem = keyProblemOf(timelineKey, ids);
+    if (ids.length === 0 && readTimelineRecord(member.v2).isEncrypted === true) state.keyProblem = missingKeyProblem;
+    await this.#list(state, isLast || (member.leader.isSelf && state.keyProblem === undefined));
+    const stalledMs = state.stalledSinceMs === undefined ? -1 : ports.clock.nowMs() - state.stalledSinceMs;
+    if (state.keyProblem === undefined) {
+      if (this.#shouldUpload(target, { stalledMs, isLast })) await this.#takeOver(state);
+    } else if (!isLast && (ids.length > 0 || options.allowsPlaintext === true)) {
+      const isAlone = member.membership.voters.length === 1 && member.leader.isSelf;
+      if (isAlone || stalledMs >= keyChangeIntervals * options.intervalMs)
+        this.#leaveBecause(target, { reason: "key change", detail: state.keyProblem });
+    }
+  }
+
+  /** Lists what the uploader has added, as rarely as the status allows, and notes whether the archive is stalled. */
+  async #list(state: Standby, isUrgent: boolean): Promise<void> {
+    const { member, options } = this.#context;
+    const { ports } = member;
+    const { progress, heartbeats } = state.target;
+    const nowMs = ports.clock.nowMs();
+    const before = progress.archivedIndex;
+    const isWaiting = () => this.#context.recent.lastIndex > (progress.archivedIndex ?? 0);
+    const isLate = () => isWaiting() && this.lag.ms >= 1.5 * options.intervalMs;
+    const isDue = isUrgent || state.stalledSinceMs !== undefined || (isLate() && nowMs >= state.listAtMs);
+    if (!progress.isKnown || progress.isBehind(heartbeats.newest)) await progress.readAll(heartbeats.newest);
+    else if (isDue) {
+      await progress.readNewSegments();
+      if (isWaiting() || before !== progress.archivedIndex)
+        state.listAtMs = nowMs + standbyListIntervals * options.intervalMs;
+    }
+    const isUnattended =
+      heartbeats.newest === undefined ||
+      heartbeats.isOverdue ||
+      heartbeats.newest.notice !== undefined ||
+      heartbeats.newest.activity === "stopped";
+    if (isUnattended || (isDue && isWaiting() && progress.archivedIndex === before)) state.stalledSinceMs ??= nowMs;
+    else state.stalledSinceMs = undefined;
+  }
+
+  #shouldUpload({ progress }: Target, { stalledMs, isLast }: { stalledMs: number; isLast: boolean }): boolean {
+    const { member, recent } = this.#context;
+    const { state } = member;
+    const waiting = recent.stampOf((progress.archivedIndex ?? 0) + 1);
+    if (isLast) return waiting !== undefined && progress.archivedIndex !== undefined;
+    // After an outage, a member that has not restarted in the meantime knows the times of the waiting entries better.
+    const defers =
+      this.#hadOutage &&
+      waiting?.isLate === true &&
+      progress.tail !== undefined &&
+      state.membership.voters.length !== 1;
+    if (defers) return stalledMs >= 2 * this.#takeOverMs;
+    return member.leader.isSelf || stalledMs >= this.#takeOverMs;
+  }
+
+  async #takeOver(state: Standby): Promise<void> {
+    const { member, recent } = this.#context;
+    const { ports } = member;
+    const { target } = state;
+    const leaderId = member.leader.id;
+    const uploader = new Uploader(this.#context, { target, keyId: this.#keys.ids[0] ?? "" });
+    // If entry 1 was applied to an empty store here, later entries that memory has dropped are in the log.
+    const obstacle = await uploader.begin(recent.hasSeenAll ? this.#emptyAtMs : undefined);
+    if (!target.isCurrent()) this.#choose(undefined);
+    else if (obstacle?.reason === "divergence") this.#leaveDiverged(target, obstacle.detail);
+    else if (obstacle !== undefined) state.keyProblem = obstacle.detail;
+    else {
+      ports.log.info("this member uploads the backup", { timeline: target.record.timeline });
+      this.#enter({ name: "uploading", target, uploader, leaderId });
+    }
+  }
+
+  #noteProgress(): void {
+    if (this.#state.name === "choosing") return;
+    const { target } = this.#state;
+    const { tail, restorable, isKnown } = target.progress;
+    if (isKnown) this.lag.restorable(restorable?.index ?? 0);
+    if (this.lag.ms === 0) this.#hadOutage = false;
+    if (target.heartbeats.newest?.incarnation === target.ownIncarnation)
+      target.ownPoint = restorable ?? target.ownPoint;
+    if (tail !== undefined) this.#context.recent.dropBefore(tail.index);
+  }
+}
+
+function keyProblemOf(timelineKey: NonNullable<Heartbeat["keyId"]>, ids: readonly string[]): string | undefined {
+  if (timelineKey === "" || ids.includes(timelineKey)) return undefined;
+  if (ids.length === 0) return missingKeyProblem;
+  return `the archive is encrypted with key ${timelineKey}, which is not in this member's --backup-key-file (${ids.join(", ")})`;
+}
+
+function standbyProblem({ target: { heartbeats, progress }, keyProblem }: Standby): string | undefined {
+  const { newest, isOverdue } = heartbeats;
+  if (keyProblem !== undefined) return keyProblem;
+  if (newest === undefined || isOverdue) return "no member has written a heartbeat to the archive recently";
+  if (newest.notice !== undefined)
+    return "another cluster or an operator has changed the archive, and the uploader has not checked it yet";
+  return newest.problem || progress.problem;
+}

@@ -1,0 +1,79 @@
+/** The state of a member's continuous backup, for `etcdctl snapshot backup-status`, the dashboard and the metrics. */
+
+import { backuppb } from "@etcd-ts/proto";
+import type { Clock, Counter, Metrics } from "../../ports/index.ts";
+import type { ArchivePoint } from "./archive/index.ts";
+
+/** The state of the archive, as one member sees it. A member on standby learns it from listings, a few seconds late. */
+export interface BackupStatus {
+  /** The URL of the destination, without credentials. */
+  readonly url: string;
+  /** The current timeline; empty until the cluster has chosen one. */
+  readonly timeline: string;
+  readonly isUploading: boolean;
+  readonly newestRestorable: ArchivePoint | undefined;
+  readonly oldestRestorable: ArchivePoint | undefined;
+  readonly lastSnapshot: ArchivePoint | undefined;
+  /** The age of the oldest change that is not restorable yet; 0 if there is none. */
+  readonly lagMs: number;
+  /** Why a default restore may not give the cluster's state as of the lag; undefined if it would. */
+  readonly error: string | undefined;
+  /** The ID of the key that encrypts, which every object carries in clear; undefined without a key, or until it is read. */
+  readonly keyId: string | undefined;
+}
+
+/** Returns a status as the API reports it; undefined stands for a member without continuous backup. */
+export function backupStatusResponse(status: BackupStatus | undefined): backuppb.BackupStatusResponse {
+  if (status === undefined) return backuppb.BackupStatusResponse.create({});
+  return { ...status, uploading: status.isUploading, lagMs: Math.round(status.lagMs), error: status.error ?? "" };
+}
+
+/** The counters of continuous backup. */
+export interface BackupCounters {
+  readonly failures: Counter;
+  readonly gaps: Counter;
+  readonly snapshots: Counter;
+}
+
+/** Declares the `etcd_backup_…` metrics, and returns the counters among them. */
+export function declareBackupMetrics(
+  { metrics, clock }: { readonly metrics: Metrics; readonly clock: Clock },
+  status: () => BackupStatus,
+): BackupCounters {
+  const gauge = (name: string, help: string, read: (status: BackupStatus) => number) =>
+    metrics.gaugeOf({ name: `etcd_backup_${name}`, help }, () => read(status()));
+  const counter = (name: string, help: string) => metrics.counter({ name: `etcd_backup_${name}`, help });
+  gauge(
+    "lag_seconds",
+    "Age of the oldest change that cannot be restored yet; 0 if there is none.",
+    ({ lagMs }) => lagMs / 1000,
+  );
+  gauge(
+    "newest_restorable_age_seconds",
+    "Age of the newest restorable change. It also grows while the cluster is idle.",
+    (now) =>
+      Math.max(0, now.newestRestorable === undefined ? now.lagMs : clock.wallMs() - now.newestRestorable.timeMs) / 1000,
+  );
+  gauge(
+    "newest_restorable_revision",
+    "The newest restorable revision; 0 if there is none.",
+    (now) => now.newestRestorable?.revision ?? 0,
+  );
+  gauge(
+    "last_snapshot_timestamp_seconds",
+    "Unix time of the newest full snapshot; 0 if there is none.",
+    (now) => (now.lastSnapshot?.timeMs ?? 0) / 1000,
+  );
+  gauge("uploading", "1 if this member uploads, 0 if it is on standby.", ({ isUploading }) => Number(isUploading));
+  gauge("failing", "1 unless a default restore would give the cluster's state as of the lag.", ({ error }) =>
+    Number(error !== undefined),
+  );
+  return {
+    failures: counter("failures_total", "Failed attempts to list, upload to or prune the archive."),
+    gaps: counter(
+      "gaps_total",
+      "Gaps that this member left in the archive, because the log no longer had the entries.",
+    ),
+    snapshots: counter("snapshots_total", "Full snapshots that this member has uploaded."),
+  };
+}

@@ -1,0 +1,132 @@
+/** Continuous backup of one member: buffers applied entries, and runs one round of `BackupMachine` per interval, off the request path. */
+
+import type { Entry } from "@etcd-ts/raft";
+import { assert } from "../../lib/assert.ts";
+import type { Member, Service } from "../../member/index.ts";
+import type { Timer } from "../../ports/index.ts";
+import type { BackupContext, BackupOptions } from "./backup-context.ts";
+import { BackupMachine } from "./backup-machine.ts";
+import { type BackupStatus, declareBackupMetrics } from "./backup-status.ts";
+import { FailureLog } from "./failure-log.ts";
+import { RecentEntries } from "./recent-entries.ts";
+
+/** `waiting` and `inRound` alternate while the member runs. */
+type Phase =
+  | { readonly name: "catchingUp" }
+  | { readonly name: "waiting"; readonly timer: Timer }
+  | { readonly name: "inRound"; readonly round: Promise<void> }
+  | { readonly name: "stopping" };
+
+const recentLimits = { bytesMax: 16 * 1024 * 1024, stampsMax: 100_000 };
+/** How long the start and the shutdown of a member wait for the destination. */
+const [startMsMax, stopMsMax] = [1_000, 3_000];
+
+/** Runs a member's continuous backup, which keeps the archive up to date. */
+export class Backup implements Service {
+  readonly #member: Member;
+  readonly #options: BackupOptions;
+  readonly #recent: RecentEntries;
+  readonly #failures: FailureLog;
+  readonly #machine: BackupMachine;
+  #phase: Phase = { name: "catchingUp" };
+
+  constructor(member: Member, options: BackupOptions, isPromotedFrom: BackupContext["isPromotedFrom"]) {
+    const { ports, events } = member;
+    const counters = declareBackupMetrics(ports, () => this.status());
+    this.#member = member;
+    this.#options = options;
+    this.#recent = new RecentEntries(options.recentLimits ?? recentLimits);
+    this.#failures = new FailureLog({ ...ports, failures: counters.failures }, "backup");
+    this.#machine = new BackupMachine({ member, options, isPromotedFrom, recent: this.#recent, counters });
+    events.entriesApplied.subscribe((entries) => this.#applied(entries));
+  }
+
+  /** Buffers a batch of entries for upload, right after they are applied. */
+  #applied(entries: readonly Entry[]): void {
+    const { ports, state } = this.#member;
+    const index = entries.at(-1)?.index;
+    if (index === undefined || index > state.store.appliedIndex) return;
+    const phase = this.#phase;
+    const revision = index === state.store.appliedIndex ? state.store.currentRevision : 0;
+    const timeMs = Math.floor(ports.clock.wallMs());
+    this.#recent.add(entries, { index, timeMs, revision, isLate: phase.name === "catchingUp" });
+    if (!this.#member.isReadOnly) this.#machine.lag.applied(entries[0]!.index, index);
+    // Entries that the buffer drops have to be read from the log, which costs far more than an early upload.
+    const isUploading = this.#machine.isUploading && this.#failures.error === undefined;
+    if (!this.#recent.isHalfFull || !isUploading || phase.name !== "waiting") return;
+    phase.timer.cancel();
+    void this.#runRound(new Promise((resolve) => ports.clock.afterTurn(resolve)));
+  }
+
+  /** Starts the backup once the member has caught up. Waits briefly for the first round, so that the first snapshot precedes client writes. */
+  async ready(): Promise<void> {
+    if (this.#phase.name !== "catchingUp") return;
+    this.#member.ports.log.info("starting continuous backup", { url: this.#options.store.url });
+    await this.#within(startMsMax, this.#runRound(Promise.resolve()));
+  }
+
+  /** Uploads the remaining entries unless that takes too long, and closes the destination. Call it after the last entry. */
+  async close(): Promise<void> {
+    const phase = this.#phase;
+    this.#phase = { name: "stopping" };
+    if (phase.name === "waiting") phase.timer.cancel();
+    const lastRound = async () => {
+      if (phase.name === "inRound") await phase.round;
+      await this.#machine.finish().catch((error) => this.#failures.failed(error));
+    };
+    if (phase.name === "waiting" || phase.name === "inRound") await this.#within(stopMsMax, lastRound());
+    this.#machine.abort();
+    this.#options.store.close();
+  }
+
+  /** Returns what this member knows about the archive. */
+  status(): BackupStatus {
+    const { progress, isUploading, lag, problem, keyId } = this.#machine;
+    const isSuspended = this.#member.isReadOnly;
+    return {
+      url: this.#options.store.url,
+      timeline: progress?.timeline.path ?? "",
+      isUploading,
+      newestRestorable: progress?.restorable,
+      oldestRestorable: progress?.checkpoints[0],
+      lastSnapshot: progress?.checkpoints.at(-1),
+      lagMs: isSuspended ? 0 : lag.ms,
+      error: isSuspended ? undefined : (this.#failures.error ?? problem),
+      keyId,
+    };
+  }
+
+  /** Runs a round once `ready` resolves, and schedules the next. The result never rejects. */
+  #runRound(ready: Promise<void>): Promise<void> {
+    assert(this.#phase.name === "catchingUp" || this.#phase.name === "waiting", "backup rounds never overlap");
+    const { clock } = this.#member.ports;
+    const dueMs = clock.nowMs() + this.#options.intervalMs;
+    const succeeded = () => {
+      if (this.#failures.error !== undefined) this.#machine.resumed();
+      this.#failures.succeeded();
+    };
+    const failed = (error: unknown) => {
+      if (this.#phase.name === "inRound") this.#failures.failed(error);
+    };
+    const round = ready
+      .then(() => this.#machine.step())
+      .then(succeeded, failed)
+      .then(() => {
+        if (this.#phase.name !== "inRound") return;
+        const timer = clock.setTimer(Math.max(0, dueMs - clock.nowMs()), () => void this.#runRound(Promise.resolve()));
+        this.#phase = { name: "waiting", timer };
+      });
+    this.#phase = { name: "inRound", round };
+    return round;
+  }
+
+  #within(timeoutMs: number, work: Promise<void>): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#member.ports.clock.setTimer(timeoutMs, resolve);
+      void work.then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+}

@@ -1,0 +1,89 @@
+/**
+ * Checks in the background that the newest checkpoint and the segments after it can be read. Listings find deleted objects, and
+ * downloads, one object after the other, find altered ones. Both are throttled, so their cost does not grow with the archive.
+ */
+
+import { ObjectStoreError } from "../../ports/index.ts";
+import { type CheckpointInfo, checkParts, isArchiveDamage, partName } from "./archive/index.ts";
+import type { ArchiveProgress } from "./archive-progress.ts";
+import type { BackupContext } from "./backup-context.ts";
+import type { Obstacle } from "./segment-writer.ts";
+
+/** In intervals: the pause after each LIST request of a check. A check makes three, and one more per thousand segments. */
+const intervalsPerList = 30;
+const namesPerList = 1_000;
+const downloadBytesPerInterval = 16 * 1024;
+
+/** The uploader's check of the objects that a default restore reads. */
+export class ChainCheck {
+  readonly #context: BackupContext;
+  readonly #progress: ArchiveProgress;
+  /** The checkpoint that is being checked, and the damage that was found in it or after it. */
+  #base:
+    | { readonly checkpoint: CheckpointInfo; partCount: number; next: number; damage: string | undefined }
+    | undefined;
+  #listAtMs = 0;
+  #downloadAtMs = 0;
+
+  constructor(context: BackupContext, progress: ArchiveProgress) {
+    this.#context = context;
+    this.#progress = progress;
+  }
+
+  /** Why the newest point cannot be restored until there is a new checkpoint. */
+  get problem(): string | undefined {
+    const base = this.#base;
+    return base?.checkpoint.name === this.#progress.checkpoints.at(-1)?.name ? base?.damage : undefined;
+  }
+
+  /** Does the checks that are due. Returns an obstacle if the timeline holds objects that this member's keys cannot read. */
+  async step(): Promise<Obstacle | undefined> {
+    const { member, options } = this.#context;
+    const { ports } = member;
+    const progress = this.#progress;
+    const nowMs = ports.clock.nowMs();
+    if (this.#base !== undefined && nowMs >= this.#listAtMs) await progress.readAll();
+    const checkpoint = progress.checkpoints.at(-1);
+    if (checkpoint === undefined) this.#base = undefined;
+    if (checkpoint === undefined) return undefined;
+    const isNew = checkpoint.name !== this.#base?.checkpoint.name;
+    const base = isNew ? { checkpoint, partCount: 0, next: 0, damage: undefined } : this.#base!;
+    try {
+      if (isNew || nowMs >= this.#listAtMs) {
+        base.partCount = await this.#checkManifests(checkpoint);
+        this.#listAtMs = nowMs + (3 + progress.chain.length / namesPerList) * intervalsPerList * options.intervalMs;
+      } else if (base.damage === undefined && nowMs >= this.#downloadAtMs) {
+        const { length } = await progress.timeline.store.get(this.#nameAt(base, base.next));
+        base.next = (base.next + 1) % (1 + base.partCount + progress.chain.length);
+        this.#downloadAtMs = nowMs + (length / downloadBytesPerInterval) * options.intervalMs;
+      }
+    } catch (error) {
+      if (!isArchiveDamage(error)) throw error;
+      if (error instanceof ObjectStoreError && error.failure === "wrongKey")
+        return { reason: "key change", detail: error.message };
+      if (base.damage === undefined)
+        ports.log.warn("found a damaged backup object; uploading a new snapshot", { error: error.message });
+      base.damage = `the newest point cannot be restored: ${error.message}`;
+      this.#listAtMs = nowMs + intervalsPerList * options.intervalMs;
+      await progress.readAll();
+    }
+    this.#base = base;
+    return undefined;
+  }
+
+  /** Returns the number of parts of the newest checkpoint. The oldest shows whether an earlier key has been dropped. */
+  async #checkManifests(checkpoint: CheckpointInfo): Promise<number> {
+    const { timeline, checkpoints } = this.#progress;
+    await timeline.manifest(checkpoints[0]!).catch((error: unknown) => {
+      if (!isArchiveDamage(error) || (error instanceof ObjectStoreError && error.failure === "wrongKey")) throw error;
+    });
+    const { partCount } = await timeline.manifest(checkpoint);
+    await checkParts(timeline.store, { name: checkpoint.name, partCount });
+    return partCount;
+  }
+
+  #nameAt({ checkpoint, partCount }: { checkpoint: CheckpointInfo; partCount: number }, position: number): string {
+    if (position < partCount) return partName(checkpoint.name, position);
+    return this.#progress.chain[position - partCount] ?? checkpoint.name;
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * Uploads the store as a checkpoint while the member keeps running. The open view keeps the store from reusing its pages, so a slow
+ * destination would make it grow. The upload is aborted before that growth endangers the disk or the quota.
+ */
+
+import { encodeContent, type Member } from "../../member/index.ts";
+import { type BackendView, buckets, type Timer } from "../../ports/index.ts";
+import { encodeRevisionKey, readAppliedIndex, readCompactRevision } from "../../state/mvcc/index.ts";
+import {
+  type ApplySettings,
+  checkpointName,
+  type Timeline,
+  type TimelineParent,
+  writeCheckpoint,
+} from "./archive/index.ts";
+import type { ArchiveProgress } from "./archive-progress.ts";
+
+const growthCheckMs = 200;
+/** How much a small store may grow during an upload. A larger store may double. */
+const growthBytesMin = 256 * 1024 * 1024;
+
+/** One checkpoint upload, of the store as it is when `open` resolves. */
+export class CheckpointUpload {
+  /** The name of the checkpoint's manifest. */
+  readonly name: string;
+  readonly #member: Member;
+  readonly #timeline: Timeline;
+  readonly #view: BackendView;
+  #isViewOpen = true;
+  #abortReason: Error | undefined;
+  #timer: Timer | undefined;
+
+  /** Commits the store and opens a view of it. Call `run` afterwards. */
+  static async open(member: Member, progress: ArchiveProgress): Promise<CheckpointUpload> {
+    const freeBytes = await member.ports.disk.freeBytes(member.options.dataDir);
+    await member.commitScheduler.commit();
+    return new CheckpointUpload(member, { progress, freeBytes });
+  }
+
+  private constructor(member: Member, { progress, freeBytes }: { progress: ArchiveProgress; freeBytes: number }) {
+    const { timeline } = progress;
+    const { backend } = member.state;
+    const { clock } = member.ports;
+    this.#member = member;
+    this.#timeline = timeline;
+    this.#view = backend.view();
+    const index = readAppliedIndex(this.#view);
+    const newest = progress.checkpoints.at(-1);
+    // A checkpoint that replaces a damaged one must sort after it, whatever the clock says.
+    const timeMs = Math.max(Math.floor(clock.wallMs()), newest?.index === index ? newest.timeMs + 1 : 0);
+    const point = { index, revision: revisionOf(this.#view), timeMs };
+    this.name = checkpointName(timeline.path, point);
+    const growthBytesMax = Math.min(freeBytes / 2, Math.max(growthBytesMin, backend.sizeBytes));
+    this.#watchGrowth({ unusedBytes: backend.sizeBytes - backend.sizeInUseBytes, growthBytesMax });
+  }
+
+  /** Uploads the checkpoint, and closes the store view as soon as it is read. */
+  async run(parent: TimelineParent | undefined): Promise<void> {
+    const settings = applySettingsOf(this.#member);
+    try {
+      await writeCheckpoint(this.#timeline.store, { name: this.name, content: this.#content(), parent, settings });
+    } finally {
+      this.#closeView();
+    }
+  }
+
+  /** Closes the store view now. Unless it has been read completely, `run` rejects with `reason`. */
+  abort(reason: Error): void {
+    if (this.#isViewOpen) this.#abortReason = reason;
+    this.#closeView();
+  }
+
+  async *#content(): AsyncGenerator<Uint8Array> {
+    const open = () => {
+      if (this.#abortReason !== undefined) throw this.#abortReason;
+      return this.#view;
+    };
+    yield* encodeContent({
+      get: (bucket, key) => open().get(bucket, key),
+      slice: (bucket, range) => open().slice(bucket, range),
+      scan: (bucket, range, visit) => open().scan(bucket, range, visit),
+      close: () => this.#closeView(),
+    });
+  }
+
+  #closeView(): void {
+    if (!this.#isViewOpen) return;
+    this.#isViewOpen = false;
+    this.#timer?.cancel();
+    this.#view.close();
+  }
+
+  #watchGrowth(start: { readonly unusedBytes: number; readonly growthBytesMax: number }): void {
+    const { backend } = this.#member.state;
+    const { quota } = this.#member;
+    const { clock } = this.#member.ports;
+    this.#timer = clock.setTimer(growthCheckMs, () => {
+      const growthBytes = backend.sizeBytes - backend.sizeInUseBytes - start.unusedBytes;
+      const quotaBytes = quota.quotaBytes ?? Number.POSITIVE_INFINITY;
+      const nearsQuota = growthBytes > quotaBytes / 100 && !quota.admits(quotaBytes / 10);
+      if (growthBytes <= start.growthBytesMax && !nearsQuota) return this.#watchGrowth(start);
+      this.abort(
+        new Error(
+          `the destination is too slow: the store grew by ${growthBytes} bytes during the upload of a snapshot`,
+        ),
+      );
+    });
+  }
+}
+
+/** Returns the settings that a checkpoint records, because they change the result of applying an entry. */
+export function applySettingsOf({ options: { heartbeatMs, electionMs, maxLearners } }: Member): ApplySettings {
+  return { heartbeatMs, electionMs, maxLearners };
+}
+
+/** Returns the revision of the store in a view. A view cannot be read backwards, so the last record is found by bisection. */
+function revisionOf(view: BackendView): number {
+  let [low, high] = [1, Number.MAX_SAFE_INTEGER];
+  while (low < high) {
+    const main = low + Math.ceil((high - low) / 2);
+    const start = encodeRevisionKey({ main, sub: 0, tombstone: false });
+    if (view.slice(buckets.key, { start, limit: 1 }).length > 0) low = main;
+    else high = main - 1;
+  }
+  return Math.max(low, readCompactRevision(view));
+}

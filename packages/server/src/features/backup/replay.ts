@@ -1,0 +1,281 @@
+/** Loads a checkpoint into a store, and applies archived entries to it through the member's own state machine. */
+import { DecodeError } from "@etcd-ts/proto";
+import { type Entry, EntryType } from "@etcd-ts/raft";
+import { endOfTurn } from "../../lib/wait.ts";
+import { decodeContent, type MemberState, openState, type StatePorts, StoreContentError } from "../../member/index.ts";
+import { type Backend, buckets, type Clock, type PairSlice, SlicedPairs } from "../../ports/index.ts";
+import { decodeCommittedChange, readLogRequest, UnknownRequestError } from "../../state/apply/index.ts";
+import { BoundedIndexBuilder, type HistoryDropper } from "../../state/mvcc/index.ts";
+import {
+  ArchiveError,
+  type ArchivePoint,
+  type CheckpointInfo,
+  type EntryRun,
+  type Stamp,
+  type Timeline,
+} from "./archive/index.ts";
+
+/** The progress of a restore: bytes of the snapshot first, then entries. */
+export interface ReplayProgress {
+  readonly phase: "snapshot" | "changes";
+  readonly done: number;
+  readonly total: number;
+}
+
+/** The store to restore into, the timeline to read, and the callbacks for progress and warnings. */
+export interface ReplayParts {
+  readonly ports: StatePorts;
+  readonly backend: Backend;
+  readonly timeline: Timeline;
+  /**
+   * If set, old revisions may be dropped once there are more than this, which bounds the memory. The caller must
+   * then bump the revision and mark it compacted. Default: the history is kept.
+   */
+  readonly historyMax?: number | undefined;
+  onProgress(progress: ReplayProgress): void;
+  warn(message: string): void;
+}
+
+/** Where a replay stops: at the first limit that it reaches. */
+export interface ReplayLimits {
+  readonly toIndex?: number | undefined;
+  /** Stops before the entry that increases the revision beyond this one. */
+  readonly toRevision?: number | undefined;
+  readonly toTimeMs?: number | undefined;
+  /** `toTimeMs` does not stop the replay before this index. */
+  readonly throughIndex?: number | undefined;
+}
+
+interface LoadedCheckpoint {
+  readonly checkpoint: CheckpointInfo;
+  readonly state: MemberState;
+  readonly dropper: HistoryDropper;
+}
+
+/** The requests that can increase the revision. */
+const revisionFields: ReadonlySet<string | undefined> = new Set(["put", "deleteRange", "txn", "leaseRevoke"]);
+/** Small commits, and no record cache, let most objects die in the young generation. */
+const commitBytes = 8 * 1024 * 1024;
+const storeOptions = { cacheBytesMax: 0, defersCompaction: true };
+/** Member options for an offline replay. They do not affect the stored state. */
+const offlineOptions = {
+  compactionSleepMs: 0,
+  compactionBatchLimit: 50_000,
+  maxRequestBytes: 0,
+  watchProgressNotifyIntervalMs: 600_000,
+  version: "3.7.0",
+};
+
+/** The state at one point of a timeline, which can be moved forward. */
+export class Replay {
+  readonly state: MemberState;
+  readonly #parts: ReplayParts;
+  readonly #dropper: HistoryDropper;
+  #point: ArchivePoint;
+  #committing: Promise<void> = Promise.resolve();
+  /** The last compaction that was carried out, and the size of the store after it. */
+  #compacted: { readonly revision: number; readonly bytesInUse: number };
+
+  /**
+   * Replaces the store's content with a checkpoint. Call `close` afterwards. A damaged or unreadable checkpoint leaves
+   * the store unchanged; after any other error, the store must be discarded.
+   */
+  static async load(parts: ReplayParts, checkpoint: CheckpointInfo): Promise<Replay> {
+    const { ports, backend, timeline, onProgress, historyMax = Number.POSITIVE_INFINITY } = parts;
+    const { settings, contentBytes: total } = await timeline.manifest(checkpoint);
+    async function* content() {
+      let done = 0;
+      for await (const part of timeline.content(checkpoint)) {
+        yield part;
+        done += part.length;
+        onProgress({ phase: "snapshot", done, total });
+      }
+    }
+    const index = new BoundedIndexBuilder(historyMax);
+    await backend.replace(new SlicedPairs(indexed(decodeContent(content()).slices, index))).catch((error: unknown) => {
+      throw error instanceof StoreContentError
+        ? new ArchiveError(`object ${checkpoint.name} is damaged: ${error.message}`)
+        : error;
+    });
+    const source = { backend, identity: { memberId: 0n, clusterId: 0n }, term: () => 0 };
+    const state = openState(
+      { ...ports, clock: withoutPauses(ports.clock) },
+      { ...offlineOptions, ...settings },
+      { ...source, storeOptions: { ...storeOptions, restored: await index.finish(backend) } },
+    );
+    return new Replay(parts, { checkpoint, state, dropper: index.dropper });
+  }
+
+  private constructor(parts: ReplayParts, { checkpoint, state, dropper }: LoadedCheckpoint) {
+    this.#parts = parts;
+    this.#dropper = dropper;
+    this.#point = checkpoint;
+    this.state = state;
+    this.#compacted = { revision: state.store.compactRevision, bytesInUse: parts.backend.sizeInUseBytes };
+  }
+
+  /** The last entry that the state includes. */
+  get point(): ArchivePoint {
+    return this.#point;
+  }
+
+  /**
+   * Applies whole entries up to a limit or the last segment, and returns whether it reached a limit. `endIndex` is the expected end,
+   * for the progress. If it rejects because the archive is corrupt, `point` is the last entry before the corruption.
+   */
+  async advance(limits: ReplayLimits, endIndex: number): Promise<boolean> {
+    const { ports, backend, timeline, onProgress } = this.#parts;
+    const startIndex = this.#point.index;
+    if (startIndex === limits.toIndex) return true;
+    for await (const run of timeline.entriesAfter({ index: startIndex })) {
+      const isDone = this.#applyRun(run, limits);
+      this.state.machine.stage();
+      onProgress({ phase: "changes", done: this.#point.index - startIndex, total: endIndex - startIndex });
+      if (isDone) return true;
+      if (backend.stagedBytes >= commitBytes) await this.#startCommit();
+      await this.#compactIfGrown();
+      if (this.#dropper.trimIndex()) await this.#dropper.deleteRecords(backend);
+      // Lets the commit in progress proceed.
+      await endOfTurn(ports.clock);
+    }
+    return false;
+  }
+
+  /** Makes the state durable in the store. */
+  async commit(): Promise<void> {
+    await this.#startCommit();
+    await this.#committing;
+  }
+
+  /** Stops the background work of the state. The store stays open. */
+  close(): void {
+    this.state.watchHub.close();
+    this.state.store.close();
+  }
+
+  /**
+   * Carries out the archived compactions once the store has grown by a tenth, so that the store and its index stay about as large
+   * as they were in the cluster. Each compaction visits all keys, so carrying out every one would take longer than the replay.
+   */
+  async #compactIfGrown(): Promise<void> {
+    const { backend, store } = this.state;
+    const { revision, bytesInUse } = this.#compacted;
+    if (store.compactRevision === revision || backend.sizeInUseBytes + backend.stagedBytes < 1.1 * bytesInUse) return;
+    await this.#dropper.deleteRecords(backend);
+    await store.runDeferredCompaction();
+    this.#compacted = { revision: store.compactRevision, bytesInUse: backend.sizeInUseBytes };
+  }
+
+  async #startCommit(): Promise<void> {
+    await this.#committing;
+    this.#committing = this.#parts.backend.commit();
+    // The next call reports the failure.
+    this.#committing.catch(() => {});
+  }
+
+  /** Applies a run of archived entries, and returns whether a replay limit was reached. */
+  #applyRun({ segment, entries, stamps }: EntryRun, limits: ReplayLimits): boolean {
+    const { store } = this.state;
+    const { toIndex, toRevision, toTimeMs = Number.POSITIVE_INFINITY, throughIndex = 0 } = limits;
+    const keepsRevisionThrough = stamps.findLast(({ revision }) => revision === toRevision)?.index ?? 0;
+    const isWithinLimits = (entry: Entry, stamp: Stamp) =>
+      store.currentRevision !== toRevision ||
+      entry.index <= keepsRevisionThrough ||
+      !this.#mayEndRevision(entry, stamp);
+    let at = 0;
+    for (const stamp of stamps) {
+      if (stamp.timeMs > toTimeMs && stamp.index > throughIndex) {
+        if (stamp.isLate) this.#warnOfLateEntries(stamp.timeMs);
+        return true;
+      }
+      const [first, lastIndex] = [at, Math.min(stamp.index, toIndex ?? stamp.index)];
+      while (at < entries.length && entries[at]!.index <= lastIndex && isWithinLimits(entries[at]!, stamp))
+        this.#apply(entries[at++]!, segment.name);
+      if (at === first) return true;
+      const { index, term } = entries[at - 1]!;
+      const revision = store.currentRevision;
+      if (index === stamp.index && stamp.revision !== 0 && stamp.revision !== revision) {
+        throw new ArchiveError(
+          `replaying object ${segment.name} gave revision ${revision}, but the cluster had ${stamp.revision}`,
+        );
+      }
+      store.setApplied(index, term);
+      this.#point = { index, revision, timeMs: stamp.timeMs };
+      if (index < stamp.index || index === toIndex) return true;
+    }
+    return false;
+  }
+
+  /** Returns whether an entry may increase the revision. Warns if the archive cannot tell, and a long time may be left out. */
+  #mayEndRevision(entry: Entry, { isLate }: Stamp): boolean {
+    const field = fieldOf(entry);
+    if (!revisionFields.has(field)) return false;
+    if (isLate && field !== "put") {
+      this.#parts.warn(
+        `the next changes were recorded after a restart or an outage, without their revisions. The last changes to users, ` +
+          `leases and v2 keys at revision ${this.state.store.currentRevision} may be left out`,
+      );
+    }
+    return true;
+  }
+
+  /** Applies one entry. Membership changes are applied too, because they advance the v2 index that later v2 requests compare with. */
+  #apply(entry: Entry, objectName: string): void {
+    const { machine } = this.state;
+    try {
+      if (entry.type !== EntryType.normal) machine.applyChange(decodeCommittedChange(entry));
+      else if (entry.data.length > 0) machine.apply(entry);
+    } catch (error) {
+      if (!(error instanceof UnknownRequestError)) throw error;
+      throw new ArchiveError(
+        `entry ${entry.index} in object ${objectName} is ${error.message}: restore it with a newer release`,
+      );
+    }
+  }
+
+  #warnOfLateEntries(timeMs: number): void {
+    const time = new Date(timeMs).toISOString();
+    this.#parts.warn(
+      `the next changes were recorded at ${time}, after a restart or an outage, and may be older than the target`,
+    );
+  }
+}
+
+/** Returns the kind of an entry's request, if it has a known one. */
+function fieldOf({ type, data }: Entry): string | undefined {
+  try {
+    return type === EntryType.normal && data.length > 0 ? readLogRequest(data).field : undefined;
+  } catch (error) {
+    if (error instanceof DecodeError) return undefined;
+    throw error;
+  }
+}
+
+/** Passes the slices of a checkpoint through, and adds its keys to `index`, which saves reading the store again. */
+async function* indexed(slices: AsyncIterable<PairSlice>, index: BoundedIndexBuilder): AsyncGenerator<PairSlice> {
+  for await (const slice of slices) {
+    if (slice.bucket === buckets.key) for (const { key, value } of slice.entries) index.add(key, value);
+    yield slice;
+  }
+}
+
+/** Returns a clock whose timers without a delay run in the next turn. A real one takes a millisecond for each slice of a compaction. */
+function withoutPauses(clock: Clock): Clock {
+  return {
+    nowMs: () => clock.nowMs(),
+    wallMs: () => clock.wallMs(),
+    isBusy: () => false,
+    endOfTurn: (run) => clock.endOfTurn(run),
+    afterTurn: (run) => clock.afterTurn(run),
+    setTimer(delayMs, run) {
+      if (delayMs > 0) return clock.setTimer(delayMs, run);
+      let isDue = true;
+      clock.endOfTurn(() => isDue && run());
+      return {
+        cancel() {
+          isDue = false;
+        },
+      };
+    },
+  };
+}

@@ -1,0 +1,136 @@
+/** Restores one point of an archive into a store, and prepares that store for a new cluster. */
+
+import { Request } from "@etcd-ts/proto";
+import { prefixRange } from "../../lib/prefix.ts";
+import { forgetRefused } from "../../member/index.ts";
+import { buckets, ObjectStoreError } from "../../ports/index.ts";
+import { indexMarkerPath, namespaces, v2Methods } from "../../state/v2/index.ts";
+import {
+  ArchiveError,
+  type ArchiveTarget,
+  describePoint,
+  isArchiveDamage,
+  isPruned,
+  locateTarget,
+  type RestorePlan,
+} from "./archive/index.ts";
+import { backupFoldersPath } from "./mount-guard.ts";
+import { Replay, type ReplayParts } from "./replay.ts";
+import { recordBranch } from "./timeline-record.ts";
+
+/** The store to restore into, and the callbacks for progress and warnings. */
+export type RestoreParts = Omit<ReplayParts, "timeline">;
+
+/** How often a restore starts, if retention keeps deleting the checkpoint that it started from. */
+const attemptsMax = 10;
+
+/**
+ * Loads the newest intact checkpoint before the target and replays up to it; the caller closes the result. Never stops short of the
+ * target silently: it warns, or the `ArchiveError` names the object at fault and the newest point before it.
+ */
+export async function restorePoint(parts: RestoreParts, first: RestorePlan, target: ArchiveTarget): Promise<Replay> {
+  const { timeline } = first;
+  for (let [plan, attempt] = [first, 1]; ; attempt++) {
+    try {
+      return await follow({ ...parts, timeline }, plan, target);
+    } catch (error) {
+      if (!isArchiveDamage(error) || !(await isPruned(timeline, plan.checkpoints[0]!))) throw error;
+      if (attempt === attemptsMax) {
+        throw new ArchiveError("retention deletes snapshots faster than they are restored: raise --backup-retention");
+      }
+      plan = await locateTarget(timeline.store, { ...target, timeline: timeline.path });
+    }
+  }
+}
+
+async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarget): Promise<Replay> {
+  const { replay, damage } = await loadIntact(parts, plan);
+  try {
+    const shortfall = await advance(replay, plan, target);
+    if (damage !== undefined) parts.warn(`${damage.message}. An older snapshot was used instead`);
+    for (const warning of [...plan.warnings, shortfall]) if (warning !== undefined) parts.warn(warning);
+    await replay.commit();
+    return replay;
+  } catch (error) {
+    replay.close();
+    if (!isArchiveDamage(error)) throw error;
+    // Another attempt replaces the store's content, which needs the commits to have ended.
+    await replay.commit();
+    const problems = [...new Set([damage ?? error, error])].map(({ message }) => message).join(", and ");
+    const { point } = replay;
+    throw new ArchiveError(
+      `${problems}. The newest restorable point before that is ${describePoint(point)}: pass --to-revision ${point.revision}`,
+    );
+  }
+}
+
+/** Replays up to the target. Returns a warning if later changes may belong to the target, but the archive does not have them. */
+async function advance(replay: Replay, plan: RestorePlan, target: ArchiveTarget): Promise<string | undefined> {
+  const { timeline, end, throughIndex, completeAtMs } = plan;
+  const { toRevision = 0, toIndex = 0, toTimeMs = 0 } = target;
+  try {
+    if (await replay.advance({ ...target, throughIndex }, end.index)) return undefined;
+    // The segments may end before the newest checkpoint.
+    if (replay.point.index < end.index) {
+      const absent = `entries ${replay.point.index + 1} to ${end.index}`;
+      throw new ArchiveError(`no object in ${timeline.path}/segments/ holds ${absent}`);
+    }
+  } catch (error) {
+    const isAtRevision = replay.point.revision === toRevision && replay.state.store.currentRevision === toRevision;
+    if (!isArchiveDamage(error) || !isAtRevision || (await isPruned(timeline, plan.checkpoints[0]!))) throw error;
+    return `${error.message}. Later changes to users, leases and v2 keys at revision ${toRevision}, if any, are left out`;
+  }
+  const { point } = replay;
+  if (point.revision < toRevision || point.index < toIndex) {
+    const wanted = toIndex > 0 ? `index ${toIndex}` : `revision ${toRevision}`;
+    throw new ArchiveError(`timeline ${timeline.path} does not reach ${wanted}`);
+  }
+  const knownUntilMs = Math.max(completeAtMs, point.timeMs);
+  if (toTimeMs <= knownUntilMs) return undefined;
+  const [wanted, known] = [toTimeMs, knownUntilMs].map((timeMs) => new Date(timeMs).toISOString());
+  return `timeline ${timeline.path} is known to be complete only up to ${known}. Changes between then and ${wanted}, if any, are not restored`;
+}
+
+async function loadIntact(
+  parts: ReplayParts,
+  { checkpoints }: RestorePlan,
+): Promise<{ replay: Replay; damage: Error | undefined }> {
+  let damage: Error | undefined;
+  for (const checkpoint of checkpoints) {
+    try {
+      return { replay: await Replay.load(parts, checkpoint), damage };
+    } catch (error) {
+      if (!isArchiveDamage(error)) throw error;
+      damage ??= error;
+    }
+  }
+  const isKey = damage instanceof ObjectStoreError && damage.failure === "wrongKey";
+  throw new ArchiveError(
+    `${damage!.message}. No point ${isKey ? "can be restored this way" : "up to the target can be restored"}`,
+  );
+}
+
+/**
+ * Stages the removal of the archived cluster's members, settings and log position from a restored state, and a record that makes
+ * the new cluster start a timeline of its own.
+ */
+export function detachFromCluster({ state: { backend, v2, extensions }, point }: Replay, timeline: string): void {
+  for (const bucket of [buckets.members, buckets.membersRemoved]) {
+    for (const { key } of backend.slice(bucket, { start: new Uint8Array(0), limit: Number.POSITIVE_INFINITY }))
+      backend.delete(bucket, key);
+  }
+  forgetRefused(backend);
+  for (const { scope, survivesRestore, keyPrefix } of extensions.list) {
+    if (scope === "data" || survivesRestore === true) continue;
+    const range = { ...prefixRange(new TextEncoder().encode(keyPrefix)), limit: Number.POSITIVE_INFINITY };
+    for (const { key } of backend.slice(buckets.meta, range)) backend.delete(buckets.meta, key);
+  }
+  // The directory of the members stays: its presence says that the tree records them.
+  const members = v2.peek(`${namespaces.members}/members`)?.nodes?.map(({ key }) => key) ?? [];
+  for (const path of [...members, `${namespaces.members}/removed_members`, indexMarkerPath, backupFoldersPath]) {
+    if (v2.peek(path) !== undefined)
+      v2.apply(Request.create({ method: v2Methods.delete, path, dir: true, recursive: true }));
+  }
+  v2.apply(recordBranch({ timeline, index: point.index, revision: point.revision }));
+  v2.stage();
+}

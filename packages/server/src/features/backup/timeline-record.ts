@@ -1,0 +1,38 @@
+/**
+ * The cluster's current timeline, as replicated state. It is a node of the v2 tree outside the clients' keys, because every release
+ * of etcd can replicate a write to it. Snapshot files do not include that tree, so a cluster restored from one has no record.
+ */
+import { Request } from "@etcd-ts/proto";
+import { namespaces, type V2Store } from "../../state/v2/index.ts";
+import type { TimelineParent, TimelineReason } from "./archive/index.ts";
+
+/** The path of the timeline record in the v2 tree. */
+export const timelineRecordPath: string = `${namespaces.members}/backup`;
+
+/** The timeline that the cluster writes to, and where it came from. */
+export interface TimelineRecord {
+  /** `<cluster ID>/<timeline ID>`; undefined until a member with a backup URL has chosen one. */
+  readonly timeline?: string | undefined;
+  readonly parent?: TimelineParent | undefined;
+  /** Undefined if a release before 1.0 chose the timeline. */
+  readonly reason?: TimelineReason | undefined;
+  /** The index at which the last quorum recovery before this timeline branched. Undefined if there was none, and up to release 1.1. */
+  readonly generationIndex?: number | undefined;
+  /** Set once a member with a key has chosen or written the timeline. Members without a key then upload nothing. */
+  readonly isEncrypted?: boolean | undefined;
+}
+
+/** Returns the timeline record in the v2 tree, or an empty one. */
+export function readTimelineRecord(v2: V2Store): TimelineRecord {
+  return JSON.parse(v2.peek(timelineRecordPath)?.value ?? "{}") as TimelineRecord;
+}
+
+/** Returns the request that replaces the timeline record. */
+export function recordTimeline(record: TimelineRecord): Request {
+  return Request.create({ method: "PUT", path: timelineRecordPath, val: JSON.stringify(record) });
+}
+
+/** Returns the request that makes the cluster start a new timeline, which continues `parent`. */
+export function recordBranch(parent: TimelineParent): Request {
+  return recordTimeline({ parent });
+}

@@ -1,0 +1,294 @@
+/** The work of the member that uploads: segments, heartbeats, snapshots, retention, and the checks behind the backup's status. */
+
+import { assert } from "../../lib/assert.ts";
+import {
+  type ArchivePoint,
+  alertTimelines,
+  announceTimeline,
+  currentTimelines,
+  findTimelines,
+  type Heartbeat,
+  type HeartbeatWatcher,
+  headerOf,
+  heartbeatPeriodMs,
+  quietIntervals,
+  standingOf,
+  type TimelineHeader,
+  type TimelineOverview,
+  whyNotDefault,
+} from "./archive/index.ts";
+import type { ArchiveProgress } from "./archive-progress.ts";
+import { type BackupContext, caughtUp, proposeRecord } from "./backup-context.ts";
+import { ChainCheck } from "./chain-check.ts";
+import type { Obstacle, SegmentWriter } from "./segment-writer.ts";
+import { readTimelineRecord, recordTimeline, type TimelineRecord } from "./timeline-record.ts";
+import { Upkeep } from "./upkeep.ts";
+
+/** The cluster's timeline, as one member knows it across its turns as uploader and on standby. */
+export interface Target {
+  readonly record: TimelineRecord;
+  readonly progress: ArchiveProgress;
+  readonly writer: SegmentWriter;
+  readonly heartbeats: HeartbeatWatcher;
+  /** Returns whether the timeline record still names this timeline. */
+  isCurrent(): boolean;
+  /** The last incarnation that was found to have this cluster's history, and the newest restorable point under it. */
+  ownIncarnation: string | undefined;
+  ownPoint: ArchivePoint | undefined;
+}
+
+/** The result of comparing a timeline with the others, and the pause in intervals until the next comparison. */
+interface Comparison {
+  readonly problem: string | undefined;
+  /** The outlived timelines that are no longer in the archive. */
+  readonly deleted?: readonly string[];
+  readonly pause: number;
+  readonly dueMs: number;
+}
+
+/** The status of a member that would upload plain text to an encrypted archive. */
+export const missingKeyProblem =
+  "the backup is encrypted, but this member has no --backup-key-file. To turn encryption off, start every member with --backup-allow-plaintext";
+
+/** In intervals: how often the timelines are compared without a notice, if this one is the default and if it is not. */
+const [lineageIntervals, doubtIntervals] = [1_800, 120];
+/** Bounds the size of a heartbeat. Side branches beyond it become undecided, until they are pruned. */
+const outlivedMax = 1_000;
+
+/** Ends a round in which another member's heartbeat appeared. The next round checks that member's history. */
+export class DisplacedError extends Error {
+  override readonly name = "DisplacedError";
+}
+
+/** One member's turn as the uploader of a timeline. */
+export class Uploader {
+  /** The key that this uploader encrypts with; empty if it does not. */
+  readonly keyId: string;
+  readonly #context: BackupContext;
+  readonly #target: Target;
+  readonly #incarnation: string;
+  readonly #upkeep: Upkeep;
+  readonly #chain: ChainCheck;
+  #lineage: Comparison = { problem: "the timeline has not been compared with the others yet", pause: 1, dueMs: 0 };
+  /** The timelines that a new one has sent a notice to, and when. */
+  #notified: { readonly paths: readonly string[]; readonly atMs: number } | undefined;
+  #provenMs = Number.NEGATIVE_INFINITY;
+  #wroteMs = Number.NEGATIVE_INFINITY;
+
+  constructor(context: BackupContext, { target, keyId }: { readonly target: Target; readonly keyId: string }) {
+    this.keyId = keyId;
+    this.#context = context;
+    this.#target = target;
+    this.#incarnation = context.member.ports.random.uint64().toString(16);
+    this.#upkeep = new Upkeep(context, target);
+    this.#chain = new ChainCheck(context, target.progress);
+  }
+
+  /** Why a default restore would not give this timeline's newest state; undefined if it would. */
+  get problem(): string | undefined {
+    return this.#restoreProblem ?? this.#upkeep.error;
+  }
+
+  get #restoreProblem(): string | undefined {
+    return this.#lineage.problem ?? this.#chain.problem ?? this.#target.progress.problem;
+  }
+
+  /**
+   * Takes the timeline over with a heartbeat, unless there is an obstacle. With `emptyAtMs`, a new cluster's timeline starts with a
+   * checkpoint of the empty store.
+   */
+  async begin(emptyAtMs: number | undefined): Promise<Obstacle | undefined> {
+    const { member, options } = this.#context;
+    const { ports, state } = member;
+    const { progress, writer, heartbeats, record } = this.#target;
+    const previous = heartbeats.newest;
+    await progress.readAll();
+    const continuity = await writer.check();
+    if (typeof continuity === "object")
+      return this.keyId === "" && continuity.reason === "key change" ? this.#missingKey() : continuity;
+    // A first heartbeat without a second may not have been announced.
+    const all = previous === undefined || previous.beat <= 1 ? await findTimelines(options.store) : [];
+    const others = currentTimelines(all).filter(({ timeline }) => timeline.path !== record.timeline);
+    const wouldExpose = this.keyId === "" && options.allowsPlaintext !== true && previous === undefined;
+    if (wouldExpose && progress.archivedIndex === undefined && others.some(({ isEncrypted }) => isEncrypted))
+      return this.#missingKey();
+    if (this.keyId !== "" && readTimelineRecord(state.v2).isEncrypted !== true && this.#target.isCurrent())
+      await proposeRecord(member, recordTimeline({ ...record, isEncrypted: true }));
+    if (!this.#target.isCurrent()) return undefined;
+    await this.#beat({ activity: "writing" }, previous === undefined ? this.#firstHeader(all) : {});
+    if (record.reason !== undefined && others.length > 0) {
+      await announceTimeline(progress.timeline.path, others);
+      this.#notified = { paths: others.map(({ timeline }) => timeline.path), atMs: ports.clock.nowMs() };
+    }
+    if (progress.archivedIndex === undefined && record.parent === undefined && emptyAtMs !== undefined) {
+      await this.#upkeep.writeEmptyCheckpoint(emptyAtMs);
+      await progress.readAll();
+    }
+    const isRotated = previous?.keyId !== undefined && previous.keyId !== this.keyId;
+    if (continuity === "damaged" || isRotated) this.#upkeep.requestCheckpoint();
+    return undefined;
+  }
+
+  /** Reads the heartbeats that others have written. Returns false if an incarnation that was not checked has taken over. */
+  async keepsTimeline(): Promise<boolean> {
+    const { heartbeats, ownIncarnation } = this.#target;
+    if ((await heartbeats.poll()).length > 0) this.#lineage = { ...this.#lineage, pause: 1, dueMs: 0 };
+    return heartbeats.newest?.incarnation === ownIncarnation;
+  }
+
+  /** Uploads what is new, and does the periodic work that is due. Returns an obstacle if the cluster must leave the timeline. */
+  async step({ isLast }: { readonly isLast: boolean }): Promise<Obstacle | undefined> {
+    const { member, options } = this.#context;
+    const { ports, state } = member;
+    const { progress, heartbeats, writer } = this.#target;
+    // A listing has found that objects were deleted, or added by a release that writes no heartbeats.
+    const continuity = writer.isAtTail ? "continues" : await writer.check();
+    if (typeof continuity === "object") return continuity;
+    if (continuity === "damaged") this.#upkeep.requestCheckpoint();
+    if (!isLast) await this.#upkeep.startDue();
+    await this.#uploadSegments();
+    if (isLast) {
+      // Only a sole member knows that nothing is committed after its last entry.
+      const isSole = state.membership.voters.length === 1;
+      await this.#beat({ activity: "stopped", ...(isSole && { complete: this.#position() }) });
+      return undefined;
+    }
+    const isNoticed = heartbeats.newest!.notice !== undefined || heartbeats.witnessed.size > 0;
+    if (isNoticed || ports.clock.nowMs() - this.#provenMs >= heartbeatPeriodMs(options.intervalMs))
+      await this.#proveComplete();
+    if (ports.clock.nowMs() >= this.#lineage.dueMs) await this.#compareTimelines();
+    if (this.#upkeep.takeChange()) await progress.readCheckpoints();
+    const obstacle = await this.#chain.step();
+    if (this.#chain.problem !== undefined && !this.#upkeep.isUploading) this.#upkeep.requestCheckpoint();
+    const { problem, checkpoints } = heartbeats.newest!;
+    if (problem !== (this.#restoreProblem ?? "") || checkpoints !== progress.checkpointsSummary) await this.#beat({});
+    return obstacle;
+  }
+
+  /** Retries failed background work at once. Call it when an outage has ended. */
+  resumed(): void {
+    this.#upkeep.retryNow();
+  }
+
+  /** Starts no more snapshots. Resolves when one in progress has finished. */
+  finish(): Promise<void> {
+    return this.#upkeep.finish();
+  }
+
+  /** Ends this turn, and aborts a snapshot upload in progress. */
+  abort(): void {
+    this.#upkeep.abort();
+  }
+
+  #missingKey(): Obstacle {
+    return { reason: "key change", detail: missingKeyProblem };
+  }
+
+  #firstHeader(all: readonly TimelineOverview[]): TimelineHeader {
+    const { record, progress } = this.#target;
+    const { appliedIndex } = this.#context.member.state.store;
+    return headerOf({ path: progress.timeline.path, parent: record.parent, reason: record.reason, appliedIndex }, all);
+  }
+
+  async #uploadSegments(): Promise<void> {
+    const { member, options, recent } = this.#context;
+    const { ports } = member;
+    const { progress, writer, isCurrent } = this.#target;
+    if (recent.lastIndex <= (progress.archivedIndex ?? 0)) return;
+    if (ports.clock.nowMs() - this.#wroteMs >= quietIntervals * options.intervalMs)
+      await this.#beat({ activity: "writing" });
+    // Entries after a change of timeline may have to be encrypted.
+    if (!isCurrent()) return;
+    await writer.upload();
+    this.#wroteMs = ports.clock.nowMs();
+  }
+
+  #position(): Heartbeat["complete"] {
+    const { ports, state } = this.#context.member;
+    return { index: state.store.appliedIndex, timeMs: Math.floor(ports.clock.wallMs()) };
+  }
+
+  /** Writes a heartbeat that a quorum backs: a member that is cut off must not call the timeline complete, or outlive another. */
+  async #proveComplete(): Promise<void> {
+    const { member } = this.#context;
+    const { ports } = member;
+    const { heartbeats, progress } = this.#target;
+    const [startedMs, { timeMs }] = [ports.clock.nowMs(), this.#position()];
+    await caughtUp(member);
+    const { index } = this.#position();
+    await this.#uploadSegments();
+    const isKept = (path: string) => !this.#lineage.deleted?.includes(path);
+    const outlived = [
+      ...new Set([...heartbeats.newest!.header.outlived.filter(isKept), ...heartbeats.witnessed]),
+    ].slice(-outlivedMax);
+    const isArchived = (progress.archivedIndex ?? 0) >= index;
+    await this.#beat(isArchived ? { complete: { index, timeMs } } : {}, { outlived });
+    if (isArchived) this.#provenMs = startedMs;
+  }
+
+  async #compareTimelines(): Promise<void> {
+    const { member, options } = this.#context;
+    const { ports } = member;
+    const { progress } = this.#target;
+    const all = await findTimelines(options.store);
+    const own = all.find(({ timeline }) => timeline.path === progress.timeline.path);
+    if (own?.heartbeat === undefined) return await this.#beat({});
+    const problem = whyNotDefault(own, all);
+    if (problem !== undefined && problem !== this.#lineage.problem)
+      ports.log.warn("the backup is not the archive's default", { problem });
+    const deleted = own.heartbeat.header.outlived.filter((path) => !all.some(({ timeline }) => timeline.path === path));
+    // Other clusters respond to the notice of a new timeline within a few intervals, so the pause grows only gradually.
+    const pause =
+      all.length === 1
+        ? lineageIntervals
+        : Math.min(2 * this.#lineage.pause, problem === undefined ? lineageIntervals : doubtIntervals);
+    this.#lineage = { problem, pause, dueMs: ports.clock.nowMs() + pause * options.intervalMs, deleted };
+    await this.#repeatNotices(all);
+    if (standingOf(own, all) !== "undecided") return;
+    const rivals = currentTimelines(all).filter((one) => one !== own);
+    // A superseded cluster that comes back ends its successor's standing, which the successor does not see by itself.
+    await alertTimelines(rivals.filter(({ heartbeat }) => heartbeat?.problem === "" && heartbeat.notice === undefined));
+  }
+
+  /** Repeats the notices that got no response: a notice is lost if a heartbeat with the same number is written at the same moment. */
+  async #repeatNotices(all: readonly TimelineOverview[]): Promise<void> {
+    const { member, options } = this.#context;
+    const { ports } = member;
+    const notified = this.#notified;
+    if (notified === undefined || ports.clock.nowMs() < notified.atMs + options.intervalMs) return;
+    const { path } = this.#target.progress.timeline;
+    const silent = all.filter(
+      ({ timeline, heartbeat }) =>
+        notified.paths.includes(timeline.path) && heartbeat?.header.outlived.includes(path) === false,
+    );
+    await announceTimeline(path, silent);
+    this.#notified = undefined;
+  }
+
+  /** Writes a heartbeat, unless the timeline is no longer this member's. It keeps the header of a notice that has just arrived. */
+  async #beat(changes: Partial<Heartbeat>, headerChanges: Partial<TimelineHeader> = {}): Promise<void> {
+    const { member, options } = this.#context;
+    const { ports } = member;
+    const { heartbeats, writer, progress, isCurrent } = this.#target;
+    if (!(await this.keepsTimeline())) throw new DisplacedError("another member has begun to upload");
+    if (!isCurrent()) return;
+    const previous = heartbeats.newest;
+    const header = { supersedes: [], outlived: [], ...previous?.header, ...headerChanges };
+    assert(!previous?.keyId || this.keyId !== "", "an encrypted timeline never gets plain objects");
+    await heartbeats.write({
+      header,
+      beat: (previous?.beat ?? 0) + 1,
+      incarnation: this.#incarnation,
+      applied: writer.lastApplied(),
+      complete: previous?.complete ?? { index: 0, timeMs: 0 },
+      keyId: this.keyId,
+      intervalMs: options.intervalMs,
+      activity: "running",
+      checkpoints: progress.checkpointsSummary,
+      problem: this.#restoreProblem ?? "",
+      ...changes,
+    });
+    this.#target.ownIncarnation = this.#incarnation;
+    if (changes.activity === "writing") this.#wroteMs = ports.clock.nowMs();
+  }
+}

@@ -1,0 +1,184 @@
+/**
+ * Verifies a timeline by restoring all of it. Each checkpoint is loaded, and the entries up to the next one are replayed. The result
+ * must have the hashes of that next checkpoint, which the cluster produced independently of the segments.
+ */
+
+import { assert } from "../../lib/assert.ts";
+import type { MemberState } from "../../member/index.ts";
+import { type Backend, buckets } from "../../ports/index.ts";
+import { isFailure } from "../../state/mvcc/index.ts";
+import { updateCrc32c } from "../../storage/wal/index.ts";
+import {
+  ArchiveError,
+  ArchiveGapError,
+  type ArchivePoint,
+  type CheckpointInfo,
+  describePoint,
+  isArchiveDamage,
+  isPruned,
+  type Timeline,
+  type TimelineOverview,
+} from "./archive/index.ts";
+import { Replay } from "./replay.ts";
+import type { RestoreParts } from "./restore-point.ts";
+
+/** The outcome of verifying an intact timeline. */
+export interface Verified {
+  readonly timeline: string;
+  readonly oldest: ArchivePoint;
+  readonly newest: ArchivePoint;
+  readonly snapshotCount: number;
+  /** The number of snapshots whose hashes were compared with a replay. */
+  readonly comparedCount: number;
+  /** HashKV at the newest revision, as `etcdctl endpoint hashkv` prints it. */
+  readonly hash: number;
+  readonly compactRevision: number;
+}
+
+/** Like `RestoreParts`, but with a new scratch store for each checkpoint. */
+export interface VerifyParts extends Omit<RestoreParts, "backend"> {
+  withStore<Result>(use: (backend: Backend) => Promise<Result>): Promise<Result>;
+}
+
+type Hashes = Awaited<ReturnType<typeof hashesOf>>;
+
+/** A point that was restored, with its hashes. */
+interface Reached {
+  readonly point: ArchivePoint;
+  readonly hashes: Hashes;
+}
+
+/** The result of loading one checkpoint and replaying the changes up to the next. */
+interface Checked {
+  readonly checkpoint: CheckpointInfo;
+  readonly faults: string[];
+  /** Says which points are lost in a gap that the next checkpoint ends. */
+  gap: string | undefined;
+  isCompared: boolean;
+  /** Undefined if the checkpoint cannot be loaded. */
+  reached: Reached | undefined;
+}
+
+/** How often the checkpoints are listed, if retention keeps deleting all that were listed. */
+const listingsMax = 10;
+
+/**
+ * Checks every object that a restore could need, except those that retention deletes meanwhile. Throws an `ArchiveError` that lists
+ * all faults and the newest restorable point.
+ */
+export async function verifyTimeline(parts: VerifyParts, overview: TimelineOverview): Promise<Verified> {
+  const { timeline } = overview;
+  let results = await checkAll(parts, overview);
+  for (let listings = 1; results.length === 0 && listings < listingsMax; listings++)
+    results = await checkAll(parts, { ...overview, checkpoints: await timeline.checkpoints() });
+  for (const { gap } of results) if (gap !== undefined) parts.warn(gap);
+  const checkpoints = results.map(({ checkpoint }) => checkpoint);
+  const faults = results.flatMap((result) => result.faults);
+  const reached = results.findLast((result) => result.reached !== undefined)?.reached;
+  if (checkpoints.length === 0) faults.push(`no snapshot is in ${timeline.path}/checkpoints/`);
+  if (faults.length > 0 || reached === undefined)
+    throw await failure(parts, { overview: { ...overview, checkpoints }, faults, reached });
+  const { hash, compactRevision } = reached.hashes;
+  const counts = { snapshotCount: results.length, comparedCount: results.filter((one) => one.isCompared).length };
+  return { timeline: timeline.path, oldest: checkpoints[0]!, newest: reached.point, ...counts, hash, compactRevision };
+}
+
+/** Returns the results of the checkpoints after the last one that was found to be pruned. */
+async function checkAll(parts: VerifyParts, { timeline, checkpoints, end }: TimelineOverview): Promise<Checked[]> {
+  const results: Checked[] = [];
+  for (const [at, checkpoint] of checkpoints.entries()) {
+    const stretch = { timeline, checkpoint, next: checkpoints[at + 1], end, before: results.at(-1)?.reached };
+    const result = await parts.withStore((backend) => check({ ...parts, backend }, stretch));
+    const isIntact = result.faults.length === 0 && result.gap === undefined;
+    if (isIntact || !(await isPruned(timeline, checkpoint))) results.push(result);
+    else results.length = 0;
+  }
+  return results;
+}
+
+interface Stretch {
+  readonly timeline: Timeline;
+  readonly checkpoint: CheckpointInfo;
+  readonly next: CheckpointInfo | undefined;
+  readonly end: ArchivePoint;
+  /** Where the replay from the previous checkpoint ended. */
+  readonly before: Reached | undefined;
+}
+
+async function check(parts: RestoreParts, { timeline, checkpoint, next, end, before }: Stretch): Promise<Checked> {
+  const result: Checked = { checkpoint, faults: [], gap: undefined, isCompared: false, reached: undefined };
+  let replay: Replay | undefined;
+  try {
+    replay = await Replay.load({ ...parts, timeline }, checkpoint);
+    if (before?.point.index === checkpoint.index) {
+      result.isCompared = true;
+      result.faults.push(...differences(checkpoint, { replayed: before.hashes, stored: await hashesOf(replay.state) }));
+    }
+    await replay.advance({ toIndex: next?.index }, (next ?? end).index);
+    if (next !== undefined && replay.point.index < next.index)
+      throw new ArchiveGapError(`no segments lead up to object ${next.name}`);
+  } catch (error) {
+    if (!isArchiveDamage(error)) throw error;
+    if (!(error instanceof ArchiveGapError) || next === undefined) result.faults.push(error.message);
+    else
+      result.gap = `nothing between ${describePoint(replay!.point)} and ${describePoint(next)} can be restored: ${error.message}`;
+  } finally {
+    if (replay !== undefined) result.reached = await finish(replay);
+  }
+  return result;
+}
+
+async function finish(replay: Replay): Promise<Reached> {
+  try {
+    await replay.commit();
+    return { point: replay.point, hashes: await hashesOf(replay.state) };
+  } finally {
+    replay.close();
+  }
+}
+
+/** Hashes the state for comparison. Users are compared by auth revision, because members can hold different salted hashes of one password. */
+async function hashesOf({ store, backend, auth, v2 }: MemberState) {
+  const kv = await store.hashKv(0);
+  assert(!isFailure(kv), "the current revision can be hashed");
+  let leasesAndRoles = 0;
+  for (const bucket of [buckets.lease, buckets.authRoles]) {
+    backend.scan(bucket, (_key, value) => {
+      leasesAndRoles = updateCrc32c(leasesAndRoles, value, 0, value.length);
+    });
+  }
+  const { hash, hashRevision: revision, compactRevision } = kv;
+  return { revision, hash, compactRevision, leasesAndRoles, authRevision: auth.store.revision, v2Index: v2.index };
+}
+
+function differences({ name }: CheckpointInfo, { replayed, stored }: { replayed: Hashes; stored: Hashes }): string[] {
+  const fields = (Object.keys(stored) as (keyof Hashes)[]).filter((field) => stored[field] !== replayed[field]);
+  return fields.map(
+    (field) =>
+      `object ${name} has ${field} ${stored[field]}, but replaying the changes before it gives ${replayed[field]}`,
+  );
+}
+
+interface Faulty {
+  readonly overview: TimelineOverview;
+  readonly faults: readonly string[];
+  readonly reached: Reached | undefined;
+}
+
+async function failure(parts: VerifyParts, { overview, faults, reached }: Faulty): Promise<ArchiveError> {
+  const { timeline, checkpoints, end } = overview;
+  // If the newest checkpoints are damaged, a restore starts from an older one and goes past them.
+  const base = checkpoints.findLast(({ index }) => reached !== undefined && index < reached.point.index);
+  let newest = reached?.point;
+  if (base !== undefined && checkpoints.some(({ index }) => index === newest?.index)) {
+    await parts.withStore(async (backend) => {
+      const replay = await Replay.load({ ...parts, backend, timeline }, base).catch(() => undefined);
+      await replay?.advance({}, end.index).catch(() => {});
+      replay?.close();
+      if (replay !== undefined && replay.point.index > newest!.index) newest = replay.point;
+    });
+  }
+  const outlook =
+    newest === undefined ? "No point can be restored" : `The newest restorable point is ${describePoint(newest)}`;
+  return new ArchiveError(`${faults.join("\n")}\n${outlook}`);
+}

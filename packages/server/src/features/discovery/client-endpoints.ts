@@ -1,0 +1,33 @@
+/**
+ * The addresses that a cluster's members take clients at, from the SRV records `_etcd-client-ssl._tcp.DOMAIN` (https) and
+ * `_etcd-client._tcp.DOMAIN` (http).
+ */
+import type { DnsResolver } from "../../ports/index.ts";
+import type { ClientEndpoint } from "./endpoint-pool.ts";
+import { serviceName } from "./srv-cluster.ts";
+
+/** An endpoint that a record names. */
+export interface DiscoveredEndpoint extends ClientEndpoint {
+  readonly isSecure: boolean;
+}
+
+/** Looks both records up; rejects when neither exists. */
+export async function clientEndpointsOf(
+  dns: DnsResolver,
+  { domain, suffix }: { readonly domain: string; readonly suffix: string },
+): Promise<DiscoveredEndpoint[]> {
+  const found: DiscoveredEndpoint[] = [];
+  const failures: string[] = [];
+  for (const scheme of ["https", "http"] as const) {
+    try {
+      for (const record of await dns.services(`_${serviceName("etcd-client", { scheme, suffix })}._tcp.${domain}`)) {
+        const { host, port, priority = 0, weight = 0 } = record;
+        found.push({ host: host.replace(/\.$/, ""), port, priority, weight, isSecure: scheme === "https" });
+      }
+    } catch (error) {
+      failures.push((error as Error).message);
+    }
+  }
+  if (found.length === 0) throw new Error(`error querying DNS SRV records: ${failures.join("; ")}`);
+  return found;
+}

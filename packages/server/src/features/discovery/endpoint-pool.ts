@@ -1,0 +1,62 @@
+/**
+ * The endpoints behind a gateway, and whose turn it is: among those that respond, the best priority counts (the lowest number); within it
+ * weights decide, and endpoints without one take turns (RFC 2782, as etcd's gateway has it).
+ */
+import type { Random } from "../../ports/index.ts";
+
+/** Where a member takes clients. */
+export interface ClientEndpoint {
+  readonly host: string;
+  readonly port: number;
+  /** 0 to 65535; lower ones are tried first. */
+  readonly priority: number;
+  /** Share of the connections among equal priorities; 0: only now and then when others have a weight. */
+  readonly weight: number;
+}
+
+/** One in so many connections goes to endpoints of weight 0 while others have a weight. */
+const unweightedShare = 100;
+
+/** Chooses endpoints and remembers which ones did not respond. */
+export class EndpointPool {
+  readonly #endpoints: readonly ClientEndpoint[];
+  readonly #random: Random;
+  readonly #silent = new Set<ClientEndpoint>();
+  #turn = 0;
+
+  constructor(endpoints: readonly ClientEndpoint[], { random }: { random: Random }) {
+    this.#endpoints = endpoints;
+    this.#random = random;
+  }
+
+  /** Endpoints that did not respond when they were last tried. */
+  get silent(): readonly ClientEndpoint[] {
+    return [...this.#silent];
+  }
+
+  /** Chooses the endpoint for the next connection; undefined when none responds. */
+  next(): ClientEndpoint | undefined {
+    const active = this.#endpoints.filter((one) => !this.#silent.has(one));
+    const best = Math.min(...active.map(({ priority }) => priority));
+    const equal = active.filter(({ priority }) => priority === best);
+    const weighted = equal.filter(({ weight }) => weight > 0);
+    const unweighted = equal.filter(({ weight }) => weight === 0);
+    const isUnweightedTurn = unweighted.length > 0 && this.#random.below(unweightedShare) === 0;
+    if (weighted.length === 0 || isUnweightedTurn) return unweighted[this.#turn++ % unweighted.length];
+    let draw = this.#random.below(weighted.reduce((sum, { weight }) => sum + weight, 0));
+    return weighted.find(({ weight }) => {
+      draw -= weight;
+      return draw < 0;
+    });
+  }
+
+  /** Leaves an endpoint out from now on. */
+  failed(endpoint: ClientEndpoint): void {
+    this.#silent.add(endpoint);
+  }
+
+  /** Takes an endpoint in again. */
+  answered(endpoint: ClientEndpoint): void {
+    this.#silent.delete(endpoint);
+  }
+}

@@ -1,0 +1,37 @@
+/** Requests text from a machine's peer address, as releases before 2.0 did: a follower may redirect to the leader. */
+import type { PeerClient } from "../../ports/index.ts";
+
+/** One HTTP request to another member. */
+export interface PeerQuery {
+  readonly method: "GET" | "POST";
+  readonly path: string;
+  readonly body?: string;
+}
+
+/** The response; status 0 when there was none, with the reason as text. */
+export interface PeerReply {
+  readonly status: number;
+  readonly text: string;
+}
+
+const redirectsMax = 10;
+
+/** Sends the request, and follows redirects; never rejects. */
+export async function requestPeer(client: PeerClient, url: string, request: PeerQuery): Promise<PeerReply> {
+  let [at, path] = [url, request.path];
+  const body = new TextEncoder().encode(request.body ?? "");
+  try {
+    for (let redirects = 0; redirects <= redirectsMax; redirects++) {
+      const response = await client.ask(at, { method: request.method, path, body });
+      const { location } = response.headers;
+      if (response.status !== 307 || location === undefined) {
+        return { status: response.status, text: new TextDecoder().decode(response.body) };
+      }
+      const target = new URL(location, at);
+      [at, path] = [target.origin, target.pathname];
+    }
+    return { status: 0, text: `stopped after ${redirectsMax} redirects` };
+  } catch (error) {
+    return { status: 0, text: (error as Error).message.trim().replace(/\s+/g, " ") };
+  }
+}

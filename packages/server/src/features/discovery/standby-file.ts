@@ -1,0 +1,39 @@
+/**
+ * `standby_info` in the data directory: marks this machine as a standby, and holds the last known state of its cluster. It is replaced
+ * atomically, by a rename.
+ */
+import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
+import { machinesIn, type StandbyInfo } from "./stand-by.ts";
+
+const pathOf = (dataDir: string) => `${dataDir}/standby_info`;
+
+/** Reads the file; undefined when there is none, or none that can be read: then the machine tries to take part. */
+export async function readStandbyFile(disk: Disk, dataDir: string): Promise<StandbyInfo | undefined> {
+  const text = await readTextFile(disk, pathOf(dataDir));
+  return text === undefined ? undefined : decode(text);
+}
+
+/** Keeps what is known, durably. */
+export async function writeStandbyFile(disk: Disk, dataDir: string, info: StandbyInfo): Promise<void> {
+  await disk.mkdir(dataDir);
+  await replaceTextFile(disk, { path: pathOf(dataDir), text: `${JSON.stringify(info)}\n` });
+}
+
+/** The machine takes part from now on. */
+export async function removeStandbyFile(disk: Disk, dataDir: string): Promise<void> {
+  const file = pathOf(dataDir);
+  if ((await disk.stat(file)) === undefined) return;
+  await disk.remove(file);
+  await disk.syncDirectory(dataDir);
+}
+
+function decode(text: string): StandbyInfo | undefined {
+  try {
+    const { Running, Cluster, SyncInterval } = JSON.parse(text) as Partial<StandbyInfo>;
+    const machines = machinesIn(Cluster);
+    if (Running !== true || machines === undefined || typeof SyncInterval !== "number") return undefined;
+    return { Running, Cluster: machines, SyncInterval };
+  } catch {
+    return undefined;
+  }
+}

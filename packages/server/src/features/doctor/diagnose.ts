@@ -1,0 +1,235 @@
+/**
+ * Turns the facts about a cluster into a diagnosis, with pure functions that `etcdctl doctor`, the dashboard and the simulation share.
+ *
+ * Invariant: `ok` means that an entry committed through every endpoint, and that one still commits after any `failuresTolerated`
+ * members have failed.
+ */
+import { formatId } from "../../state/membership/index.ts";
+import { type Access, type Destination, plainAccess, renderStep } from "./advice.ts";
+import { type Availability, availabilityOf } from "./availability.ts";
+import { type ClusterView, type EndpointResult, type Examined, viewOf } from "./cluster-view.ts";
+import { checkCertificates, checkClocks, checkSettings } from "./configuration-checks.ts";
+import { checkEndpoints, findSplit, workingResults } from "./endpoint-checks.ts";
+import {
+  type CheckName,
+  checkNames,
+  type Diagnosis,
+  type Fault,
+  type Finding,
+  type MemberSummary,
+  nameOf,
+  reporting,
+  type Unchecked,
+} from "./finding.ts";
+import {
+  checkConnections,
+  checkJoining,
+  checkLearners,
+  checkProblems,
+  checkVoters,
+  checkWaiting,
+} from "./member-checks.ts";
+import { checkQuorum, checkWitness } from "./quorum-checks.ts";
+import { checkAlarms, checkBackup, checkFsync, checkSpace } from "./storage-checks.ts";
+
+/** The choices of the operator who asks. */
+export interface DiagnosisOptions {
+  readonly skipped?: readonly string[];
+  /** How long before its expiry a certificate is reported. */
+  readonly certificateWarningMs?: number;
+  /** The connection flags for the recommended commands. */
+  readonly access?: Access;
+}
+
+/** 28 days: cert-manager and ACME clients renew with 30 days left. */
+export const certificateWarningMsDefault = 28 * 86_400_000;
+
+/** The checks that need no report from a member, because other members cover it or it lacks the feature. */
+const coveredByPeers: readonly CheckName[] = [
+  "quorum",
+  "endpoints",
+  "members",
+  "learners",
+  "joining",
+  "witness",
+  "alarms",
+];
+
+/** Returns a diagnosis that consists of one sentence, for a cluster that could not be examined. */
+export function bareDiagnosis(status: "critical" | "unknown", summary: string): Diagnosis {
+  return { status, summary, failuresTolerated: 0, members: [], findings: [], unchecked: [], notes: [] };
+}
+
+/** Returns the diagnosis from one member's examination. Its commands use the advertised client URLs. */
+export function diagnose(examination: Examined, options: DiagnosisOptions = {}): Diagnosis {
+  const results = examination.members
+    .filter(({ error }) => error === "")
+    .flatMap(({ id, clientUrls }) =>
+      clientUrls.slice(0, 1).map((endpoint) => ({ endpoint, memberId: id, examination })),
+    );
+  const { members, finishedMs: nowMs, commit } = examination;
+
+  return diagnoseView({ members, results, nowMs, commits: commit && commit.error === "" }, options);
+}
+
+/** Returns the diagnosis from the results of all endpoints that the operator gave. */
+export function diagnoseEndpoints(results: readonly EndpointResult[], options: DiagnosisOptions = {}): Diagnosis {
+  if (results.every(({ examination }) => examination === undefined)) return diagnoseSilence(results, options);
+
+  const view = viewOf(results);
+  const diagnosis = diagnoseView(view, options);
+  if (view.commits !== undefined || options.skipped?.includes("quorum")) return diagnosis;
+
+  const unchecked = [{ check: "quorum", members: view.members.map(nameOf) } as const, ...diagnosis.unchecked];
+  return { ...diagnosis, unchecked, status: diagnosis.status === "ok" ? "unknown" : diagnosis.status };
+}
+
+function diagnoseSilence(results: readonly EndpointResult[], { access = plainAccess }: DiagnosisOptions): Diagnosis {
+  const destination = { access, endpoints: results.map(({ endpoint }) => endpoint) };
+  const findings = [...checkWaiting({ members: [], results })].map((fault) => findingOf(fault, destination));
+
+  // After two recoveries, each side waits because of the other. Their commands together would leave no member with data.
+  if (results.filter(({ waiting }) => waiting?.loses).length > 1) {
+    const summary =
+      "No endpoint serves clients, so there may be no cluster to rejoin. Add the endpoint of a running member. " +
+      "If there is none, run etcdutl recover-quorum on the member whose history you keep, and then doctor again.";
+    return {
+      ...bareDiagnosis("critical", summary),
+      findings: findings.map((one) => ({ ...one, advice: [], commands: [] })),
+    };
+  }
+  if (findings.length > 0) return { ...bareDiagnosis("critical", "No endpoint serves clients."), findings };
+
+  if (results.some(({ memberId }) => memberId !== undefined))
+    return bareDiagnosis("unknown", "The members cannot be listed. Give the endpoint of a voter.");
+
+  const reasons = results.map(({ endpoint, error }) => `${endpoint}: ${error}`).join("; ");
+  const advice = "Check that the members run, and check the firewall and the certificates.";
+  return bareDiagnosis("critical", `No endpoint responds (${reasons}). ${advice}`);
+}
+
+function diagnoseView(view: ClusterView, options: DiagnosisOptions): Diagnosis {
+  const { skipped = [], access = plainAccess } = options;
+  const destination = destinationOf(view, access);
+
+  // Any other advice could remove or compact the side that the operator wants to keep.
+  const split = findSplit(view.results);
+  if (split !== undefined) {
+    const summary = "The endpoints belong to different clusters, or to the sides of a split one.";
+    return { ...bareDiagnosis("critical", summary), findings: [findingOf(split, destination)] };
+  }
+
+  const isWanted = ({ check }: { readonly check: CheckName }) => !skipped.includes(check);
+  const findings = faultsOf(view, options)
+    .filter(isWanted)
+    .sort((a, b) => Number(b.severity === "critical") - Number(a.severity === "critical"))
+    .map((fault) => findingOf(fault, destination));
+  const unchecked = uncheckedOf(view).filter(isWanted);
+
+  const availability = availabilityOf(view);
+  const hasFailingEndpoint = findings.some(({ check }) => check === "endpoints");
+  const spareEndpoints = hasFailingEndpoint ? Math.max(0, workingResults(view).length - 1) : Number.POSITIVE_INFINITY;
+  const failuresTolerated = Math.min(availability.failuresTolerated, spareEndpoints);
+
+  return {
+    status: findings[0]?.severity ?? (unchecked.length > 0 ? "unknown" : "ok"),
+    summary: summaryOf({ ...availability, failuresTolerated }),
+    failuresTolerated,
+    members: membersOf(view),
+    findings,
+    unchecked,
+    notes: notesOf(view, availability),
+  };
+}
+
+function faultsOf(view: ClusterView, options: DiagnosisOptions): Fault[] {
+  const { certificateWarningMs = certificateWarningMsDefault, access = plainAccess } = options;
+
+  return [
+    ...checkQuorum(view, access),
+    ...checkWaiting(view),
+    ...checkVoters(view),
+    ...checkConnections(view),
+    ...checkProblems(view),
+    ...checkEndpoints(view),
+    ...checkLearners(view),
+    ...checkJoining(view),
+    ...checkWitness(view),
+    ...checkAlarms(view),
+    ...checkSpace(view),
+    ...checkBackup(view),
+    ...checkCertificates(view, certificateWarningMs),
+    ...checkSettings(view),
+    ...checkClocks(view),
+    ...checkFsync(view),
+  ];
+}
+
+function findingOf({ steps, ...fault }: Fault, destination: Destination): Finding {
+  const advice = steps.map((step) => renderStep(step, destination));
+  return { ...fault, advice, commands: advice.map(({ command }) => command) };
+}
+
+/** Prefers the given endpoints that work. If there are none, as when only a learner was given, it uses the voters' advertised URLs. */
+function destinationOf(view: ClusterView, access: Access): Destination {
+  const working = workingResults(view);
+  if (working.length > 0) return { access, endpoints: working.map(({ endpoint }) => endpoint) };
+
+  const { hasQuorum, available } = availabilityOf(view);
+  const advertised = hasQuorum ? available.flatMap(({ clientUrls }) => clientUrls.slice(0, 1)) : [];
+  const responding = view.results.filter(({ error }) => error === undefined).map(({ endpoint }) => endpoint);
+  return { access, endpoints: advertised.length > 0 ? advertised : responding };
+}
+
+/** Leaves out unreachable members, which have a finding of their own. */
+function uncheckedOf({ members }: ClusterView): Unchecked[] {
+  return checkNames.flatMap((check) => {
+    const lacking = members.filter(({ error, report, clock }) => {
+      if (error !== "") return false;
+      if (check === "clock") return clock === undefined;
+      return report === undefined ? !coveredByPeers.includes(check) : report.unchecked.includes(check);
+    });
+    return lacking.length === 0 ? [] : [{ check, members: lacking.map(nameOf) }];
+  });
+}
+
+function membersOf({ members }: ClusterView): MemberSummary[] {
+  return members.map((member) => {
+    const { id, isLearner, report } = member;
+    const votingRole = report?.isCurrent && report.leaderId === id ? "leader" : "voter";
+
+    return {
+      id: formatId(id),
+      name: nameOf(member),
+      role: isLearner ? "learner" : votingRole,
+      version: report?.version ?? "",
+      ownVersion: report?.ownVersion ?? "",
+      generation: report?.generation ?? "",
+    };
+  });
+}
+
+function summaryOf({ voters, available, usesJournal, hasQuorum, failuresTolerated: count }: Availability): string {
+  const kind = usesJournal ? "journal servers" : "voters";
+  if (!hasQuorum) {
+    const responding = voters.filter(({ error }) => error === "");
+    return `The cluster is unavailable at these endpoints. Responding ${kind}: ${responding.length} of ${voters.length}.`;
+  }
+
+  const failures = count === 1 ? "1 failure" : `${count} failures`;
+  return `The cluster tolerates ${failures}. Available ${kind}: ${available.length} of ${voters.length}.`;
+}
+
+function notesOf({ members }: ClusterView, { voters, usesJournal }: Availability): string[] {
+  const reports = reporting(members).map(({ report }) => report);
+  const notes: string[] = [];
+
+  if (usesJournal) notes.push("The durability and failover of the PostgreSQL database are not checked.");
+  else if (voters.length === 1) notes.push("With one voter, the data is not replicated.");
+
+  if (reports.some(({ isReadOnly }) => isReadOnly))
+    notes.push("The cluster is a replica, and rejects clients' writes until it is promoted.");
+  if (reports.every(({ backup }) => !backup?.url))
+    notes.push("No member reports a continuous backup (--backup-url). Snapshot files are not checked.");
+  return notes;
+}

@@ -1,0 +1,208 @@
+/**
+ * Collects the facts for a diagnosis: this member's report, and those of the others over the peer port. It changes no data, needs no
+ * quorum, and every wait is bounded. Only `examine`, which requires the role root, writes to the log; a peer's request does not.
+ */
+import { AlarmAction, AlarmRequest, AlarmType, doctorpb } from "@etcd-ts/proto";
+import { waitMs, within } from "../../lib/wait.ts";
+import { checkAuthor, type Member, memberPaths } from "../../member/index.ts";
+import type { PeerClient } from "../../ports/index.ts";
+import { alarmName } from "../../state/alarm/index.ts";
+import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
+import { requestStatus } from "../joining/index.ts";
+import { type CheckName, catchUpMsMax, reportMsMax } from "./finding.ts";
+import { waitingProblem } from "./waiting-problem.ts";
+
+const doctorSection = { name: "doctor", olderPath: "/raft/doctor", codec: doctorpb.MemberReport };
+const pollMs = 20;
+/** Leaves time to send the report. */
+const checkMsMax = reportMsMax - 1_000;
+const waitingMsMax = 1_000;
+
+/** Listing the alarms goes through the log of every etcd release, changes nothing, and is allowed whichever alarm is active. */
+const probeRequest = AlarmRequest.encode(AlarmRequest.create({ action: AlarmAction.GET }));
+
+/** The metadata key by which a login accepts a token for the diagnosis alone, if no ordinary token commits within `waitMs`. */
+export const diagnosticLogin = { key: "etcd-ts-diagnostic-login", waitMs: 2_000 } as const;
+
+type Facts = Partial<doctorpb.MemberReport>;
+
+/** Examines the cluster of one member. */
+export class Doctor {
+  readonly #member: Member;
+  readonly #peerClient: PeerClient | undefined;
+  readonly #facts: (() => Facts)[] = [];
+  readonly #checks = new Map<CheckName, () => Promise<Facts>>();
+  #runId: bigint | undefined;
+
+  constructor(member: Member, peerClient?: PeerClient) {
+    this.#peerClient = peerClient;
+    this.#member = member;
+    member.report.provide(doctorSection, () => this.#report());
+  }
+
+  /** Adds a source of the report's fields that come from the configuration or from an optional feature. Problems add up. */
+  addFacts(facts: () => Facts): void {
+    this.#facts.push(facts);
+  }
+
+  /** Adds a source of fields that must do I/O for each report. If it fails or is late, the report lists the check as unchecked. */
+  addCheck(name: CheckName, check: () => Promise<Facts>): void {
+    this.#checks.set(name, check);
+  }
+
+  /** Resolves with the facts about every member, ordered by name. Never rejects because of a member that is down. */
+  async examine(): Promise<doctorpb.Examination> {
+    const { membership, ports } = this.#member;
+    const startedMs = Math.floor(ports.clock.wallMs());
+
+    // First, so that each report shows whether the member has stored the entry.
+    const commit = await this.#probeCommit();
+
+    const sorted = membership.members.toSorted((a, b) => (a.name < b.name ? -1 : Number(a.name > b.name)));
+    const members = await Promise.all(sorted.map((one) => this.#examineMember(one)));
+    return { startedMs, finishedMs: Math.ceil(ports.clock.wallMs()), members, commit };
+  }
+
+  async #probeCommit(): Promise<doctorpb.CommitProbe> {
+    const member = this.#member;
+    if (member.cluster.leaders.isMissing && member.leaderId === 0n) return { error: "no leader" };
+
+    const outcome = new Promise<string>((resolve) =>
+      member.propose("alarm", probeRequest, (error) => resolve(error?.message ?? "")),
+    );
+    const error = await within(member.ports.clock, catchUpMsMax, outcome);
+    return { error: error ?? `no commit within ${catchUpMsMax / 1_000} s` };
+  }
+
+  async #examineMember({
+    id,
+    name,
+    peerUrls,
+    clientUrls,
+    isLearner,
+  }: ReadonlyMember): Promise<doctorpb.ExaminedMember> {
+    const { clock } = this.#member.ports;
+    const known = doctorpb.ExaminedMember.create({
+      id,
+      name,
+      isLearner,
+      peerUrls: [...peerUrls],
+      clientUrls: [...clientUrls],
+    });
+
+    const sentMs = Math.floor(clock.wallMs());
+    try {
+      const report = id === this.#member.memberId ? await this.#report() : await this.#requestReport(id);
+      if (report === undefined) return known;
+      const offset = { minMs: report.finishedMs - Math.ceil(clock.wallMs()), maxMs: report.startedMs - sentMs };
+      return { ...known, report, clock: offset };
+    } catch (error) {
+      return { ...known, error: (error as Error).message || "no response", waiting: await this.#waitingAt(peerUrls) };
+    }
+  }
+
+  /** Resolves with the reason why the server at these URLs waits for an operator, if it does. */
+  async #waitingAt([url]: readonly string[]): Promise<doctorpb.Problem | undefined> {
+    if (url === undefined || this.#peerClient === undefined) return undefined;
+
+    const request = requestStatus(this.#peerClient, { url, requester: {} });
+    return waitingProblem((await within(this.#member.ports.clock, waitingMsMax, request))?.status?.waiting);
+  }
+
+  #runChecks(): Promise<Facts[]> {
+    const results = [...this.#checks].map(async ([name, check]) => {
+      const facts = await within(this.#member.ports.clock, checkMsMax, check()).catch(() => undefined);
+      return facts ?? { unchecked: [name] };
+    });
+    return Promise.all(results);
+  }
+
+  /** Resolves with undefined if the member runs, but has no report. */
+  async #requestReport(id: bigint): Promise<doctorpb.MemberReport | undefined> {
+    const member = this.#member;
+    const result = await within(member.ports.clock, reportMsMax, member.reportOf(id, doctorSection));
+    if (result === undefined) throw new Error("no response on the peer port");
+    if (result.state === "failed") throw new Error(result.error);
+
+    // Anything may listen at the address of a dead member, and the older route does not check who responds.
+    if (result.state === "reported") checkAuthor(result.value, { clusterId: member.clusterId, memberId: id });
+    else if (!member.cluster.connectionOf(id).isConnected) throw new Error("no peer connection");
+    return result.value;
+  }
+
+  async #report(): Promise<doctorpb.MemberReport> {
+    const member = this.#member;
+    const { clock, disk } = member.ports;
+    const startedMs = Math.ceil(clock.wallMs());
+
+    const read = new Promise<boolean>((resolve) => member.linearizableRead((error) => resolve(error === undefined)));
+    const [isCurrent = false, links, checked, freeDiskBytes = -1] = await Promise.all([
+      within(clock, catchUpMsMax, read),
+      this.#links(),
+      this.#runChecks(),
+      within(clock, catchUpMsMax, disk.freeBytes(memberPaths(member.options).member)).catch(() => undefined),
+    ]);
+
+    const { commit, applied } = member.raftStatus();
+    const parts = [...checked, ...this.#facts.map((read) => read())];
+    const facts: Facts = Object.assign({}, ...parts);
+    const generation = member.membership.generations.at(-1);
+    this.#runId ??= member.ports.random.uint64();
+
+    return doctorpb.MemberReport.create({
+      dataDir: member.options.dataDir,
+      walDir: member.options.walDir ?? "",
+      ...facts,
+      problems: parts.flatMap(({ problems }) => problems ?? []),
+      runId: this.#runId,
+      version: member.options.version,
+      ownVersion: member.options.ownVersion ?? "",
+      generation: generation === undefined ? "" : formatId(generation.id),
+      isReadOnly: member.isReadOnly,
+      compactRevision: member.store.compactRevision,
+      // While a member starts, its server has not added the facts yet.
+      unchecked: [
+        ...(facts.settings === undefined ? ["backup", "certificates", "settings"] : []),
+        ...checked.flatMap(({ unchecked }) => unchecked ?? []),
+      ],
+      clusterId: member.clusterId,
+      memberId: member.memberId,
+      startedMs,
+      finishedMs: Math.floor(clock.wallMs()),
+      leaderId: member.leaderId,
+      isCurrent,
+      commitIndex: commit,
+      appliedIndex: applied,
+      revision: member.store.currentRevision,
+      links,
+      alarms: member.alarms.get(AlarmType.NONE).map(({ memberId, alarm }) => ({ memberId, name: alarmName(alarm) })),
+      fsyncMs: Math.round(member.cluster.fsyncMs?.() ?? 0),
+      space: {
+        usedBytes: member.space.state.usedBytes,
+        quotaBytes: member.quota.quotaBytes ?? 0,
+        fileBytes: member.sizes.sizeBytes,
+        freeDiskBytes: Math.min(freeDiskBytes, Number.MAX_SAFE_INTEGER),
+      },
+    });
+  }
+
+  /** On the leader, waits for the connected members to acknowledge what it has stored now. Under load, they are always a little behind. */
+  async #links(): Promise<doctorpb.PeerLink[]> {
+    const member = this.#member;
+    const { clock } = member.ports;
+    const stored = Math.max(member.raftStatus().commit, member.cluster.heldIndexes().get(member.memberId) ?? 0);
+
+    for (const endMs = clock.nowMs() + catchUpMsMax; ; await waitMs(clock, pollMs)) {
+      const held = member.isLeader ? member.cluster.heldIndexes() : undefined;
+      const links = member.membership.members
+        .filter(({ id, peerUrls }) => id !== member.memberId && peerUrls.length > 0)
+        .map(({ id }) => ({
+          id,
+          isConnected: member.cluster.connectionOf(id).isConnected,
+          missingEntries: Math.max(0, stored - (held?.get(id) ?? stored)),
+        }));
+      const isWaiting = links.some(({ isConnected, missingEntries }) => isConnected && missingEntries > 0);
+      if (!isWaiting || clock.nowMs() >= endMs) return links;
+    }
+  }
+}

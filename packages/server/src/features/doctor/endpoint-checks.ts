@@ -1,0 +1,103 @@
+/** The checks that compare endpoints: each must work, and all must lead to one cluster with one leader. */
+import { formatId } from "../../state/membership/index.ts";
+import { inspect, type Step } from "./advice.ts";
+import type { ClusterView, EndpointResult } from "./cluster-view.ts";
+import { type Fault, nameOf, type Reporting, reporting } from "./finding.ts";
+
+/**
+ * Returns the evidence that the endpoints lead to more than one history, if there is any. A leader change or a restart during the
+ * examination can look the same, so a caller should confirm it with a second examination.
+ */
+export function findSplit(results: readonly EndpointResult[]): Fault | undefined {
+  const members = results.flatMap(({ examination }) => reporting(examination?.members ?? []));
+  const evidence = differentClusters(results) ?? copiedMember(members) ?? differentLeaders(members);
+  if (evidence === undefined) return undefined;
+
+  const endpoints = results.filter(({ error }) => error === undefined).map(({ endpoint }) => endpoint);
+  const snapshots = endpoints.map(
+    (endpoint, at): Step => ({
+      action: { kind: "saveSnapshot", file: `endpoint-${at + 1}.db` },
+      endpoints: [endpoint],
+    }),
+  );
+  const remedy =
+    "Correct --endpoints if it is wrong. Otherwise each side may have writes that the other lacks: stop the clients, save every side, and stop the members of the wrong one.";
+  return {
+    check: "quorum",
+    severity: "critical",
+    message: `${evidence}. ${remedy}`,
+    steps: [{ ...inspect("endpoint status -w table"), endpoints }, ...snapshots],
+  };
+}
+
+/** Finds the endpoints at which a client cannot write, unless the finding of a member explains it. */
+export function* checkEndpoints(view: ClusterView): Iterable<Fault> {
+  for (const result of view.results) {
+    const trouble = troubleAt(result, view);
+    if (trouble === undefined || result.waiting !== undefined) continue;
+
+    const { endpoint } = result;
+    const steps = [{ ...inspect("endpoint health"), endpoints: [endpoint] }];
+    yield { check: "endpoints", severity: "warning", message: `The endpoint ${endpoint} ${trouble}.`, steps };
+  }
+}
+
+/** Returns the endpoints of voters at which no write has failed. */
+export function workingResults({ results, members }: ClusterView): EndpointResult[] {
+  return results.filter(({ error, memberId, examination }) => {
+    const isVoter = members.some(({ id, isLearner }) => id === memberId && !isLearner);
+    return isVoter && error === undefined && !examination?.commit?.error;
+  });
+}
+
+function troubleAt({ endpoint, error, memberId, examination }: EndpointResult, view: ClusterView): string | undefined {
+  if (error !== undefined) {
+    const owner = view.members.find(({ clientUrls }) => clientUrls.map(addressOf).includes(addressOf(endpoint)));
+    if (owner !== undefined && owner.error !== "") return undefined;
+
+    const remedy = "Check the firewall, --listen-client-urls and the certificates";
+    if (owner !== undefined) return `does not respond (${error}), although ${nameOf(owner)} runs. ${remedy}`;
+
+    // A server opens its client port only after it has joined.
+    const urls = view.members.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));
+    const joining =
+      urls.length === 0 ? "" : `. If its server waits to join, read its log, or restart with --join ${urls.join(",")}`;
+    return `does not respond (${error}), and no member advertises it. ${remedy}${joining}`;
+  }
+
+  if (memberId !== undefined && !view.members.some(({ id }) => id === memberId))
+    return `leads to ${formatId(memberId)}, which is not a member of the cluster and may have other data. Keep clients away from it`;
+
+  const failure = examination?.commit?.error;
+  return failure && view.commits ? `does not commit writes (${failure})` : undefined;
+}
+
+function addressOf(url: string): string {
+  return url.replace(/^\w+:\/\//, "").replace(/\/$/, "");
+}
+
+function differentClusters(results: readonly EndpointResult[]): string | undefined {
+  const known = results.flatMap(({ endpoint, clusterId }) => (clusterId ? { endpoint, clusterId } : []));
+  if (new Set(known.map(({ clusterId }) => clusterId)).size <= 1) return undefined;
+
+  const clusters = known.map(({ endpoint, clusterId }) => `${endpoint}: ${formatId(clusterId)}`);
+  return `The endpoints belong to different clusters (${clusters.join("; ")})`;
+}
+
+function copiedMember(members: readonly Reporting[]): string | undefined {
+  const known = members.filter(({ report }) => report.runId);
+  const copied = known.find((one) =>
+    known.some(({ id, report }) => id === one.id && report.runId !== one.report.runId),
+  );
+  return copied && `Two processes run as the member ${nameOf(copied)}, so its data directory was copied`;
+}
+
+/** Counts only leaders that a quorum has confirmed: a deposed one confirms no read. */
+function differentLeaders(members: readonly Reporting[]): string | undefined {
+  const confirmed = members.filter(({ isLearner, report }) => !isLearner && report.isCurrent && report.leaderId !== 0n);
+  const leaderIds = [...new Set(confirmed.map(({ report }) => report.leaderId))];
+  if (leaderIds.length <= 1) return undefined;
+
+  const names = leaderIds.map((leaderId) => members.find(({ id }) => id === leaderId)?.name || formatId(leaderId));
+  return `The cluster is split: ${names.join(" and ")} each lead a quorum`;
+}

@@ -1,0 +1,117 @@
+/** The checks of single members: voters, their connections, learners, and the problems that members report themselves. */
+import type { doctorpb } from "@etcd-ts/proto";
+import { formatId } from "../../state/membership/index.ts";
+import { inspect, runOn, type Step } from "./advice.ts";
+import { availabilityOf, isCut, troubleOf } from "./availability.ts";
+import { type ClusterView, endpointsOf } from "./cluster-view.ts";
+import { type Fault, nameOf, namesOf, reporting } from "./finding.ts";
+
+type Member = doctorpb.ExaminedMember;
+
+const warning = { check: "members", severity: "warning" } as const;
+
+/** Finds voters that are unreachable or lagging. */
+export function* checkVoters(view: ClusterView): Iterable<Fault> {
+  const { voters, hasLeader, hasQuorum, usesJournal } = availabilityOf(view);
+
+  for (const voter of voters.filter(({ waiting }) => waiting === undefined)) {
+    const trouble = troubleOf(voter, view.members);
+    const name = nameOf(voter);
+
+    if (voter.error !== "") {
+      const status = { ...inspect("endpoint status"), endpoints: endpointsOf(view, voter) };
+      const steps = hasQuorum && !usesJournal ? [status, removalOf(voter)] : [status];
+      yield { ...warning, message: `${name} ${trouble}. Start or reconnect it.`, steps };
+    } else if (trouble !== undefined && hasLeader) {
+      const message = `${name} ${trouble}. Check its log, disk, CPU and network.`;
+      yield { ...warning, message, steps: [runOn(name, ["vmstat", "1", "5"])] };
+    }
+  }
+}
+
+/** Finds members that run, but cannot reach each other. */
+export function* checkConnections({ members }: ClusterView): Iterable<Fault> {
+  const responding = members.filter(({ error }) => error === "");
+
+  for (const [at, member] of responding.entries()) {
+    const cut = responding.slice(at + 1).filter((other) => isCut(member, other));
+    if (cut.length === 0) continue;
+
+    const message = `${nameOf(member)} has no peer connection to ${namesOf(cut)}. Check the firewall, peer URLs and peer certificates.`;
+    const urls = cut.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));
+    const steps = urls.map((url) => runOn(nameOf(member), ["curl", "-v", "-m", "5", `${url}/version`]));
+    yield { ...warning, message, steps };
+  }
+}
+
+/** Passes on the problems that members report about themselves. */
+export function* checkProblems({ members }: ClusterView): Iterable<Fault> {
+  for (const member of reporting(members))
+    for (const problem of member.report.problems) yield faultOf(problem, nameOf(member));
+}
+
+/** Finds the servers that wait for an operator, whether a peer or an endpoint has seen them. */
+export function* checkWaiting({ members, results }: Pick<ClusterView, "members" | "results">): Iterable<Fault> {
+  const ofMembers = members.map((member) => ({ name: nameOf(member), waiting: member.waiting }));
+  const ofEndpoints = results
+    .filter(({ waiting }) => !members.some((member) => isSameWait(member.waiting, waiting)))
+    .map(({ endpoint, waiting }) => ({ name: endpoint, waiting }));
+
+  for (const { name, waiting } of [...ofMembers, ...ofEndpoints]) {
+    if (waiting === undefined) continue;
+    yield { ...faultOf(waiting, name), message: `${name} waits for an operator: ${waiting.message}` };
+  }
+}
+
+function isSameWait(left: doctorpb.Problem | undefined, right: doctorpb.Problem | undefined): boolean {
+  return left?.message === right?.message && left?.command === right?.command;
+}
+
+function faultOf({ message, command, loses, isCritical }: doctorpb.Problem, name: string): Fault {
+  const step: Step = {
+    action: { kind: "reported", line: command || "etcdctl doctor", loses: loses ?? "" },
+    ...(command !== "" && !command.startsWith("etcdctl ") && { host: name }),
+    ...(loses && { condition: "you accept the loss" }),
+  };
+  const severity = isCritical ? "critical" : "warning";
+  return { check: "members", severity, message: `${name}: ${message}`, steps: [step] };
+}
+
+/** Finds learners: one that cannot be promoted is stuck, and one that can adds no fault tolerance until it is. */
+export function* checkLearners(view: ClusterView): Iterable<Fault> {
+  // Without a quorum no learner is current, and none can be promoted or removed.
+  const { hasQuorum, voters } = availabilityOf(view);
+  if (!hasQuorum) return;
+
+  // At the target size, a learner that has caught up is a standby.
+  const isAtTarget = reporting(voters).some(
+    ({ report }) => report.targetVoters > 0 && voters.length >= report.targetVoters,
+  );
+
+  for (const learner of view.members.filter(({ isLearner, waiting }) => isLearner && waiting === undefined)) {
+    const trouble = troubleOf(learner, view.members);
+    if (trouble === undefined && isAtTarget) continue;
+
+    const promotion: Step = { action: { kind: "promoteMember", memberId: formatId(learner.id) } };
+    const state = trouble === undefined ? "has caught up, but is not promoted" : `${trouble}. Check its log`;
+
+    const steps = [trouble === undefined ? promotion : removalOf(learner)];
+    yield { check: "learners", severity: "warning", message: `The learner ${nameOf(learner)} ${state}.`, steps };
+  }
+}
+
+/** Finds members with `--join` that could not replace themselves after the loss of their data. */
+export function* checkJoining({ members }: ClusterView): Iterable<Fault> {
+  const all = reporting(members);
+
+  for (const obstacle of new Set(all.flatMap(({ report }) => report.rejoinObstacles ?? []))) {
+    const affected = all.filter(({ report }) => report.rejoinObstacles.includes(obstacle));
+    const message = `${namesOf(affected)} could not rejoin after losing the data directory: ${obstacle}.`;
+    yield { check: "joining", severity: "warning", message, steps: [inspect("member list -w table")] };
+  }
+}
+
+function removalOf(member: Member): Step {
+  const action = { kind: "removeMember", memberId: formatId(member.id) } as const;
+  return { action, condition: `${nameOf(member)} will never return` };
+}

@@ -1,0 +1,113 @@
+/** The checks of the quorum and of the witness. They never claim that a member which does not respond is down. */
+import { formatId } from "../../state/membership/index.ts";
+import { degradedRisk } from "../witness/index.ts";
+import { type Access, inspect, type Step } from "./advice.ts";
+import { availabilityOf, witnessOf } from "./availability.ts";
+import { type ClusterView, endpointsOf, givenEndpointOf } from "./cluster-view.ts";
+import { type Fault, nameOf, namesOf, reporting } from "./finding.ts";
+
+const critical = { check: "quorum", severity: "critical" } as const;
+
+/** Finds a cluster that commits nothing, and one of two voters that the next failure would stop. */
+export function* checkQuorum(view: ClusterView, access: Access): Iterable<Fault> {
+  const { voters, usesJournal, hasLeader, hasQuorum } = availabilityOf(view);
+
+  if (hasQuorum) {
+    if (voters.length !== 2 || usesJournal || witnessOf(voters).state !== "none") return;
+    const message =
+      "With two voters, the failure of either stops the cluster. Add a third (docs/clusters.md), or a witness (docs/witness.md).";
+    yield { check: "quorum", severity: "warning", message, steps: [inspect("member list -w table")] };
+  } else if (usesJournal) {
+    const message = "No member can serve writes. Check the PostgreSQL database; the servers' logs have the error.";
+    yield { ...critical, message, steps: saveSteps(view, access) };
+  } else if (hasLeader) {
+    const message =
+      "The cluster has a leader, but a write did not commit in time. Check the disks of the voters, and their connections to the leader.";
+    yield { ...critical, message, steps: [inspect("doctor")] };
+  } else {
+    yield quorumLoss(view, access);
+  }
+}
+
+/** Finds a cluster that relies on its witness now, and a witness that would not help when it is needed. */
+export function* checkWitness(view: ClusterView): Iterable<Fault> {
+  const { voters } = availabilityOf(view);
+  const responding = reporting(voters);
+  const warning = { check: "witness", severity: "warning", steps: [inspect("witness status")] } as const;
+
+  const failing = responding.filter(({ report }) => report.witness?.problem);
+  for (const member of failing)
+    yield { ...warning, message: `${nameOf(member)} cannot use the witness: ${member.report.witness?.problem}` };
+
+  const { state, problems } = witnessOf(responding);
+  if (responding.some(({ report }) => report.witness?.isDegraded))
+    yield { ...warning, severity: "critical", message: `Half of the voters rely on the witness: ${degradedRisk}.` };
+  else if (failing.length === 0 && voters.length % 2 === 0 && state !== "none" && state !== "ready")
+    yield { ...warning, message: `The witness is set, but not ready: ${problems.join("; ") || state}.` };
+}
+
+function quorumLoss(view: ClusterView, access: Access): Fault {
+  const { voters } = availabilityOf(view);
+  const silent = voters.filter(({ error }) => error !== "");
+  const saving = saveSteps(view, access);
+
+  if (2 * silent.length < voters.length) {
+    const message = "No leader is confirmed, although most voters run. Check their peer connections, disks and logs.";
+    if (!isWitnessHeld(view)) return { ...critical, message, steps: saving };
+
+    const remedy =
+      "If the holder of the witness's vote has lost its data, stop it, and restore its volume or recover from another member (docs/disaster-recovery.md).";
+    return { ...critical, message: `${message} ${remedy}`, steps: [...saving, ...recoverySteps(view, "the holder")] };
+  }
+
+  const mayServe = 2 * silent.length > voters.length || witnessOf(voters).state !== "none";
+  const doubt = mayServe ? ", which may still serve clients behind a network partition" : "";
+  const holder = silent.find(({ id }) => voters.some(({ report }) => report?.witness?.holder === formatId(id)));
+  const held = holder
+    ? ` ${nameOf(holder)} holds the witness's vote, and may have writes that no other member has.`
+    : "";
+
+  const message = `The members that respond have no quorum, and serve no writes. Start or reconnect ${namesOf(silent)}${doubt}. If that is impossible, see docs/disaster-recovery.md.${held}`;
+  return { ...critical, message, steps: [...saving, ...recoverySteps(view, namesOf(silent))] };
+}
+
+/** Returns the members that respond, the one with the most committed entries first. */
+function survivorsOf({ members }: ClusterView) {
+  return reporting(members).sort(
+    (a, b) => b.report.commitIndex - a.report.commitIndex || Number(a.isLearner) - Number(b.isLearner),
+  );
+}
+
+function saveSteps(view: ClusterView, { usesPassword }: Access): Step[] {
+  const survivors = survivorsOf(view);
+  const survivor = survivors.find((member) => givenEndpointOf(view, member) !== undefined) ?? survivors[0];
+  if (survivor === undefined) return [inspect("doctor")];
+
+  const { dataDir, walDir } = survivor.report;
+  if (!usesPassword || !dataDir)
+    return [{ action: { kind: "saveSnapshot", file: "last.db" }, endpoints: endpointsOf(view, survivor) }];
+
+  const action = { kind: "archiveData", memberId: formatId(survivor.id), dataDir, walDir } as const;
+  return [{ action, host: nameOf(survivor), condition: "it is stopped" }];
+}
+
+/** Go etcd and earlier releases do not report their directories, so there is no command for them. */
+function recoverySteps(view: ClusterView, lost: string): Step[] {
+  const [survivor] = survivorsOf(view);
+  if (!survivor?.report.dataDir) return [];
+
+  const { dataDir, walDir } = survivor.report;
+  const files = { memberId: formatId(survivor.id), dataDir, walDir };
+  const host = nameOf(survivor);
+  const plan: Step = { action: { kind: "planRecovery", ...files }, host, condition: "it is stopped" };
+
+  // The holder has committed writes on its own. The plan shows whether it is still alive.
+  if (isWitnessHeld(view)) return [plan];
+
+  const condition = `it is stopped, and ${lost} will never return`;
+  return [plan, { action: { kind: "recoverQuorum", ...files }, host, condition }];
+}
+
+function isWitnessHeld({ members }: ClusterView): boolean {
+  return members.some(({ report }) => report?.witness?.isDegraded || report?.witness?.holder);
+}

@@ -1,0 +1,147 @@
+/** The checks of the data: alarms, space, fsync latency and the backup. */
+import { formatGoDuration } from "@etcd-ts/proto";
+import { formatId } from "../../state/membership/index.ts";
+import { inspect, runOn, type Step } from "./advice.ts";
+import { type ClusterView, endpointsOf } from "./cluster-view.ts";
+import { type Fault, nameOf, namesOf, type Reporting, reporting } from "./finding.ts";
+
+const mebibyte = 1024 * 1024;
+const quotaShareMax = 0.8;
+/** A member preallocates WAL segments of 64 MB. */
+const freeDiskBytesMin = 128 * mebibyte;
+/** Half the default heartbeat interval. The latency includes waiting for a CPU, which reaches 30 ms on a busy machine. */
+const fsyncMsMax = 50;
+const backupLagMsMax = 60_000;
+
+/** Finds the alarms that any member knows of. */
+export function* checkAlarms(view: ClusterView): Iterable<Fault> {
+  const { members } = view;
+  const reports = reporting(members).map(({ report }) => report);
+  // A member that is behind may still hold an alarm that has been disarmed.
+  const current = reports.filter(({ isCurrent }) => isCurrent);
+  const alarms = (current.length > 0 ? current : reports).flatMap((report) => report.alarms);
+  const names = new Set(alarms.map((alarm) => alarm.name));
+
+  // The command disarms all alarms, whichever finding it belongs to.
+  const disarm: Step = {
+    action: { kind: "disarmAlarms" },
+    ...(names.has("CORRUPT") && { condition: "the corrupt member has been replaced" }),
+  };
+
+  for (const name of names) {
+    const raised = members.filter(({ id }) => alarms.some((alarm) => alarm.name === name && alarm.memberId === id));
+    const isFull = name === "NOSPACE";
+    const remedy = isFull
+      ? "Raise --quota-backend-bytes, delete keys, or compact and defragment."
+      : "Replace the member whose hash differs first.";
+    const steps = isFull ? reclaimSteps(view) : [inspect("endpoint hashkv --cluster")];
+
+    const message = `The ${name} alarm is active${raised.length > 0 ? ` for ${namesOf(raised)}` : ""}, so writes are rejected. ${remedy}`;
+    yield { check: "alarms", severity: "critical", message, steps: [...steps, disarm] };
+  }
+}
+
+/** Finds stores that are near their quota, and disks that are nearly full. */
+export function* checkSpace(view: ClusterView): Iterable<Fault> {
+  const { members } = view;
+  const warning = { check: "space", severity: "warning" } as const;
+  for (const member of reporting(members)) {
+    if (member.report.space === undefined) continue;
+    const { usedBytes, quotaBytes, fileBytes, freeDiskBytes } = member.report.space;
+    if (quotaBytes > 0 && usedBytes > quotaShareMax * quotaBytes) {
+      const share = Math.floor((100 * usedBytes) / quotaBytes);
+      const message = `${nameOf(member)} uses ${share} % of its quota of ${sizeOf(quotaBytes)}. Raise --quota-backend-bytes, delete keys, or compact and defragment.`;
+      yield { ...warning, message, steps: reclaimSteps(view) };
+    }
+
+    // Defragmentation and an incoming snapshot need room for a second copy.
+    const neededBytes = freeDiskBytesMin + Math.min(usedBytes, fileBytes);
+    if (freeDiskBytes >= 0 && freeDiskBytes < neededBytes) {
+      const message = `${nameOf(member)} has ${sizeOf(freeDiskBytes)} of free disk space, but needs ${sizeOf(neededBytes)} for its WAL and a copy of its store. Free space or enlarge the disk.`;
+      yield {
+        ...warning,
+        message,
+        steps: [runOn(nameOf(member), ["df", "-h", member.report.dataDir].filter(Boolean))],
+      };
+    }
+  }
+}
+
+/** Finds members whose disk is too slow for the WAL. */
+export function* checkFsync(view: ClusterView): Iterable<Fault> {
+  const { members } = view;
+
+  for (const member of reporting(members)) {
+    const { fsyncMs, leaderId } = member.report;
+    if (fsyncMs <= fsyncMsMax) continue;
+    const message = `The median WAL fsync of ${nameOf(member)} takes ${formatGoDuration(fsyncMs)}. Give it a faster or dedicated disk (--wal-dir).`;
+    const faster = reporting(members).find(
+      ({ isLearner, report }) => !isLearner && report.isCurrent && report.fsyncMs <= fsyncMsMax,
+    );
+
+    const steps = [runOn(nameOf(member), ["vmstat", "-d", "1", "5"])];
+    if (leaderId === member.id && faster !== undefined)
+      steps.push({
+        action: { kind: "moveLeader", memberId: formatId(faster.id) },
+        endpoints: endpointsOf(view, member),
+      });
+    yield { check: "fsync", severity: "warning", message, steps };
+  }
+}
+
+/** Finds a continuous backup that cannot be restored, or that is behind. */
+export function* checkBackup({ members }: ClusterView): Iterable<Fault> {
+  const backups = reporting(members).flatMap((member) => {
+    const { backup, backupIntervalMs } = member.report;
+    return backup === undefined || backup.url === "" ? [] : [{ ...backup, member, backupIntervalMs }];
+  });
+  const isWorking = backups.some(
+    ({ uploading, error, newestRestorable }) => uploading && error === "" && newestRestorable !== undefined,
+  );
+
+  const failing = backups.filter(({ error }) => error !== "");
+  for (const { member, url, error } of failing) {
+    const message = `The backup fails on ${nameOf(member)}: ${error}`;
+    yield { check: "backup", severity: isWorking ? "warning" : "critical", message, steps: backupSteps(member, url) };
+  }
+
+  // Members on standby learn of uploads late.
+  const best = backups.find(({ uploading }) => uploading) ?? backups.toSorted((a, b) => b.lagMs - a.lagMs)[0];
+  if (best === undefined || failing.length > 0) return;
+  const warning = { check: "backup", severity: "warning", steps: backupSteps(best.member, best.url) } as const;
+  if (backups.every(({ newestRestorable }) => newestRestorable === undefined))
+    yield { ...warning, message: "The backup has no restorable snapshot yet." };
+  else if (best.lagMs > backupLagMsMax + best.backupIntervalMs)
+    yield { ...warning, message: `The changes of the last ${formatGoDuration(best.lagMs)} cannot be restored yet.` };
+}
+
+/** The member's machine has the credentials, the key and the mount of the archive. */
+function backupSteps(member: Reporting, url: string): Step[] {
+  const { backupKeyFile } = member.report;
+  const key = backupKeyFile ? ["--backup-key-file", backupKeyFile] : [];
+  return [
+    inspect("snapshot backup-status --cluster"),
+    runOn(nameOf(member), ["etcdutl", "snapshot", "verify", url, ...key]),
+  ];
+}
+
+function reclaimSteps(view: ClusterView): Step[] {
+  const { members } = view;
+  const reports = reporting(members).map(({ report }) => report);
+  const revision = Math.max(...reports.map((report) => report.revision));
+
+  // `--cluster` would fail at a learner, and at a member that is down.
+  const voters = members.filter(({ error, isLearner }) => error === "" && !isLearner);
+  const defragment: Step = {
+    action: { kind: "defragment" },
+    endpoints: voters.flatMap((voter) => endpointsOf(view, voter)),
+  };
+
+  // Compacting a revision twice is an error.
+  if (reports.some(({ compactRevision }) => compactRevision >= revision)) return [defragment];
+  return [{ action: { kind: "compact", revision } }, defragment];
+}
+
+function sizeOf(bytes: number): string {
+  return `${(bytes / mebibyte).toFixed(bytes < 10 * mebibyte ? 1 : 0)} MiB`;
+}

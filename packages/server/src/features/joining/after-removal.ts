@@ -1,0 +1,64 @@
+/** Decides what a running member with `--join` does once it knows that it was removed. That depends on who removed it. */
+import type { Member } from "../../member/index.ts";
+import type { PeerClient } from "../../ports/index.ts";
+import { formatId, formatLineage, type RemovalCause } from "../../state/membership/index.ts";
+import type { JoinConfig } from "./first-start.ts";
+import type { GenerationGuard } from "./generation-guard.ts";
+import { type StatusResponse, surveyPeers } from "./protocol.ts";
+import type { Quarantine } from "./quarantine.ts";
+import { removalQuarantine } from "./quarantine-causes.ts";
+
+/** The next step of the server, and the quarantine to store before it. */
+export interface AfterRemoval {
+  /** Whether to start again in this process, and not to exit with 0. */
+  readonly restarts: boolean;
+  readonly quarantine?: Quarantine | undefined;
+}
+
+interface RemovalParts {
+  readonly client: PeerClient;
+  readonly join: JoinConfig;
+  readonly generation: Pick<GenerationGuard, "acceptsRemoval">;
+  /** Whether the member has had a leader since it started. */
+  readonly hasFollowed: boolean;
+}
+
+/** Returns the next step. Asks the peers for the cause, because a member often does not receive the entry that removes it. */
+export async function decideAfterRemoval(member: Member, parts: RemovalParts): Promise<AfterRemoval> {
+  const { membership, memberId } = member;
+  const { client, join, generation, hasFollowed } = parts;
+  const after = (cause: RemovalCause) => ({
+    restarts: cause === "automatic",
+    quarantine: removalQuarantine(cause, join),
+  });
+
+  const applied = membership.removalCause(memberId);
+  if (applied !== undefined) return after(applied);
+
+  const requester = { id: formatId(memberId), clusterId: formatId(member.clusterId) };
+  const known = new Set([...join.urls, ...membership.members.flatMap(({ peerUrls }) => peerUrls)]);
+  const urls = [...known].filter((url) => !member.options.advertisePeerUrls.includes(url));
+  const responses = await surveyPeers(client, { urls, requester });
+  const removers = responses.filter(
+    ({ status }) =>
+      status?.clusterId === requester.clusterId &&
+      status.isRequesterRemoved &&
+      generation.acceptsRemoval(status.generation),
+  );
+
+  const reported = reportedCause(removers);
+  if (reported !== undefined) return after(reported);
+
+  // Without a cause, a member follows a quorum recovery at once, and otherwise joins again only when it is started again.
+  const lineage = formatLineage(membership.generations);
+  const isRecovery = removers.some(({ status }) => (status?.generation ?? lineage) !== lineage);
+  if (isRecovery || (removers.length > 0 && !hasFollowed)) return after("automatic");
+
+  // If the peer that reported the removal is unreachable now, the next start asks again.
+  return { restarts: !membership.isRemoved(memberId) && !responses.some(({ hasResponded }) => hasResponded) };
+}
+
+/** Returns the cause of the requester's removal, if any peer knows it. */
+export function reportedCause(responses: readonly StatusResponse[]): RemovalCause | undefined {
+  return responses.flatMap(({ status }) => status?.removalCause ?? [])[0];
+}

@@ -1,0 +1,147 @@
+/**
+ * Keeps the generations of a cluster apart (ADR 0033): sends this member's lineage to peers, and judges what they report by theirs.
+ *
+ * A recovery removes all other members, so whoever is in the member list afterwards has joined the new generation. Such a member may
+ * still report an earlier one: it is catching up, or it applied the entry under a release that ignores it.
+ */
+import { assert } from "../../lib/assert.ts";
+import {
+  generationsOf,
+  type Identity,
+  judgeRemoval,
+  type Member,
+  type MemberPorts,
+  type OwnHistory,
+} from "../../member/index.ts";
+import type { PeerGuard, PeerResponse } from "../../ports/index.ts";
+import { compareLineage, formatLineage, parseLineage } from "../../state/membership/index.ts";
+import { readSurvivor } from "../recovery/index.ts";
+import type { StatusResponse } from "./protocol.ts";
+import { type Quarantine, QuarantineError } from "./quarantine.ts";
+import { respondToSurvivor } from "./recovery-peers.ts";
+
+const header = "x-etcd-generation";
+
+interface OpenedLog {
+  readonly identity: Identity;
+  readonly raftLog: OwnHistory["raftLog"];
+}
+
+/** The part of a member's history that is in its store. */
+export type StoredHistory = Omit<OwnHistory, "raftLog">;
+
+/** The generation of one server. */
+export class GenerationGuard implements PeerGuard {
+  /** The member's log; set once its WAL is open. */
+  #storage: OpenedLog | undefined;
+  /** Set once the member has started. */
+  #member: Member | undefined;
+  readonly #quarantine: (quarantine: Quarantine) => void;
+
+  /** `quarantine` stops the running member and makes it wait. */
+  constructor(quarantine: (quarantine: Quarantine) => void) {
+    this.#quarantine = quarantine;
+  }
+
+  /** Runs one attempt to start the member, and follows its log and its state from then on. */
+  async follow<Started extends Member>(
+    start: (onLogOpened: (log: OpenedLog) => void) => Promise<Started>,
+  ): Promise<Started> {
+    try {
+      const member = await start((storage) => {
+        this.#storage = storage;
+      });
+      this.#member = member;
+      member.events.superseded.subscribe(this.#quarantine);
+      return member;
+    } catch (error) {
+      this.#storage = undefined;
+      throw error;
+    }
+  }
+
+  headers(): Readonly<Record<string, string>> {
+    return this.#member === undefined ? {} : { [header]: formatLineage(this.#member.membership.generations) };
+  }
+
+  refusal(peerId: bigint, headers: PeerResponse["headers"]): string | undefined {
+    const member = this.#member;
+    const history = this.#history();
+    if (member === undefined || history === undefined) return undefined;
+
+    const { membership, options } = member;
+    if (options.forceNewCluster === true && generationsOf(history).length > membership.generations.length)
+      return "a quorum recovery is in progress";
+
+    // A removed member gets the usual response, from which it learns of this generation.
+    const theirs = parseLineage(headers[header]);
+    if (theirs === undefined || membership.member(peerId) !== undefined || membership.isRemoved(peerId))
+      return undefined;
+
+    const relation = compareLineage(theirs, membership.generations);
+    return relation === "earlier" || relation === "rival" ? "generation mismatch" : undefined;
+  }
+
+  doubtsRemoval(headers: PeerResponse["headers"]): boolean {
+    return !this.acceptsRemoval(headers[header]);
+  }
+
+  /** Returns whether the member must leave on the report of a peer with this lineage. Quarantines it if an operator must decide. */
+  acceptsRemoval(lineage: string | undefined): boolean {
+    const history = this.#history();
+    // A member that is still rebuilding its store only fails its start, and keeps its data.
+    if (history === undefined) return true;
+
+    const verdict = judgeRemoval(history, lineage);
+    if (verdict.action === "wait") this.#quarantine(leftBehind(verdict.reason));
+    return verdict.action === "leave";
+  }
+
+  /**
+   * Returns the peer on whose report a member that does not run yet must leave, if there is one. Throws `QuarantineError` if an
+   * operator must decide. If the store is open already, `stored` must be its state.
+   */
+  async findRemover(
+    responses: readonly StatusResponse[],
+    { ports, options }: { readonly ports: MemberPorts; readonly options: Member["options"] },
+    stored?: StoredHistory,
+  ): Promise<StatusResponse | undefined> {
+    const removers = responses.filter(({ status }) => status?.isRequesterRemoved);
+    if (removers.length === 0) return undefined;
+
+    assert(this.#storage !== undefined, "the WAL is open when a start checks for its removal");
+    const logOnly = { raftLog: this.#storage.raftLog, appliedIndex: 0, membership: { generations: [] } };
+    const history = stored ? { ...logOnly, ...stored } : ((await readSurvivor(ports, options))?.history ?? logOnly);
+
+    const verdicts = removers.map(({ status }) => judgeRemoval(history, status!.generation));
+    for (const verdict of verdicts)
+      if (verdict.action === "wait") throw new QuarantineError(leftBehind(verdict.reason));
+    return removers.find((_, at) => verdicts[at]!.action === "leave");
+  }
+
+  /** Responds to a survivor that is about to recover: see `recovery-peers.ts`. */
+  respond(body: Uint8Array): PeerResponse {
+    return respondToSurvivor(
+      body,
+      this.#storage && { ...this.#storage, appliedIndex: this.#member?.appliedIndex ?? 0 },
+    );
+  }
+
+  #history(): OwnHistory | undefined {
+    const member = this.#member;
+    const storage = this.#storage;
+    if (member === undefined || storage === undefined) return undefined;
+    return { raftLog: storage.raftLog, appliedIndex: member.appliedIndex, membership: member.membership };
+  }
+}
+
+function leftBehind(reason: string): Quarantine {
+  return {
+    code: "generation",
+    reason:
+      `${reason}; to keep this member's history instead, stop the recovered members, and add --keep-data to the command ` +
+      "if the waiting members are a majority, or else recover the quorum here (docs/disaster-recovery.md)",
+    loses: "this member's writes after that index, which are set aside in its data directory",
+    mayKeepData: true,
+  };
+}

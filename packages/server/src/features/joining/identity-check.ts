@@ -1,0 +1,185 @@
+/**
+ * Checks that a data directory is the one that its cluster expects at this server: not a copy, not reverted, and not a second cluster.
+ * It checks before the member sends a Raft message, and again while it runs, because the evidence may be unreachable at first.
+ */
+import { assert } from "../../lib/assert.ts";
+import { waitMs } from "../../lib/wait.ts";
+import type { Identity, Member, MemberOptions, MemberPorts } from "../../member/index.ts";
+import { DiskError, type LinkHeaders, type PeerClient, type PeerGuard } from "../../ports/index.ts";
+import { formatId, type Membership } from "../../state/membership/index.ts";
+import type { Callers } from "./callers.ts";
+import { type IncarnationRecord, nextIncarnation, readIncarnations, writeIncarnations } from "./incarnation.ts";
+import { IncarnationGuard, type Verdict } from "./incarnation-guard.ts";
+import { checkMove } from "./move-check.ts";
+import { type Placement, participantOf } from "./protocol.ts";
+import { type Quarantine, QuarantineError } from "./quarantine.ts";
+import { copyQuarantine, revertedQuarantine, rivalQuarantine } from "./quarantine-causes.ts";
+import { findRival } from "./rival-cluster.ts";
+import type { Waiting } from "./waiting.ts";
+
+/** The server's settings and state, and the way to stop its member. */
+export interface IdentityCheckParts {
+  readonly ports: MemberPorts;
+  readonly options: MemberOptions;
+  /** The peer URLs that `--join` lists. */
+  readonly listed: readonly string[];
+  /** Must have a short timeout, so that peers that are down do not delay a start. */
+  readonly client: PeerClient;
+  readonly callers: Callers;
+  readonly waiting: Waiting;
+  quarantine(quarantine: Quarantine): void;
+}
+
+/** A member whose data is open, and which does not run yet. */
+export interface OpenedMember extends Identity {
+  readonly membership: Membership;
+  /** Absent unless the member was created by `--join`. */
+  readonly placement: Placement | undefined;
+  /** Whether this start forces a new cluster, which an operator may do on any copy. */
+  readonly isForced: boolean;
+}
+
+const tickMs = 1_000;
+
+/** The checks of one server with `--join`. Use it as a peer guard, and call `beforeRun` and then `watch`. */
+export class IdentityCheck implements PeerGuard {
+  /** The token of this incarnation; empty until it is durable. */
+  token = "";
+  readonly #parts: IdentityCheckParts;
+  #ignoredIds: readonly string[] = [];
+  #guard: IncarnationGuard | undefined;
+  #member: Member | undefined;
+  /** The newest record that waits for the write in progress. */
+  #unsaved: IncarnationRecord | undefined;
+  #saving: Promise<unknown> = Promise.resolve();
+
+  constructor(parts: IdentityCheckParts) {
+    this.#parts = parts;
+  }
+
+  headers(): Record<string, string> {
+    return this.#guard?.headers() ?? {};
+  }
+
+  refusal(peerId: bigint, headers: LinkHeaders): string | undefined {
+    return this.#guard?.refusal(peerId, headers);
+  }
+
+  /** Records the operator's word that the quarantined data is the member. */
+  async overrule({ rivalId }: Quarantine): Promise<void> {
+    const { ports, options } = this.#parts;
+    const record = await readIncarnations(ports.disk, options);
+
+    const own = nextIncarnation(ports, { previous: record.own, supersedes: true });
+    const ignoredClusters = rivalId === undefined ? record.ignoredClusters : [...record.ignoredClusters, rivalId];
+    await writeIncarnations(ports.disk, options, { ...record, own, ignoredClusters });
+  }
+
+  /** Rejects with a `QuarantineError` if the member must not run. Otherwise begins its next incarnation. */
+  async beforeRun(opened: OpenedMember): Promise<void> {
+    assert(this.#member === undefined, "an incarnation begins before its member runs");
+
+    const { ports, options, client } = this.#parts;
+    const stored = await readIncarnations(ports.disk, options);
+    this.#ignoredIds = [formatId(opened.clusterId), ...stored.ignoredClusters];
+
+    if (!opened.isForced) {
+      await this.#checkMove(opened);
+      if (stored.own === undefined && opened.placement === undefined) await this.#checkRestored(opened);
+    }
+
+    // On a full disk, the member runs without an incarnation, as earlier releases do.
+    const own = nextIncarnation(ports, { previous: stored.own, supersedes: opened.isForced });
+    if (!(await this.#save({ ...stored, own }))) return;
+
+    this.token = own.token;
+    this.#guard = new IncarnationGuard({
+      own: { ...own, peerUrls: options.advertisePeerUrls },
+      known: stored.peers,
+      membership: opened.membership,
+      client,
+      isConnected: (id) => this.#member?.cluster.connectionOf(id).isConnected === true,
+      onKnown: (peers) => this.#saveLater({ ...stored, own, peers }),
+      onRefused: (verdict, peerId) => this.#parts.quarantine(quarantineOf(verdict, formatId(peerId))),
+    });
+  }
+
+  /** Records the peers' incarnations, and examines the other clusters that dial the running member, until it stops. */
+  async watch(member: Member, placement: Placement | undefined): Promise<void> {
+    const { ports, client } = this.#parts;
+    this.#member = member;
+
+    for (; !member.lifetime.isOver; await waitMs(ports.clock, tickMs)) {
+      // Without a leader it commits nothing, and may be the first of several members to be restored.
+      if (member.leaderId === 0n) continue;
+      this.#guard?.tick();
+
+      const urls = this.#foreignUrls();
+      if (urls.length === 0) continue;
+
+      const { voters } = member.membership;
+      const isLoneBootstrap = placement?.isBootstrap === true && placement.members.length === 1 && voters.length === 1;
+      const rival = await findRival(client, { urls, voters, ignoredIds: this.#ignoredIds, isLoneBootstrap });
+      if (rival !== undefined && !member.lifetime.isOver) return this.#parts.quarantine(rivalQuarantine(rival));
+    }
+  }
+
+  #checkMove({ memberId, clusterId, membership, placement }: OpenedMember): Promise<void> {
+    const { ports, options, listed } = this.#parts;
+    const self = { id: formatId(memberId), name: options.name, peerUrls: options.advertisePeerUrls };
+    const members = membership.member(memberId) ? membership.members.map(participantOf) : (placement?.members ?? []);
+
+    return checkMove({ ...this.#parts, clock: ports.clock }, { self, clusterId: formatId(clusterId), members, listed });
+  }
+
+  /** A directory that was restored as a cluster of one would serve at once, before `watch` could stop it. */
+  async #checkRestored({ membership }: OpenedMember): Promise<void> {
+    const { options, listed, client, callers } = this.#parts;
+    if (membership.voters.length !== 1) return;
+
+    await callers.listen();
+    const rival = await findRival(client, {
+      urls: [...new Set([...listed, ...this.#foreignUrls()])],
+      voters: [{ name: options.name, peerUrls: options.advertisePeerUrls }],
+      ignoredIds: this.#ignoredIds,
+      isLoneBootstrap: false,
+    });
+    if (rival !== undefined) throw new QuarantineError(rivalQuarantine(rival));
+  }
+
+  #foreignUrls(): string[] {
+    const foreign = this.#parts.callers.recent.filter(({ clusterId }) => !this.#ignoredIds.includes(clusterId));
+    return foreign.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));
+  }
+
+  #saveLater(record: IncarnationRecord): void {
+    const isQueued = this.#unsaved !== undefined;
+    this.#unsaved = record;
+    if (isQueued) return;
+
+    this.#saving = this.#saving.then(async () => {
+      const newest = this.#unsaved;
+      this.#unsaved = undefined;
+      if (newest !== undefined && this.#member?.lifetime.isOver !== true) await this.#save(newest);
+    });
+  }
+
+  /** Returns whether the record is durable. */
+  async #save(record: IncarnationRecord): Promise<boolean> {
+    const { ports, options } = this.#parts;
+    try {
+      await writeIncarnations(ports.disk, options, record);
+      return true;
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      ports.log.warn("failed to record an incarnation", { error: error.message });
+      return false;
+    }
+  }
+}
+
+function quarantineOf(verdict: Verdict, peerId: string): Quarantine {
+  return verdict === "copy"
+    ? copyQuarantine(`peer ${peerId} has reached another process with this member's ID`)
+    : revertedQuarantine(`peer ${peerId} knows a later run of this member`);
+}

@@ -1,0 +1,168 @@
+/**
+ * Admits one incarnation of each peer to Raft traffic, and names the refused ones in a header, so that they quarantine themselves.
+ *
+ * A refusal needs proof: a lineage that lacks a known run, or a response from another process with the same ID. A new address is none.
+ * An incarnation becomes the known one only after it has taken part at the URLs in the member list. Until then the original can
+ * return, after a clone has won a race or the wrong volume was mounted.
+ */
+import { assert } from "../../lib/assert.ts";
+import type { LinkHeaders, PeerClient, PeerGuard } from "../../ports/index.ts";
+import { formatId, type Membership } from "../../state/membership/index.ts";
+import { formatIncarnation, type Incarnation, isOutdated, parseIncarnation } from "./incarnation.ts";
+import { decodeUrls, hasSameItems, requestStatus } from "./protocol.ts";
+
+const verdicts = ["copy", "reverted"] as const;
+
+/** The reason for refusing an incarnation: another one runs, or a later one has run. */
+export type Verdict = (typeof verdicts)[number];
+
+/** An incarnation, and the URLs that it advertises. */
+interface Process extends Incarnation {
+  readonly peerUrls: readonly string[];
+}
+
+/** This process, its knowledge of its peers, and the events of the guard. */
+export interface IncarnationGuardParts {
+  readonly own: Process;
+  readonly known: ReadonlyMap<string, Incarnation>;
+  readonly membership: Pick<Membership, "member" | "members">;
+  /** Must have a short timeout: a peer that has moved waits for it. */
+  readonly client: PeerClient;
+  isConnected(id: bigint): boolean;
+  /** Called when the known incarnations have changed, to store them. */
+  onKnown(known: ReadonlyMap<string, Incarnation>): void;
+  /** Called when an admitted peer refuses this process. */
+  onRefused(verdict: Verdict, peerId: bigint): void;
+}
+
+const headerNames = {
+  incarnation: "x-server-incarnation",
+  peerUrls: "x-server-incarnation-urls",
+  refused: "x-server-refused-incarnations",
+} as const;
+
+const refusalTexts = {
+  copy: "another process runs the same member",
+  reverted: "the member's data directory is older than its last run",
+  checking: "checking whether the member still runs elsewhere",
+} as const;
+
+const refusedMax = 16;
+/** By then, the leader's heartbeats have stopped a member whose log is too short. */
+const probationTicks = 3;
+
+/** The peer guard of one running member. */
+export class IncarnationGuard implements PeerGuard {
+  readonly #parts: IncarnationGuardParts;
+  readonly #admitted = new Map<bigint, Process & { connectedTicks: number }>();
+  /** The members for which a new incarnation is being checked. */
+  readonly #checking = new Set<bigint>();
+  /** The verdicts by token, oldest first. */
+  readonly #refused = new Map<string, Verdict>();
+  #known: ReadonlyMap<string, Incarnation>;
+
+  constructor(parts: IncarnationGuardParts) {
+    this.#parts = parts;
+    this.#known = parts.known;
+  }
+
+  headers(): Record<string, string> {
+    const { own } = this.#parts;
+    const refused = [...this.#refused].map(([token, verdict]) => `${token}=${verdict}`).join(",");
+
+    return {
+      [headerNames.incarnation]: formatIncarnation(own),
+      [headerNames.peerUrls]: own.peerUrls.join(","),
+      ...(refused && { [headerNames.refused]: refused }),
+    };
+  }
+
+  refusal(peerId: bigint, headers: LinkHeaders): string | undefined {
+    const { own, membership } = this.#parts;
+    const incarnation = parseIncarnation(headers[headerNames.incarnation]);
+    const peerUrls = decodeUrls(headers[headerNames.peerUrls]?.split(","));
+    if (incarnation === undefined || peerUrls === undefined || membership.member(peerId) === undefined)
+      return undefined;
+
+    // After two members have swapped addresses, each dials itself.
+    const { token } = incarnation;
+    if (token === own.token) return undefined;
+
+    const isAdmitted = () => this.#admitted.get(peerId)?.token === token;
+    if (!isAdmitted() && !this.#refused.has(token)) this.#examine(peerId, { ...incarnation, peerUrls });
+    if (!isAdmitted()) return refusalTexts[this.#refused.get(token) ?? "checking"];
+
+    const refused = headers[headerNames.refused]?.split(",") ?? [];
+    const verdict = verdicts.find((one) => refused.includes(`${own.token}=${one}`));
+    if (verdict !== undefined) this.#parts.onRefused(verdict, peerId);
+    return verdict && refusalTexts[verdict];
+  }
+
+  /** Records the admitted incarnations that run at their members' URLs. Call it every second while there is a leader. */
+  tick(): void {
+    const { membership } = this.#parts;
+    for (const [id, admitted] of this.#admitted) {
+      admitted.connectedTicks = this.#parts.isConnected(id) ? admitted.connectedTicks + 1 : 0;
+      if (membership.member(id) === undefined) this.#admitted.delete(id);
+    }
+
+    const known = new Map<string, Incarnation>();
+    for (const { id, peerUrls } of membership.members) {
+      const admitted = this.#admitted.get(id);
+      const hasTakenPart =
+        admitted && admitted.connectedTicks >= probationTicks && hasSameItems(admitted.peerUrls, peerUrls);
+      const newest = hasTakenPart ? admitted : this.#known.get(formatId(id));
+      if (newest !== undefined) known.set(formatId(id), newest);
+    }
+    if ([...known].every(([id, { token }]) => this.#known.get(id)?.token === token)) return;
+
+    this.#known = known;
+    this.#parts.onKnown(known);
+  }
+
+  /** Decides about a new incarnation: at once after a plain restart, and otherwise after looking for the previous process. */
+  #examine(id: bigint, candidate: Process): void {
+    if (this.#checking.has(id)) return;
+
+    const known = this.#known.get(formatId(id));
+    if (known !== undefined && isOutdated(candidate, known)) return this.#refuse(candidate, "reverted");
+
+    const recorded = this.#parts.membership.member(id)?.peerUrls ?? [];
+    const hasMoved = !hasSameItems(recorded, candidate.peerUrls);
+    const previous = this.#admitted.get(id);
+    // This may be a late request of a process that has exited, which must not displace its successor.
+    const mustRespond = previous?.ancestors.includes(candidate.token) === true;
+    if (!hasMoved && !mustRespond && !this.#parts.isConnected(id)) return this.#admitUnlessOutdated(id, candidate);
+
+    const urls = new Set(hasMoved ? [...recorded, ...(previous?.peerUrls ?? [])] : recorded);
+    const requests = [...urls].map((url) => requestStatus(this.#parts.client, { url, requester: {} }));
+
+    this.#checking.add(id);
+    void Promise.all(requests).then((responses) => {
+      this.#checking.delete(id);
+      const running = responses.flatMap(({ status }) => (status?.self?.id === formatId(id) ? status : []));
+      if (running.some(({ incarnation }) => incarnation !== candidate.token)) this.#refuse(candidate, "copy");
+      else if (running.length > 0 || !mustRespond) this.#admitUnlessOutdated(id, candidate);
+    });
+  }
+
+  #admitUnlessOutdated(id: bigint, candidate: Process): void {
+    assert(!this.#refused.has(candidate.token), "a refused incarnation is never admitted");
+
+    // The known incarnation may have changed during the check. The next request is then refused.
+    const known = this.#known.get(formatId(id));
+    if (known !== undefined && isOutdated(candidate, known)) return;
+
+    const previous = this.#admitted.get(id);
+    const recorded = this.#parts.membership.member(id)?.peerUrls ?? [];
+    const isDisplaced = previous !== undefined && isOutdated(candidate, previous);
+    if (isDisplaced && !hasSameItems(previous.peerUrls, recorded)) this.#refuse(previous, "copy");
+
+    this.#admitted.set(id, { ...candidate, connectedTicks: 0 });
+  }
+
+  #refuse({ token }: Incarnation, verdict: Verdict): void {
+    this.#refused.set(token, verdict);
+    for (const oldest of [...this.#refused.keys()].slice(0, -refusedMax)) this.#refused.delete(oldest);
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * An incarnation is one run of a data directory. Each start appends a random token to the directory's lineage, so a copy or a
+ * reverted disk lacks the tokens of the runs that it has missed.
+ *
+ * Invariant: a token is durable in `member/incarnation.json` before any peer sees it.
+ */
+import { assert } from "../../lib/assert.ts";
+import { type MemberOptions, type MemberPorts, memberPaths } from "../../member/index.ts";
+import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
+import { formatId } from "../../state/membership/index.ts";
+import { decodeId, fieldsOf, objectOf, textsOf } from "./protocol.ts";
+
+/** One run of a data directory, and its lineage. */
+export interface Incarnation {
+  /** Grows by one with each start. */
+  readonly count: number;
+  readonly token: string;
+  /** The tokens of the previous runs, newest first. */
+  readonly ancestors: readonly string[];
+}
+
+/** The incarnations that a data directory stores. */
+export interface IncarnationRecord {
+  readonly own: Incarnation | undefined;
+  /** The newest known incarnation of each peer, by member ID. */
+  readonly peers: ReadonlyMap<string, Incarnation>;
+  /** The IDs of other clusters whose claim on this member an operator has overruled. */
+  readonly ignoredClusters: readonly string[];
+}
+
+const ancestorsMax = 15;
+
+/** Returns the incarnation of the next start. With `supersedes`, or without a previous one, it wins over every earlier lineage. */
+export function nextIncarnation(
+  { clock, random }: Pick<MemberPorts, "clock" | "random">,
+  { previous, supersedes }: { readonly previous: Incarnation | undefined; readonly supersedes: boolean },
+): Incarnation {
+  const token = formatId(random.uint64() || 1n);
+  const count = (previous?.count ?? 0) + 1;
+
+  // No directory starts once per millisecond, so the time is ahead of every count.
+  if (previous === undefined || supersedes)
+    return { count: Math.max(count, Math.floor(clock.wallMs())), token, ancestors: [] };
+
+  const next = { count, token, ancestors: [previous.token, ...previous.ancestors].slice(0, ancestorsMax) };
+  assert(!isOutdated(next, previous) && isOutdated(previous, next), "a start continues its lineage");
+  return next;
+}
+
+/** Returns whether a directory is certain to have missed a known run. One that is too far ahead to tell is not outdated. */
+export function isOutdated(candidate: Incarnation, known: Incarnation): boolean {
+  if (candidate.count < known.count) return true;
+
+  const token = [candidate.token, ...candidate.ancestors][candidate.count - known.count];
+  return token !== undefined && token !== known.token;
+}
+
+/** Returns the text form of an incarnation, for headers and the file. */
+export function formatIncarnation({ count, token, ancestors }: Incarnation): string {
+  return [count, token, ...ancestors].join(",");
+}
+
+/** Parses the text form of an incarnation. Returns undefined if it is malformed. */
+export function parseIncarnation(text: unknown): Incarnation | undefined {
+  if (typeof text !== "string") return undefined;
+
+  const [countText, tokenText, ...ancestors] = text.split(",", 2 + ancestorsMax);
+  const count = Number(countText);
+  const token = decodeId(tokenText);
+  return Number.isSafeInteger(count) && token !== undefined ? { count, token, ancestors } : undefined;
+}
+
+/** Returns the stored record. Whatever is missing or malformed is unknown. */
+export async function readIncarnations(disk: Disk, options: MemberOptions): Promise<IncarnationRecord> {
+  const fields = fieldsOf((await readTextFile(disk, pathOf(options))) ?? "");
+
+  const peers = new Map<string, Incarnation>();
+  for (const [id, text] of Object.entries(objectOf(fields["peers"]))) {
+    const incarnation = parseIncarnation(text);
+    if (incarnation !== undefined) peers.set(id, incarnation);
+  }
+
+  return { own: parseIncarnation(fields["own"]), peers, ignoredClusters: textsOf(fields["ignoredClusters"]) };
+}
+
+/** Stores the record atomically and durably. */
+export function writeIncarnations(disk: Disk, options: MemberOptions, record: IncarnationRecord): Promise<void> {
+  const own = record.own && formatIncarnation(record.own);
+  const peers = Object.fromEntries([...record.peers].map(([id, one]) => [id, formatIncarnation(one)]));
+
+  return replaceTextFile(disk, { path: pathOf(options), text: `${JSON.stringify({ ...record, own, peers })}\n` });
+}
+
+function pathOf(options: MemberOptions): string {
+  return `${memberPaths(options).member}/incarnation.json`;
+}

@@ -1,0 +1,443 @@
+/**
+ * Starts a Raft member, with `--join` and a scheduled quorum recovery if there are any, and serves the peer routes of joining from
+ * before its start until it stops. A member without `--join` only responds to requests.
+ */
+
+import { LogMismatchError } from "@etcd-ts/raft";
+import { assert } from "../../lib/assert.ts";
+import { waitMs } from "../../lib/wait.ts";
+import {
+  type Identity,
+  type Member,
+  type MemberCallbacks,
+  type MemberOptions,
+  type MemberPorts,
+  RemovedMemberError,
+  recordAction,
+  type StartPlan,
+} from "../../member/index.ts";
+import type {
+  LinkHeaders,
+  PeerClient,
+  PeerGuard,
+  PeerIdentity,
+  PeerNetwork,
+  PeerRequest,
+  PeerResponse,
+} from "../../ports/index.ts";
+import { formatId, type Membership, parseId } from "../../state/membership/index.ts";
+import { type AfterRemoval, decideAfterRemoval, reportedCause } from "./after-removal.ts";
+import { withAttemptMetrics } from "./attempt-metrics.ts";
+import { Callers } from "./callers.ts";
+import { FirstStart, type JoinConfig, pauseMsAfter } from "./first-start.ts";
+import { GenerationGuard, type StoredHistory } from "./generation-guard.ts";
+import { IdentityCheck } from "./identity-check.ts";
+import { type JoinIntent, readIntent, writeIntent } from "./join-intent.ts";
+import { memberStatus } from "./member-status.ts";
+import { watchMembership } from "./membership-watch.ts";
+import { isCopyOf } from "./move-check.ts";
+import { finishSettingAside, setAside } from "./old-data.ts";
+import { PeerAuth, type PeerAuthConfig } from "./peer-auth.ts";
+import {
+  joinPaths,
+  joinStatuses,
+  jsonResponse,
+  memberOf,
+  type PeerStatus,
+  type Requester,
+  type StatusResponse,
+  statusOf,
+  surveyPeers,
+  withTimeout,
+} from "./protocol.ts";
+import {
+  awaitDecision,
+  endQuarantine,
+  type Quarantine,
+  QuarantineError,
+  rejoinCommand,
+  writeQuarantine,
+} from "./quarantine.ts";
+import { copyQuarantine, mismatchQuarantine, removalQuarantine } from "./quarantine-causes.ts";
+import { QuorumRecovery } from "./quorum-recovery.ts";
+import { recoveryPath } from "./recovery-peers.ts";
+import { Registrar } from "./registrar.ts";
+import { Waiting } from "./waiting.ts";
+
+/** The settings of a member, with those of joining. */
+export interface JoiningOptions extends MemberOptions {
+  readonly join: JoinConfig | undefined;
+  readonly peerAuth: PeerAuthConfig;
+  /** The data directory as printed commands name it, so that they work in any working directory. Default: `dataDir`. */
+  readonly absoluteDataDir?: string;
+}
+
+type StartMember<Ports, Started> = (
+  ports: Ports,
+  options: MemberOptions,
+  callbacks: MemberCallbacks,
+) => Promise<Started>;
+
+/** Timeout of the status requests before a restart, which must not depend on the peers being up. */
+const restartCheckMs = 2_000;
+
+/** Ends a start on data that belongs to no current member. */
+class ObsoleteDataError extends Error {
+  readonly memberId: string;
+
+  constructor(memberId: string, reason: string) {
+    super(reason);
+    this.memberId = memberId;
+  }
+}
+
+/** The joining of one server. Route peer requests to `respond`, then call `start` and `run` once each. */
+export class Joining<Ports extends MemberPorts, Started extends Member> {
+  readonly waiting: Waiting;
+  /** Whether the server must start again, with a new `Joining`, after `onRemoved` has stopped it. Otherwise it exits with 0. */
+  wantsRestart = false;
+  readonly #generation = new GenerationGuard((quarantine) => this.restart(quarantine));
+  readonly #guards: PeerGuard[] = [this.#generation];
+  readonly #recovery: QuorumRecovery;
+  readonly #ports: Ports;
+  readonly #start: StartMember<Ports, Started>;
+  readonly #options: JoiningOptions;
+  readonly #auth: PeerAuth;
+  readonly #callers: Callers;
+  readonly #identity: IdentityCheck;
+  /** The client for the checks that delay a start. */
+  readonly #quickClient: PeerClient;
+  /** Actions taken before there was a member and an audit log. */
+  readonly #earlyActions: { readonly action: string; readonly reason: string }[] = [];
+  #firstStart: FirstStart | undefined;
+  #intent: JoinIntent | undefined;
+  #network: PeerNetwork | undefined;
+  #running: { readonly member: Member; readonly registrar: Registrar } | undefined;
+  #callbacks: MemberCallbacks | undefined;
+  #hasFollowed = false;
+  #isEnding = false;
+
+  constructor(start: StartMember<Ports, Started>, { ports, options }: { ports: Ports; options: JoiningOptions }) {
+    this.waiting = new Waiting(ports.log);
+    this.#callers = new Callers(ports.clock);
+    this.#start = (memberPorts, memberOptions, callbacks) =>
+      withAttemptMetrics(ports.metrics, (metrics) =>
+        this.#generation.follow((onLogOpened) =>
+          start({ ...memberPorts, metrics }, memberOptions, { ...callbacks, onLogOpened }),
+        ),
+      );
+    this.#ports = ports;
+    this.#options = options;
+    this.#auth = new PeerAuth(ports.disk, options.peerAuth);
+    this.#quickClient = withTimeout(ports.peerClient, { clock: ports.clock, timeoutMs: restartCheckMs });
+    this.#identity = new IdentityCheck({
+      ports,
+      options,
+      listed: options.join?.urls ?? [],
+      client: this.#quickClient,
+      callers: this.#callers,
+      waiting: this.waiting,
+      quarantine: (quarantine) => this.restart(quarantine),
+    });
+    this.#guards.push(this.#identity);
+    this.#recovery = new QuorumRecovery({
+      ports,
+      options,
+      survey: (urls) => this.#survey({}, [...new Set([...(options.join?.urls ?? []), ...urls])]),
+      record: (action) => void this.#earlyActions.push(action),
+    });
+  }
+
+  /** Notes the sender of a stream request. Call it for each one, also before the member runs. */
+  heard(headers: LinkHeaders): void {
+    this.#callers.heard(headers);
+  }
+
+  /** Handles a POST request of a peer. Returns undefined if its path is not one of joining. */
+  respond({ path, body }: PeerRequest): Promise<PeerResponse> | undefined {
+    const starting = () => jsonResponse(joinStatuses.retry, { error: "the member is starting" });
+    if (path === joinPaths.status)
+      return this.#status(body).then((status) => (status ? jsonResponse(200, status) : starting()));
+    if (path === recoveryPath) return Promise.resolve(this.#generation.respond(body));
+    if (path === joinPaths.join) return this.#running?.registrar.respond(body) ?? Promise.resolve(starting());
+    return undefined;
+  }
+
+  /** Starts the member, like `startMember`. With `--join` and no data, it waits until it has a place in a cluster. */
+  async start(callbacks: MemberCallbacks): Promise<Started> {
+    this.#callbacks = callbacks;
+    const { disk } = this.#ports;
+    const options = this.#options;
+    // Report an unusable token file now, and not at the first join.
+    await this.#auth.token();
+    if (options.join !== undefined) await finishSettingAside(disk, options);
+    await this.#recovery.decide();
+
+    const own = { ...callbacks, onFatal: (error: Error) => this.#failed(error), onRemoved: () => this.#removed() };
+    const member = await this.#startWhenAllowed(own).finally(() => this.waiting.clear());
+    if (member.options.forceNewCluster === true) await endQuarantine(disk, options.dataDir);
+    await this.#recovery.finish(member).catch((error) => member.stop().then(() => Promise.reject(error)));
+    return member;
+  }
+
+  /** Begins to accept joins and to watch the membership. Call it once the audit log observes the member. */
+  run(member: Member): void {
+    assert(this.#running === undefined, "a server runs one member");
+    assert(this.waiting.report === undefined, "a waiting server runs no member");
+
+    const { peerClient: client } = this.#ports;
+    const clusterName = this.#intent?.placement?.clusterName;
+    this.#running = { member, registrar: new Registrar(member, { client, auth: this.#auth, clusterName }) };
+    for (const action of this.#earlyActions) recordAction(member, { ...action, memberId: member.memberId });
+
+    const noteLeader = () => {
+      if (member.leaderId === 0n) return;
+      this.#recovery.isRecovering = false;
+      this.#hasFollowed = true;
+    };
+    noteLeader();
+    member.events.leaderChanged.subscribe(noteLeader);
+
+    const { join } = this.#options;
+    if (join === undefined) return;
+    assert(this.#network !== undefined, "a member that was started has a network");
+    void this.#identity.watch(member, this.#intent?.placement);
+    void watchMembership(member, {
+      urls: join.urls,
+      client,
+      network: this.#network,
+      generation: this.#generation,
+      onRemoved: () => this.#removed(),
+      onCopy: (evidence) => this.restart(copyQuarantine(evidence)),
+    });
+  }
+
+  /** Stops the running member, so that the server starts it again and repeats the checks of a start. With a quarantine, it then waits. */
+  restart(quarantine?: Quarantine): void {
+    this.#end({ restarts: true, quarantine });
+  }
+
+  /** Stores the quarantine, and then has the server stopped. Only the first call counts. */
+  #end({ restarts, quarantine }: AfterRemoval): void {
+    if (this.#isEnding) return;
+    this.#isEnding = true;
+    this.wantsRestart = restarts;
+
+    const callbacks = this.#callbacks;
+    assert(callbacks !== undefined, "only a member that was started ends");
+    const stored = quarantine && writeQuarantine(this.#ports.disk, this.#options.dataDir, quarantine);
+    Promise.resolve(stored).then(
+      () => callbacks.onRemoved(),
+      (error: Error) => callbacks.onFatal(error),
+    );
+  }
+
+  #removed(): void {
+    const { join } = this.#options;
+    const member = this.#running?.member;
+    if (join === undefined || member === undefined) return this.#end({ restarts: join !== undefined });
+
+    const parts = { client: this.#quickClient, join, generation: this.#generation, hasFollowed: this.#hasFollowed };
+    void decideAfterRemoval(member, parts).then((next) => this.#end(next));
+  }
+
+  #failed(error: Error): void {
+    if (!(error instanceof LogMismatchError)) return this.#callbacks?.onFatal(error);
+
+    const quarantine = mismatchQuarantine(error);
+    if (this.#options.join !== undefined) return this.restart(quarantine);
+
+    const advice = "run etcdctl member remove and member add for it, and start it on an empty data directory";
+    this.#callbacks?.onFatal(new Error(`${quarantine.reason}; ${advice}`, { cause: error }));
+  }
+
+  /** Tries to start until the data is usable. Each further attempt follows an operator's decision, or has an empty directory. */
+  async #startWhenAllowed(callbacks: MemberCallbacks): Promise<Started> {
+    const { disk } = this.#ports;
+    const { dataDir } = this.#options;
+
+    // Forcing a new cluster is an operator's decision too.
+    if (!this.#recovery.startOptions.forceNewCluster) await this.#leaveQuarantine();
+
+    for (;;) {
+      try {
+        return await this.#startOrCancelRecovery(callbacks);
+      } catch (error) {
+        if (error instanceof ObsoleteDataError) await this.#setAside(error.memberId, error.message);
+        else if (error instanceof QuarantineError) await writeQuarantine(disk, dataDir, error.quarantine);
+        else throw error;
+
+        // Whoever has just started a clone sees it fail. Its supervisor's next start waits.
+        if (error instanceof QuarantineError && error.quarantine.code === "copy") throw new Error(error.message);
+      }
+      await this.#leaveQuarantine();
+    }
+  }
+
+  /** Waits for the operator's decision if the data is quarantined, and carries it out. */
+  async #leaveQuarantine(): Promise<void> {
+    const { dataDir, join, absoluteDataDir = dataDir } = this.#options;
+    const command = rejoinCommand(absoluteDataDir);
+    const decided = await awaitDecision(this.#ports, {
+      dataDir,
+      command,
+      canJoin: join !== undefined,
+      waiting: this.waiting,
+    });
+    if (decided === undefined) return;
+
+    if (decided.decision === "rejoin")
+      return this.#setAside("member", decided.code === "removed" ? decided.reason : "etcdutl rejoin was run");
+
+    assert(decided.decision === "keepData", "only a decision ends a quarantine");
+    await this.#identity.overrule(decided);
+    await endQuarantine(this.#ports.disk, dataDir);
+  }
+
+  async #setAside(label: string, reason: string): Promise<void> {
+    const { disk, log, clock } = this.#ports;
+    const path = await setAside(disk, this.#options, `${label}-${Math.floor(clock.wallMs())}`);
+
+    log.warn("set the old data aside, to join as a new member", { reason, path });
+    this.#earlyActions.push({ action: "set-data-aside", reason: `${reason}; its data is in ${path}` });
+  }
+
+  /** Cancels a recovery that can never succeed, because its request would fail every later start. */
+  async #startOrCancelRecovery(callbacks: MemberCallbacks): Promise<Started> {
+    try {
+      return await this.#startMember(callbacks);
+    } catch (error) {
+      if (!(this.#recovery.isRecovering && error instanceof RemovedMemberError)) throw error;
+      await this.#recovery.cancel("this member was removed from its cluster: recover from another one");
+      await this.#leaveQuarantine();
+      return this.#startMember(callbacks);
+    }
+  }
+
+  #startMember(callbacks: MemberCallbacks): Promise<Started> {
+    const { join } = this.#options;
+    const options = {
+      ...this.#options,
+      ...this.#recovery.startOptions,
+      expectedVoters: join?.replicas ?? join?.bootstrapExpect,
+      wantsPromotion: join !== undefined,
+    };
+    const openNetwork = (self: PeerIdentity) => {
+      this.#network = this.#ports.openNetwork({ ...self, guards: this.#guards });
+      return this.#network;
+    };
+    if (join === undefined) return this.#start({ ...this.#ports, openNetwork }, options, callbacks);
+    const planner = {
+      create: () => this.#create(join),
+      opened: this.#opened.bind(this),
+      loaded: this.#loaded.bind(this),
+    };
+    // No Go member takes part in such a bootstrap, so the check of their initial data is not needed.
+    const joining = { ...options, initialClusterState: "existing" } as const;
+    return this.#start({ ...this.#ports, openNetwork }, joining, { ...callbacks, planner });
+  }
+
+  async #create(join: JoinConfig): Promise<Identity> {
+    this.#firstStart = new FirstStart(this.#ports, {
+      options: this.#options,
+      join,
+      auth: this.#auth,
+      callers: this.#callers,
+      waiting: this.waiting,
+    });
+    const intent = await this.#firstStart.run();
+    assert(intent.hasWal !== true, "an ID is used with at most one WAL");
+    const { bootstrapReason: reason } = this.#firstStart;
+    if (reason !== undefined) this.#earlyActions.push({ action: "bootstrap", reason });
+    return planOf(intent).identity;
+  }
+
+  async #opened({ memberId, clusterId }: Identity, isFresh: boolean): Promise<StartPlan | undefined> {
+    const { disk } = this.#ports;
+    const requester = { id: formatId(memberId), clusterId: formatId(clusterId) };
+    const stored = await readIntent(disk, this.#options);
+    const intent = stored?.self.id === requester.id && stored.placement !== undefined ? stored : undefined;
+    this.#intent = intent;
+    if (stored !== undefined && !stored.hasWal) await writeIntent(disk, this.#options, { ...stored, hasWal: true });
+    if (isFresh && intent === undefined)
+      throw new ObsoleteDataError(requester.id, `the first start of member ${requester.id} was interrupted`);
+    if (this.#firstStart === undefined && !this.#recovery.isRecovering) await this.#checkRestart(requester);
+    return isFresh ? planOf(intent!) : undefined;
+  }
+
+  async #loaded(identity: Identity, membership: Membership, appliedIndex: number): Promise<void> {
+    const isForced = this.#recovery.isRecovering;
+
+    // After machines were replaced, `--join` may omit the survivor of a recovery. The members that it removed could elect a leader.
+    if (this.#firstStart === undefined && !isForced) {
+      const requester = { id: formatId(identity.memberId), clusterId: formatId(identity.clusterId) };
+      const peerUrls = membership.members.flatMap((one) => (one.id === identity.memberId ? [] : one.peerUrls));
+      const unlisted = peerUrls.filter((url) => !this.#options.join?.urls.includes(url));
+      if (unlisted.length > 0) await this.#checkRemoval(requester, unlisted, { membership, appliedIndex });
+    }
+
+    return this.#identity.beforeRun({ ...identity, membership, placement: this.#intent?.placement, isForced });
+  }
+
+  /** Returns the responses from this member's cluster, or throws if it was removed. Waits while a peer recovers the quorum. */
+  async #checkRemoval(
+    requester: Required<Requester>,
+    urls: readonly string[],
+    stored?: StoredHistory,
+  ): Promise<StatusResponse[]> {
+    const { clock, log } = this.#ports;
+    let responses = await this.#survey(requester, urls);
+    for (let round = 0; responses.some(({ status }) => status?.state === "recovering"); round++) {
+      if (round === 0) log.warn("waiting for a peer that recovers from quorum loss");
+      await waitMs(clock, pauseMsAfter(round));
+      responses = await this.#survey(requester, urls);
+    }
+
+    const own = responses.filter(({ status }) => status?.clusterId === requester.clusterId);
+    const remover = await this.#generation.findRemover(own, { ports: this.#ports, options: this.#options }, stored);
+    const cause = remover && reportedCause(own);
+    if (cause !== undefined) throw new QuarantineError(removalQuarantine(cause, this.#options.join!));
+    if (remover !== undefined)
+      throw new ObsoleteDataError(requester.id, `${remover.url} reports that member ${requester.id} was removed`);
+
+    return own;
+  }
+
+  /** Throws if the listed peers show that this member must not start on its data. */
+  async #checkRestart(requester: Required<Requester>): Promise<void> {
+    const own = await this.#checkRemoval(requester, this.#options.join?.urls ?? []);
+
+    const recorded = [...new Set(own.flatMap(({ status }) => status!.requesterUrls))];
+    const self = { id: requester.id, peerUrls: this.#options.advertisePeerUrls };
+    const copy = (await this.#survey({}, recorded)).find(({ status }) => status && isCopyOf(status, self));
+    if (copy !== undefined) throw new QuarantineError(copyQuarantine(`member ${self.id} is running at ${copy.url}`));
+  }
+
+  #survey(requester: Requester, all: readonly string[]): Promise<StatusResponse[]> {
+    const urls = all.filter((url) => !this.#options.advertisePeerUrls.includes(url));
+    return surveyPeers(this.#quickClient, { urls, requester });
+  }
+
+  async #status(body: Uint8Array): Promise<PeerStatus | undefined> {
+    const { name, advertisePeerUrls: peerUrls } = this.#options;
+    const member = this.#running?.member;
+    // The ID is not known before the WAL is open, and no peer needs it.
+    if (this.#recovery.isRecovering) return statusOf({ state: "recovering", self: { id: "1", name, peerUrls } });
+    const waiting = this.waiting.report;
+    const empty = this.#firstStart?.status;
+    if (empty !== undefined) return { ...empty, waiting };
+    if (waiting !== undefined) return statusOf({ state: "waiting", self: { id: "1", name, peerUrls }, waiting });
+    if (member === undefined) return undefined;
+    const placement = this.#intent?.placement;
+    return { ...(await memberStatus(member, { body, placement })), incarnation: this.#identity.token };
+  }
+}
+
+function planOf({ self, placement }: JoinIntent): StartPlan {
+  assert(placement !== undefined, "a member gets a WAL only after it has a place in a cluster");
+
+  const { clusterId, isBootstrap } = placement;
+  const members = placement.members.map(memberOf);
+  const identity = { memberId: parseId(self.id)!, clusterId: parseId(clusterId)! };
+  return { identity, members, bootstrapMembers: isBootstrap ? members : [] };
+}

@@ -1,0 +1,147 @@
+/**
+ * Keeps a running member with `--join` attached to its cluster. It replaces the member's peer URLs in the member list when they have
+ * changed, and asks the listed peers for help while it is a learner or has no leader. Once settled, it sends nothing.
+ */
+import { waitMs } from "../../lib/wait.ts";
+import { catchUp, type Member, recordAction } from "../../member/index.ts";
+import type { PeerClient, PeerNetwork } from "../../ports/index.ts";
+import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
+import type { GenerationGuard } from "./generation-guard.ts";
+import { isCopyOf } from "./move-check.ts";
+import { hasSameItems, memberOf, type PeerStatus, requestStatus, surveyPeers } from "./protocol.ts";
+
+const intervalMs = 1_000;
+
+/** The listed peers, the ways to reach them, and the callback for a member that they no longer count. */
+export interface WatchOptions {
+  readonly urls: readonly string[];
+  readonly client: PeerClient;
+  readonly network: PeerNetwork;
+  readonly generation: Pick<GenerationGuard, "acceptsRemoval">;
+  onRemoved(): void;
+  /** Called if this member has new URLs, and its original still runs at the old ones. */
+  onCopy(evidence: string): void;
+}
+
+/** Runs until the member stops, or finds that it was removed. */
+export async function watchMembership(member: Member, options: WatchOptions): Promise<void> {
+  const { clock, log } = member.ports;
+  const update = new UrlUpdate(member, options);
+  let moved: ReadonlyMember[] = [];
+  // Every change of the member list resets the URLs that the network dials.
+  member.events.membersChanged.subscribe(() => {
+    moved = dialMoved(member, options.network, moved);
+  });
+  await waitMs(clock, intervalMs);
+  while (!member.lifetime.isOver) {
+    const isAdrift = !update.isSettled || !isFollowing(member) || hasMoved(member);
+    const peers = isAdrift ? await consultPeers(member, options) : [];
+    if (member.lifetime.isOver) return;
+    if (peers.some((peer) => peer.isRequesterRemoved && options.generation.acceptsRemoval(peer.generation))) {
+      log.warn("a peer reports that this member is not in the cluster");
+      return options.onRemoved();
+    }
+    const advertised = peers.flatMap(({ self }) => (self ? memberOf(self) : []));
+    if (advertised.length > 0) moved = dialMoved(member, options.network, advertised);
+    if (isAdrift && member.serving) await update.attempt(peers.find(({ isLeader }) => isLeader));
+    await waitMs(clock, intervalMs);
+  }
+}
+
+/** Returns whether a leader is known to count this member. A learner cannot tell: it never times out on its leader. */
+function isFollowing({ leaderId, membership, memberId }: Member): boolean {
+  return leaderId !== 0n && membership.member(memberId)?.isLearner === false;
+}
+
+function hasMoved({ membership, memberId, options }: Member): boolean {
+  const recorded = membership.member(memberId)?.peerUrls;
+  return recorded !== undefined && !hasSameItems(recorded, options.advertisePeerUrls);
+}
+
+/** Returns the statuses of the listed peers that belong to this member's cluster. */
+async function consultPeers(member: Member, { urls, client }: WatchOptions): Promise<PeerStatus[]> {
+  const requester = { id: formatId(member.memberId), clusterId: formatId(member.clusterId) };
+  const responses = await surveyPeers(client, { urls, requester });
+  return responses.flatMap(({ status }) => (status?.clusterId === requester.clusterId ? status : []));
+}
+
+/**
+ * Dials peers also at advertised URLs that the member list lacks, and returns those peers. If a majority has moved, no update can
+ * commit without that.
+ */
+function dialMoved({ membership }: Member, network: PeerNetwork, peers: readonly ReadonlyMember[]): ReadonlyMember[] {
+  const recordedOf = (id: bigint) => membership.member(id)?.peerUrls ?? [];
+  const moved = peers.filter(
+    ({ id, peerUrls }) => !membership.isRemoved(id) && !hasSameItems(recordedOf(id), peerUrls),
+  );
+  for (const { id, peerUrls } of moved) network.addPeer(id, [...new Set([...recordedOf(id), ...peerUrls])]);
+  return moved;
+}
+
+/** Brings the member list in line with this member's advertised peer URLs. */
+class UrlUpdate {
+  /** Whether the cluster is known to have these URLs. */
+  isSettled = false;
+  readonly #member: Member;
+  readonly #options: WatchOptions;
+  /** The reason of an update that was proposed. It may commit although the proposal times out here. */
+  #reason: string | undefined;
+  #loggedProblem: string | undefined;
+
+  constructor(member: Member, options: WatchOptions) {
+    this.#member = member;
+    this.#options = options;
+  }
+
+  /** Makes one attempt, and logs a new problem. `leader` is the leader's status, if it sent one. */
+  async attempt(leader: PeerStatus | undefined): Promise<void> {
+    const member = this.#member;
+    const recorded = await this.#recordedUrls(leader);
+    if (recorded === undefined) return;
+    const problem = hasSameItems(recorded, member.options.advertisePeerUrls)
+      ? undefined
+      : await this.#propose(recorded);
+    if (problem !== undefined && problem !== this.#loggedProblem)
+      member.ports.log.warn("cannot update the peer URLs yet", { reason: problem });
+    this.#loggedProblem = problem;
+    this.isSettled = problem === undefined;
+    if (!this.isSettled || this.#reason === undefined) return;
+    recordAction(member, { action: "update-peer-urls", memberId: member.memberId, reason: this.#reason });
+    this.#reason = undefined;
+  }
+
+  /** Prefers the leader's view: a member that needs a snapshot cannot catch up until the leader has its URLs. */
+  async #recordedUrls(leader: PeerStatus | undefined): Promise<readonly string[] | undefined> {
+    const member = this.#member;
+    if (leader !== undefined) return leader.requesterUrls;
+    return (await catchUp(member)) === undefined ? member.membership.member(member.memberId)?.peerUrls : undefined;
+  }
+
+  /** Proposes the advertised URLs. Returns the problem, if there is one. */
+  async #propose(recorded: readonly string[]): Promise<string | undefined> {
+    const member = this.#member;
+    const own = { id: formatId(member.memberId), peerUrls: member.options.advertisePeerUrls };
+    const urls = [...new Set([...own.peerUrls, ...recorded])];
+    const responses = await Promise.all(urls.map((url) => requestStatus(this.#options.client, { url, requester: {} })));
+    const copy = responses.find(({ status }) => status !== undefined && isCopyOf(status, own));
+    if (copy !== undefined) {
+      const evidence = `another process runs this member at ${copy.url}`;
+      this.#options.onCopy(evidence);
+      return evidence;
+    }
+    if (!responses.some(({ url, status }) => own.peerUrls.includes(url) && status?.self?.id === own.id))
+      return `${own.peerUrls.join(",")} does not lead to this member: check --initial-advertise-peer-urls`;
+
+    // Members that have exchanged addresses wait for each other's URLs, so each gives its old ones up first.
+    const holder = member.membership.members.find(
+      ({ id, peerUrls }) => id !== member.memberId && peerUrls.some((url) => own.peerUrls.includes(url)),
+    );
+    const isOldUrlNeeded = responses.some(({ status }) => status?.self !== undefined && status.self.id !== own.id);
+    if (holder !== undefined && isOldUrlNeeded)
+      await member.cluster.changes.update(member.memberId, [`http://moving-${own.id}.invalid:2380`]);
+
+    this.#reason = `it advertises ${own.peerUrls.join(",")} instead of ${recorded.join(",")}`;
+    const outcome = await member.cluster.changes.update(member.memberId, own.peerUrls);
+    return outcome instanceof Error ? outcome.message : undefined;
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * Sets the data of a removed member aside, so that it can join as a new one. Nothing is deleted. `member` becomes `removed-…` by way
+ * of `removing-…`, which shows that a separate WAL directory may still have to follow.
+ */
+import { type MemberOptions, memberPaths } from "../../member/index.ts";
+import type { Disk } from "../../ports/index.ts";
+
+const [removing, removed] = ["removing-", "removed-"];
+
+/** Moves the member's files to `removed-<label>`, and returns that path. */
+export async function setAside(disk: Disk, options: MemberOptions, label: string): Promise<string> {
+  const { dataDir } = options;
+  const lock = await disk.lockDirectory(dataDir);
+  try {
+    await disk.rename(memberPaths(options).member, `${dataDir}/${removing}${label}`);
+    await disk.syncDirectory(dataDir);
+    await finishSettingAside(disk, options);
+  } finally {
+    await lock.release();
+  }
+  return `${dataDir}/${removed}${label}`;
+}
+
+/** Completes an interrupted `setAside`, if there is one. */
+export async function finishSettingAside(disk: Disk, { dataDir, walDir }: MemberOptions): Promise<void> {
+  const name = (await namesIn(disk, dataDir)).find((one) => one.startsWith(removing));
+  if (name === undefined) return;
+  const target = removed + name.slice(removing.length);
+  if (walDir !== undefined && (await disk.stat(walDir)) !== undefined) {
+    // The directory may be a mount point, so its files are renamed in place.
+    for (const file of await disk.readdir(walDir))
+      if (file.endsWith(".wal")) await disk.rename(`${walDir}/${file}`, `${walDir}/${file}.${target}`);
+    await disk.syncDirectory(walDir);
+  }
+  await disk.rename(`${dataDir}/${name}`, `${dataDir}/${target}`);
+  await disk.syncDirectory(dataDir);
+}
+
+/** Returns whether the data directory holds data that was set aside. */
+export async function hasOldData(disk: Disk, dataDir: string): Promise<boolean> {
+  return (await namesIn(disk, dataDir)).some((name) => name.startsWith(removed));
+}
+
+async function namesIn(disk: Disk, dir: string): Promise<string[]> {
+  return (await disk.stat(dir))?.kind === "directory" ? disk.readdir(dir) : [];
+}

@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { PeerClient } from "../../ports/index.ts";
+import { jsonResponse, statusOf, surveyPeers } from "./protocol.ts";
+
+/** Surveys `http://peers:2380`. `hosts` maps each of its addresses to the host that is advertised there, or to "" if nobody listens. */
+async function survey(hosts: Readonly<Record<string, string>>): Promise<string[]> {
+  const client: PeerClient = {
+    resolve: async () => Object.keys(hosts),
+    async ask(_url, { address = "" }) {
+      const name = hosts[address];
+      if (!name) throw new Error("connection refused");
+      return jsonResponse(
+        200,
+        statusOf({ state: "empty", self: { id: "1", name, peerUrls: [`http://${name}:2380`] } }),
+      );
+    },
+  };
+
+  const responses = await surveyPeers(client, { urls: ["http://peers:2380"], requester: {} });
+  return responses.map(({ status }) => status?.self?.name ?? "down");
+}
+
+test("a name with several addresses stands for all of them, including those that are down", async () => {
+  assert.deepEqual(await survey({ "192.0.2.1": "a", "192.0.2.2": "", "192.0.2.3": "c" }), ["a", "down", "c"]);
+  assert.deepEqual(await survey({ "192.0.2.1": "", "192.0.2.2": "" }), ["down"]);
+});
+
+test("an unused address of a dual-stack or multi-homed host is not taken for a member that is down", async () => {
+  assert.deepEqual(await survey({ "127.0.0.1": "a", "::1": "" }), ["a"]);
+  assert.deepEqual(await survey({ "192.0.2.1": "", "192.0.2.2": "peers" }), ["peers"]);
+});

@@ -1,0 +1,51 @@
+/** The explanations of the quarantines that a doubtful identity causes. */
+import type { LogMismatchError } from "@etcd-ts/raft";
+import type { RemovalCause } from "../../state/membership/index.ts";
+import type { JoinConfig } from "./first-start.ts";
+import type { Quarantine } from "./quarantine.ts";
+
+/** Returns the quarantine of a directory whose member runs elsewhere. */
+export function copyQuarantine(evidence: string): Quarantine {
+  const reason = `${evidence}: this data directory is a copy, so delete it, or rejoin under another --name`;
+  return { code: "copy", reason, loses: "", mayKeepData: true };
+}
+
+/** Returns the quarantine of a directory that has forgotten votes or entries. */
+export function revertedQuarantine(evidence: string): Quarantine {
+  const reason = `${evidence}: this data directory was reverted to an older state, for example from a disk snapshot`;
+  return { code: "reverted", reason, loses: "", mayKeepData: true };
+}
+
+/** Returns the quarantine of a directory whose log contradicts the leader's. */
+export function mismatchQuarantine({ kind, message }: LogMismatchError): Quarantine {
+  if (kind === "lost")
+    return {
+      ...revertedQuarantine(`the WAL lacks entries that this member acknowledged (${message})`),
+      mayKeepData: false,
+    };
+
+  const reason = `the leader has another history (${message}): a member has run on a reverted or copied data directory`;
+  return { code: "diverged", reason, loses: "the acknowledged writes that only this member has" };
+}
+
+/** Returns the quarantine of a directory that forms a second cluster in place of a member of the first. */
+export function rivalQuarantine({ clusterId, url }: { readonly clusterId: string; readonly url: string }): Quarantine {
+  return {
+    code: "second-cluster",
+    reason:
+      `this server belongs to cluster ${clusterId}, which runs at ${url}, but its data was restored or bootstrapped as another ` +
+      "cluster: rejoin with that URL in --join, or stop that cluster and add --keep-data to the command",
+    loses: "all keys in this data directory",
+    mayKeepData: true,
+    rivalId: clusterId,
+  };
+}
+
+/** Returns the quarantine of a removed member. It is decided already, unless a person wanted the member gone. */
+export function removalQuarantine(cause: RemovalCause, { replicas }: JoinConfig): Quarantine {
+  const how = { operator: "by an operator", leave: "by etcd leave", automatic: "automatically" }[cause];
+  const mayReturn = cause === "automatic" || (cause === "leave" && replicas !== undefined);
+
+  const reason = `this member was removed from its cluster ${how}`;
+  return { code: "removed", reason, loses: "", decision: mayReturn ? "rejoin" : undefined };
+}

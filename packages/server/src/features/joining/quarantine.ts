@@ -1,0 +1,124 @@
+/**
+ * `member/quarantine.json`: the durable refusal to start on a data directory, until an operator runs `etcdutl rejoin`.
+ *
+ * The operator's decision is an empty file next to it, which the server need not read, so root may create it. A decision
+ * never applies to a later quarantine.
+ */
+import { waitMs } from "../../lib/wait.ts";
+import { type MemberPorts, memberPaths } from "../../member/index.ts";
+import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
+import { fieldsOf } from "./protocol.ts";
+import type { Waiting, WaitingReport } from "./waiting.ts";
+
+const decisions = ["rejoin", "keepData"] as const;
+
+/** The reason why a data directory must not be used. */
+export interface Quarantine extends Omit<WaitingReport, "command"> {
+  /** Whether `etcdutl rejoin --keep-data` may overrule it. */
+  readonly mayKeepData?: boolean;
+  /** The ID of the other cluster that caused it, if there is one. */
+  readonly rivalId?: string | undefined;
+  readonly decision?: (typeof decisions)[number] | undefined;
+}
+
+/** Ends a start. `Joining` then stores the quarantine and waits. */
+export class QuarantineError extends Error {
+  override readonly name = "QuarantineError";
+  readonly quarantine: Quarantine;
+
+  constructor(quarantine: Quarantine) {
+    super(quarantine.reason);
+    this.quarantine = quarantine;
+  }
+}
+
+const pollMs = 1_000;
+
+/** Returns the quarantine of a data directory, if it has one. A malformed file still counts. */
+export async function readQuarantine(disk: Disk, dataDir: string): Promise<Quarantine | undefined> {
+  const text = await readTextFile(disk, pathOf(dataDir));
+  if (text === undefined) return undefined;
+
+  const { code, reason, loses, mayKeepData, rivalId } = fieldsOf(text);
+  return {
+    code: typeof code === "string" ? code : "unknown",
+    reason: typeof reason === "string" ? reason : `${pathOf(dataDir)} is malformed`,
+    loses: typeof loses === "string" ? loses : "any write that only this member has",
+    mayKeepData: mayKeepData === true,
+    rivalId: typeof rivalId === "string" ? rivalId : undefined,
+    decision: await readDecision(disk, dataDir),
+  };
+}
+
+/** Stores a quarantine atomically and durably. */
+export async function writeQuarantine(disk: Disk, dataDir: string, quarantine: Quarantine): Promise<void> {
+  await removeDecision(disk, dataDir);
+
+  // A decision that comes with the quarantine goes first, so that a crash in between does not make the member wait.
+  const { decision, ...fields } = quarantine;
+  if (decision !== undefined) await replaceTextFile(disk, { path: pathOf(dataDir, decision), text: "" });
+  await replaceTextFile(disk, { path: pathOf(dataDir), text: `${JSON.stringify(fields)}\n` });
+}
+
+/** Removes the quarantine durably, if there is one. */
+export async function endQuarantine(disk: Disk, dataDir: string): Promise<void> {
+  if ((await disk.stat(pathOf(dataDir))) === undefined) return;
+
+  await disk.remove(pathOf(dataDir));
+  await removeDecision(disk, dataDir);
+}
+
+/** Implements `etcdutl rejoin`, whether the server waits or is stopped. Returns the quarantine; rejects if the decision does not fit it. */
+export async function requestRejoin(
+  disk: Disk,
+  { dataDir, keepsData }: { readonly dataDir: string; readonly keepsData: boolean },
+): Promise<Quarantine> {
+  const quarantine = await readQuarantine(disk, dataDir);
+  if (quarantine === undefined) throw new Error(`${dataDir} is not quarantined: check --data-dir`);
+  if (keepsData && quarantine.mayKeepData !== true) throw new Error(`cannot use --keep-data: ${quarantine.reason}`);
+
+  await removeDecision(disk, dataDir);
+  await replaceTextFile(disk, { path: pathOf(dataDir, keepsData ? "keepData" : "rejoin"), text: "" });
+  return quarantine;
+}
+
+/** Waits without a limit for the operator's decision. Returns the decided quarantine, or undefined if there is no quarantine. */
+export async function awaitDecision(
+  { disk, clock }: Pick<MemberPorts, "disk" | "clock">,
+  { dataDir, command, canJoin, waiting }: { dataDir: string; command: string; canJoin: boolean; waiting: Waiting },
+): Promise<Quarantine | undefined> {
+  for (; ; await waitMs(clock, pollMs)) {
+    const quarantine = await readQuarantine(disk, dataDir);
+    const decision = quarantine?.decision;
+
+    // Without --join, an emptied member would bootstrap from its --initial-cluster.
+    if (quarantine === undefined || decision === "keepData" || (decision === "rejoin" && canJoin)) {
+      await waiting.clear();
+      return quarantine;
+    }
+
+    const { code, loses } = quarantine;
+    const reason = canJoin ? quarantine.reason : `${quarantine.reason}; to rejoin, also restart it with --join`;
+    await waiting.set({ code, reason, loses, command });
+  }
+}
+
+/** Returns the shell command that makes a quarantined member join as a new one. */
+export function rejoinCommand(dataDir: string): string {
+  const quoted = /^[\w./-]+$/.test(dataDir) ? dataDir : `'${dataDir.replaceAll("'", "'\\''")}'`;
+  return `etcdutl rejoin --data-dir ${quoted}`;
+}
+
+async function readDecision(disk: Disk, dataDir: string): Promise<Quarantine["decision"]> {
+  for (const decision of decisions) if ((await disk.stat(pathOf(dataDir, decision))) !== undefined) return decision;
+  return undefined;
+}
+
+async function removeDecision(disk: Disk, dataDir: string): Promise<void> {
+  for (const decision of decisions) await disk.remove(pathOf(dataDir, decision));
+  await disk.syncDirectory(memberPaths({ dataDir, walDir: undefined }).member);
+}
+
+function pathOf(dataDir: string, extension = "json"): string {
+  return `${memberPaths({ dataDir, walDir: undefined }).member}/quarantine.${extension}`;
+}

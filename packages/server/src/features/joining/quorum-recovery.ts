@@ -1,0 +1,217 @@
+/**
+ * Decides whether a start forces a new cluster, on a recovery request or `--force-new-cluster` (ADR 0033).
+ *
+ * Invariants: a request takes effect only on the state that it names, and no request outlives a start. A canceled recovery has not
+ * changed the log, and the member starts as usual.
+ */
+import { assert } from "../../lib/assert.ts";
+import {
+  type AutomaticAction,
+  type Member,
+  type MemberOptions,
+  type MemberPorts,
+  memberPaths,
+  type RecoveryTerms,
+  whenFree,
+} from "../../member/index.ts";
+import { readTextFile, replaceTextFile } from "../../ports/index.ts";
+import { formatId, parseId } from "../../state/membership/index.ts";
+import {
+  beginRecovery,
+  type ForcedRecovery,
+  type ForcedStartPorts,
+  fenceLater,
+  type RecoveryRequest,
+  readRequest,
+  readSurvivor,
+  recordLocations,
+  removeRequest,
+  type Survivor,
+  stateOf,
+  writeRequest,
+} from "../recovery/index.ts";
+import type { StatusResponse } from "./protocol.ts";
+import { readQuarantine } from "./quarantine.ts";
+import { findRecoveryPeers } from "./recovery-peers.ts";
+
+/** The time for which a survivor looks for peers that make its recovery needless or harmful. */
+const peerSearchMs = 3_000;
+
+/** The surroundings of a member's start. */
+export interface RecoveryParts {
+  readonly ports: MemberPorts & ForcedStartPorts;
+  readonly options: MemberOptions;
+  /** Requests the status of the listed peers, and of these URLs. */
+  survey(urls: readonly string[]): Promise<StatusResponse[]>;
+  record(action: Pick<AutomaticAction, "action" | "reason">): void;
+}
+
+/** The recovery in one start of a server. Call `decide` before the member starts, and `finish` after. */
+export class QuorumRecovery {
+  /** Whether a request is being carried out. Peers are told so, until the member has a leader. */
+  isRecovering = false;
+  readonly #parts: RecoveryParts;
+  #obeysFlag: boolean;
+  #terms: RecoveryTerms | undefined;
+  /** The survivor, if its witness could not be fenced. */
+  #unfenced: Survivor | undefined;
+
+  constructor(parts: RecoveryParts) {
+    this.#parts = parts;
+    this.#obeysFlag = parts.options.forceNewCluster === true;
+  }
+
+  /** The settings with which the member must start. */
+  get startOptions(): { readonly forceNewCluster: boolean; readonly recovery: RecoveryTerms | undefined } {
+    return { forceNewCluster: this.#obeysFlag || this.isRecovering, recovery: this.#terms };
+  }
+
+  /** Checks the request or the flag, if there is one, and cancels the recovery unless it is safe. */
+  async decide(): Promise<void> {
+    const { ports, options } = this.#parts;
+    const { disk } = ports;
+    const { dataDir } = options;
+    const hasFlag = this.#obeysFlag && (await disk.stat(dataDir)) !== undefined;
+    if (!hasFlag && (await readRequest(disk, dataDir)) === undefined) return;
+
+    // Another process on this directory may be carrying the recovery out.
+    const lock = await whenFree(ports, dataDir, () => disk.lockDirectory(dataDir));
+    try {
+      const request = await readRequest(disk, dataDir);
+      // Set before asking: of two members that recover at once, at least one then sees the other.
+      this.isRecovering = request !== undefined;
+
+      const refusal = request === undefined ? await this.#checkFlag() : await this.#checkRequest(request);
+      if (refusal !== undefined) await this.cancel(refusal);
+    } finally {
+      await lock.release();
+    }
+    assert(!this.isRecovering || this.#terms !== undefined, "a requested recovery has passed its checks");
+  }
+
+  /** Leaves no request behind a member that has started, and records what a later recovery must know. */
+  async finish(member: Member): Promise<void> {
+    const { ports, options, record } = this.#parts;
+    const { disk, backup } = ports;
+    const { dataDir, walDir } = options;
+
+    if (await removeRequest(disk, dataDir)) {
+      if (this.isRecovering) record({ action: "recover-quorum", reason: "etcdutl recover-quorum was run on its data" });
+      else await this.cancel("it was requested during this start: stop the member first");
+    }
+    if (this.#unfenced !== undefined) void fenceLater(ports, { survivor: this.#unfenced, lifetime: member.lifetime });
+
+    const path = flagMarkPath(options);
+    if (options.forceNewCluster === true) await replaceTextFile(disk, { path, text: dataDir });
+    else if ((await disk.stat(path)) !== undefined) await disk.remove(path);
+
+    // A member must start on a full disk, and the tool has flags for these.
+    await recordLocations(disk, dataDir, { walDir, backupUrl: backup?.url ?? backup?.store.url }).catch(
+      (error: Error) => ports.log.warn("failed to record the WAL and backup locations", { error: error.message }),
+    );
+  }
+
+  /** Makes this an ordinary start, and removes the request. */
+  async cancel(reason: string): Promise<void> {
+    const { ports, options, record } = this.#parts;
+    ports.log.error("canceled the quorum recovery", { reason });
+    record({ action: "cancel-quorum-recovery", reason });
+
+    await removeRequest(ports.disk, options.dataDir);
+    this.isRecovering = false;
+    this.#obeysFlag = false;
+    this.#terms = undefined;
+    this.#unfenced = undefined;
+  }
+
+  /** Returns why the request must not be carried out, or undefined after it has set the terms. */
+  async #checkRequest(request: RecoveryRequest): Promise<string | undefined> {
+    const { ports, options } = this.#parts;
+    const survivor = await readSurvivor(ports, options);
+    if (survivor === undefined || survivor.index === 0) return "the data directory has no store or no log";
+
+    const id = parseId(request.generation ?? "") ?? ports.random.uint64() | 1n;
+    if (isInterrupted(survivor, id)) {
+      this.#terms = { id, loss: "unknown", keepsWholeLog: true };
+      return undefined;
+    }
+
+    const state = stateOf(survivor);
+    if (request.state === undefined)
+      await writeRequest(ports.disk, options.dataDir, { ...request, state, generation: formatId(id) });
+    else if (request.state !== state) return `it was requested for ${request.state}, but this is ${state}`;
+
+    const recovery = { survivor, request, hasMoved: this.#hasMoved(survivor) };
+    return (await this.#checkPeers(recovery)) ?? (await this.#begin(recovery, id));
+  }
+
+  /** Returns why the flag must be ignored. Data that this release has not run on yet has no witness, and is not checked. */
+  async #checkFlag(): Promise<string | undefined> {
+    const { ports, options } = this.#parts;
+    const survivor = this.#obeysFlag ? await readSurvivor(ports, options) : undefined;
+    // The start of a removed member fails with the flag's own error.
+    if (survivor === undefined || survivor.membership.isRemoved(survivor.memberId)) return undefined;
+
+    const hasMoved = this.#hasMoved(survivor);
+    const isRepeated = !hasMoved && (await readTextFile(ports.disk, flagMarkPath(options))) === options.dataDir;
+    if (isRepeated && (await this.#isLeftOver(survivor)))
+      return "--force-new-cluster is left over from the last start: remove the flag, or use etcdutl recover-quorum";
+
+    return this.#begin({ survivor, request: undefined, hasMoved }, ports.random.uint64() | 1n);
+  }
+
+  /** Returns whether to ignore a flag that the last start had too. Supervisors of Go etcd repeat it on purpose, when all peers are down. */
+  async #isLeftOver(survivor: Survivor): Promise<boolean> {
+    const { ports, options } = this.#parts;
+    if (survivor.witness !== undefined || (await readQuarantine(ports.disk, options.dataDir)) !== undefined)
+      return true;
+
+    return (await findRecoveryPeers(ports, { survivor, timeoutMs: peerSearchMs })).length > 0;
+  }
+
+  /** Returns the reason if a peer shows that the recovery would split the cluster, or lose writes needlessly. */
+  async #checkPeers({ survivor, request, hasMoved }: ForcedRecovery): Promise<string | undefined> {
+    const { ports, options, survey } = this.#parts;
+
+    const skipsPeers = hasMoved || request?.acceptsLoss === true;
+    const peers = skipsPeers ? [] : await findRecoveryPeers(ports, { survivor, timeoutMs: peerSearchMs });
+
+    // A copy at another address becomes a cluster of its own, whatever the original's members do.
+    const urls = hasMoved ? [] : survivor.membership.members.flatMap(({ peerUrls }) => peerUrls);
+    for (const { url, status } of await survey(urls)) {
+      const isOwn = status?.self?.peerUrls.some((one) => options.advertisePeerUrls.includes(one)) === true;
+      if (status?.isLeader === true && status.clusterId === formatId(survivor.clusterId))
+        return `${url} is a leader with a quorum`;
+      if (status?.state === "recovering" && !isOwn) return `${url} is recovering too`;
+    }
+
+    const ahead = peers.find(({ hasMore }) => hasMore)?.member;
+    return ahead && `member ${ahead.name} has writes that this one lacks: recover from it, or use --accept-data-loss`;
+  }
+
+  async #begin(recovery: ForcedRecovery, id: bigint): Promise<string | undefined> {
+    const clearance = await beginRecovery(this.#parts.ports, recovery);
+    if ("refusal" in clearance) return clearance.refusal;
+
+    const { loss, isFenceDue } = clearance;
+    this.#terms = { id, loss, keepsWholeLog: recovery.request !== undefined || loss === "none" };
+    this.#unfenced = isFenceDue ? recovery.survivor : undefined;
+    return undefined;
+  }
+
+  #hasMoved({ membership, memberId }: Survivor): boolean {
+    const recorded = membership.member(memberId)?.peerUrls ?? [];
+    return !recorded.some((url) => this.#parts.options.advertisePeerUrls.includes(url));
+  }
+}
+
+/** Returns whether a crash has interrupted the recovery to this generation after its first write, and before a member has joined. */
+function isInterrupted({ membership, commit }: Survivor, id: bigint): boolean {
+  const current = membership.generations.at(-1);
+  return current?.id === id && (commit <= current.index || membership.members.length === 1);
+}
+
+/** Returns the path of the file that shows that the last start had the flag. It holds the data directory's path, which a copy lacks. */
+function flagMarkPath(options: MemberOptions): string {
+  return `${memberPaths(options).member}/FORCED`;
+}

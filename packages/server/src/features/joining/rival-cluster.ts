@@ -1,0 +1,47 @@
+/**
+ * Finds the cluster that this server should be part of, when its data makes it a second one.
+ *
+ * A call from another cluster proves little, because addresses are reused. That cluster must also list every voter of this one, by
+ * name and URL. And it must have a quorum, or a leftover member could stop the cluster that was restored to replace it.
+ */
+
+import type { PeerClient } from "../../ports/index.ts";
+import { decodeMembers, type ReadonlyMember } from "../../state/membership/index.ts";
+import { type Participant, surveyPeers } from "./protocol.ts";
+
+/** The URLs to ask, and this server's own cluster. */
+export interface RivalSearch {
+  readonly urls: readonly string[];
+  readonly voters: readonly Omit<Participant, "id">[];
+  /** The ID of this server's cluster, and those that an operator has overruled. */
+  readonly ignoredIds: readonly string[];
+  /** Set if this server bootstrapped alone from an empty disk. A cluster without a quorum counts too, then. */
+  readonly isLoneBootstrap: boolean;
+}
+
+/** Returns the ID and a peer URL of a cluster that has a better claim on this server, if there is one. */
+export async function findRival(
+  client: PeerClient,
+  { urls, voters, ignoredIds, isLoneBootstrap }: RivalSearch,
+): Promise<{ readonly clusterId: string; readonly url: string } | undefined> {
+  for (const { status } of await surveyPeers(client, { urls, requester: {} })) {
+    const url = status?.self?.peerUrls[0];
+    if (status?.state !== "member" || url === undefined || ignoredIds.includes(status.clusterId)) continue;
+    if (!status.isLeader && !isLoneBootstrap) continue;
+
+    const members = await requestMembers(client, url);
+    const isListed = ({ name, peerUrls }: Omit<Participant, "id">) =>
+      members.some((one) => one.name === name && one.peerUrls.some((peerUrl) => peerUrls.includes(peerUrl)));
+    if (voters.length > 0 && voters.every(isListed)) return { clusterId: status.clusterId, url };
+  }
+
+  return undefined;
+}
+
+async function requestMembers(client: PeerClient, url: string): Promise<readonly ReadonlyMember[]> {
+  const response = await client
+    .ask(url, { method: "GET", path: "/members", body: new Uint8Array(0) })
+    .catch(() => undefined);
+  const members = response?.status === 200 ? decodeMembers(new TextDecoder().decode(response.body)) : undefined;
+  return members?.ok ? members.value : [];
+}

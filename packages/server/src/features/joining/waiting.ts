@@ -1,0 +1,66 @@
+/**
+ * The state of a server that cannot start its member until an operator acts. It stays up, serves no clients and does not vote:
+ * exiting would only make a supervisor start it again.
+ */
+import type { HttpResponse, Logger } from "../../ports/index.ts";
+
+/** Explains why a server waits, and how to end the wait. */
+export interface WaitingReport {
+  /** A stable name for the cause, such as `copy`. */
+  readonly code: string;
+  readonly reason: string;
+  /** A command to run on the member's host. Empty if `reason` asks for other flags instead. */
+  readonly command: string;
+  /** The data that the command discards; empty if there is none. */
+  readonly loses: string;
+}
+
+/** Publishes the waiting state of one server: in its log, and through `report` to peers and probes. */
+export class Waiting {
+  /** Called when a wait begins or ends. The server then opens or closes the listeners that serve `waitingPage`. */
+  onChanged: (isWaiting: boolean) => Promise<void> = async () => {};
+  readonly #log: Logger;
+  #report: WaitingReport | undefined;
+
+  constructor(log: Logger) {
+    this.#log = log;
+  }
+
+  /** The current report; undefined unless the server waits. */
+  get report(): WaitingReport | undefined {
+    return this.#report;
+  }
+
+  /** Begins a wait or updates its report. A reason is logged once. */
+  async set(report: WaitingReport): Promise<void> {
+    const before = this.#report;
+    this.#report = report;
+
+    if (report.reason !== before?.reason) this.#log.error("waiting for an operator", { ...report });
+    if (before === undefined) await this.onChanged(true);
+  }
+
+  /** Ends the wait, if there is one. */
+  async clear(): Promise<void> {
+    if (this.#report === undefined) return;
+
+    this.#report = undefined;
+    await this.onChanged(false);
+  }
+}
+
+/** Returns a waiting server's response on its client and metrics URLs. It passes `/livez`, because a restart would not help. */
+export function waitingPage(waiting: WaitingReport | undefined, path: string): HttpResponse {
+  if (path === "/livez") return { status: 200, headers: { "Content-Type": "text/plain" }, body: "ok\n" };
+
+  const body = `${JSON.stringify({ health: "false", waiting })}\n`;
+  return { status: 503, headers: { "Content-Type": "application/json" }, body };
+}
+
+/** Validates a report from JSON. Returns undefined if it is malformed. */
+export function decodeWaitingReport(value: unknown): WaitingReport | undefined {
+  const { code, reason, command, loses } = (value ?? {}) as Record<string, unknown>;
+  if (typeof code !== "string" || typeof reason !== "string") return undefined;
+
+  return typeof command === "string" && typeof loses === "string" ? { code, reason, command, loses } : undefined;
+}

@@ -1,0 +1,400 @@
+/**
+ * Implements the replicated log with a journal in a database. Proposals go through the `Appender`, and committed entries and read
+ * indexes come from the `Tail`. Messages, and leader-only entries committed after their term, are delivered as empty entries.
+ *
+ * While a large entry is applied in slices, later entries queue up, and messages and terms overtake them, as they do under Raft.
+ *
+ * The journal is polled on every tick. `PollSchedule` decides what makes that faster: hints or further polls.
+ */
+
+import { type Entry, EntryType, emptyConfState, noBytes, noNode, type ProposeResult } from "@etcd-ts/raft";
+import { assert } from "../../lib/assert.ts";
+import {
+  type LogConsumer,
+  type MemberCore,
+  type ReplicatedLog,
+  requestTimeoutMs,
+  type Submission,
+} from "../../member/index.ts";
+import type { OpenDigest } from "../../ports/index.ts";
+import type { WantedEntries } from "../../storage/wal/index.ts";
+import { Appender } from "./appender.ts";
+import { decodeBatch, initialHash, recordKinds } from "./batch.ts";
+import type { JournalDatabase, JournalHead, JournalPosition, JournalUnavailableError } from "./database.ts";
+import { JournalLeader } from "./journal-leader.ts";
+import type { JournalMetrics } from "./journal-metrics.ts";
+import { PollSchedule } from "./poll-schedule.ts";
+import { readOrigin, readPosition, writeOrigin, writePosition } from "./position-record.ts";
+import { Tail, type VerifiedBatch } from "./tail.ts";
+import { WriteMonitor } from "./write-monitor.ts";
+
+const warningPauseMs = 5_000;
+/** How much is read while the local store is busy. Renewals and the contact with the journal need reading to go on. */
+const busyBytesMax = 16 * 1024 * 1024;
+/** The memory of an entry apart from its data. */
+const entryOverheadBytes = 128;
+
+/** Entries that were read and are not all applied. */
+interface Delivery {
+  readonly entries: readonly Entry[];
+  /** The journal position after the last entry. */
+  readonly last: JournalPosition;
+  readonly committedAfterMs: number;
+}
+
+/** Returns how long a server counts as live after a heartbeat, and keeps its leader without contact with the database. */
+export function livenessMs({ electionMs }: { readonly electionMs: number }): number {
+  return 2 * electionMs;
+}
+
+/** Dependencies and callbacks of `JournalLog`. */
+export interface JournalLogParts {
+  readonly member: MemberCore;
+  readonly database: JournalDatabase;
+  readonly openDigest: OpenDigest;
+  readonly metrics: JournalMetrics;
+  /** The journal head when this server started. Messages up to it are not delivered. */
+  readonly head: JournalHead;
+  /** Returns the number of live servers, including this one. */
+  serverCount(): number;
+  /** Receives a message from a server. The entries before it are applied, unless they wait for a large one. */
+  onMessage(data: Uint8Array): void;
+}
+
+/** One server's view of the journal. `ReplicatedLog` documents the methods that it declares. */
+export class JournalLog implements ReplicatedLog {
+  readonly leader: JournalLeader;
+  /** Resolves once a read has shown that the journal contains this server's history. */
+  readonly verified: Promise<void>;
+  readonly #parts: JournalLogParts;
+  readonly #appender: Appender;
+  readonly #tail: Tail;
+  readonly #polls: PollSchedule;
+  readonly #writes: WriteMonitor;
+  /** The first one is being applied. Empty between turns, unless the consumer is paused. */
+  readonly #deliveries: Delivery[] = [];
+  /** The stored position before the first delivery. */
+  #positionBefore: JournalPosition;
+  /** Bytes that were read since the local store became busy. */
+  #busyBytes = 0;
+  #onVerified = (): void => {};
+  #attached: LogConsumer | undefined;
+  #head: JournalHead;
+  /** The server has caught up once it has applied this index: the head of its first read after it lost contact. */
+  #catchUpIndex: number | undefined;
+  /** Every entry that has not been applied was committed after this time. */
+  #completeMs = Number.NEGATIVE_INFINITY;
+  /** A head that has not been reached yet: every entry after `index` was committed after `timeMs`. */
+  #milestone: { readonly index: number; readonly timeMs: number } | undefined;
+  #contactMs = 0;
+  #warnedMs: number | undefined;
+  #isStopped = false;
+
+  constructor(parts: JournalLogParts) {
+    this.#parts = parts;
+    const { member, database, metrics } = parts;
+    const { ports, options, state, memberId } = member;
+    this.leader = new JournalLeader(member, parts.head);
+    this.verified = new Promise((resolve) => {
+      this.#onVerified = resolve;
+    });
+    this.#head = parts.head;
+    this.#positionBefore = this.#storedPosition;
+    this.#milestone = { index: parts.head.index, timeMs: ports.clock.nowMs() };
+    const writer = ports.random.uint64();
+    const shared = {
+      ...parts,
+      clock: ports.clock,
+      onFatal: member.events.failed.emit,
+      clusterId: parts.head.clusterId,
+      onUnavailable: (error: JournalUnavailableError) => this.reportUnavailable(error),
+    };
+    this.#polls = new PollSchedule({ ...shared, hasHints: () => database.hasHints, poll: () => this.#tail.poll() });
+    this.#tail = new Tail(
+      {
+        ...shared,
+        serverName: `${options.name} (${memberId.toString(16)})`,
+        appliedOrigin: () => readOrigin(state.backend),
+        isPaused: () => this.#isBusy && this.#busyBytes >= busyBytesMax,
+        deliver: (batches) => this.#deliverInParts(batches),
+        loadCheckpoint: (head) => this.#loadCheckpoint(head),
+        onHead: (head, askedMs) => this.#onHead(head, askedMs),
+        readBytes: metrics.readBytes,
+      },
+      this.#storedPosition,
+    );
+    this.#writes = new WriteMonitor({
+      ...shared,
+      timeoutMs: livenessMs(options),
+      // Keep-alives of other servers need commits, so time without any must not count against a lease.
+      onCommitDue: (committed) => void state.lessor.clock.during(committed),
+      isAppending: () => !this.#appender.isIdle,
+      appendEmptyEntry: () => this.propose([noBytes]),
+    });
+    this.#appender = new Appender({
+      ...shared,
+      writer,
+      giveUpMs: requestTimeoutMs(options),
+      readIndex: () => this.#tail.knownIndex,
+      origin: () => this.#tail.origin,
+      sendsHint: () => this.#polls.sendsHint,
+      onOutcome: (isCommitted) => this.#writes.onAppend(isCommitted),
+      onAppended: (batch, tookMs) => {
+        // Proposals that were dropped because the queue was full can be retried.
+        member.proposer.schedule();
+        if (batch === undefined) return this.#tail.poll();
+        metrics.appendSeconds.observe(tookMs / 1000);
+        metrics.appendedBytes.inc(batch.data.length);
+        this.#tail.offer(batch);
+      },
+    });
+    database.onHint((hint) => {
+      if (hint.writer !== writer && hint.index > this.#tail.position.index) this.#tail.poll();
+    });
+  }
+
+  get applyLag(): number {
+    return this.#tail.knownIndex - this.#tail.position.index;
+  }
+
+  /** The highest index that is known to be committed. */
+  get committedIndex(): number {
+    return this.#tail.knownIndex;
+  }
+
+  /** The journal head as of the last read. While a checkpoint is being installed, it names that checkpoint. */
+  get head(): JournalHead {
+    return this.#head;
+  }
+
+  /** Whether everything that was proposed or sent has been appended or abandoned. */
+  get isFlushed(): boolean {
+    return this.#appender.isIdle;
+  }
+
+  /** Whether this server has committed recently. If not, it has no leader and does not lead. */
+  get isWritable(): boolean {
+    return this.#writes.isWritable;
+  }
+
+  get #consumer(): LogConsumer {
+    assert(this.#attached !== undefined, "a consumer is attached before the log is used");
+    return this.#attached;
+  }
+
+  /** The journal position of the local state, which is stored together with that state. */
+  get #storedPosition(): JournalPosition {
+    const { member, openDigest, head } = this.#parts;
+    return readPosition(member.state.backend) ?? { index: 0, hash: initialHash(openDigest, head.clusterId) };
+  }
+
+  #storePosition(position: JournalPosition): void {
+    const { backend } = this.#parts.member.state;
+    writePosition(backend, position);
+    writeOrigin(backend, this.#tail.origin);
+  }
+
+  get #isBusy(): boolean {
+    return this.#deliveries.length > 0 || this.#parts.member.commitScheduler.overloaded;
+  }
+
+  attach(consumer: LogConsumer): void {
+    this.#attached = consumer;
+  }
+
+  resumeBatch(applyRest: () => void): void {
+    if (this.#applyFirst(applyRest)) this.#applyQueued();
+  }
+
+  /** Reads the journal without waiting for the next tick. */
+  poll(): void {
+    this.#tail.poll();
+  }
+
+  propose(batch: readonly Uint8Array[], term?: number, submission?: Submission): ProposeResult {
+    const kind = term === undefined ? recordKinds.entry : recordKinds.duty;
+    const records = batch.map((data) => ({ kind, term: term ?? 0, data }));
+    return this.#appender.add(records, submission) ? "accepted" : "dropped";
+  }
+
+  /** Sends a message to all servers, including this one. Returns false if it was dropped; it can also be lost later. */
+  send(data: Uint8Array): boolean {
+    return this.#appender.add([{ kind: recordKinds.message, term: 0, data }]);
+  }
+
+  /** Tries to begin the term after `afterTerm`. It has no effect if that term has begun already. */
+  claim(afterTerm: number, holder: bigint): void {
+    this.#appender.claim({ term: afterTerm + 1, holder });
+  }
+
+  withNextBatch(propose: () => void): void {
+    this.#appender.beforeNextBatch(propose);
+  }
+
+  requestReadIndex(context: Uint8Array): void {
+    // Like a Raft member without a quorum, a server that cannot write serves no linearizable reads, so /readyz fails.
+    if (!this.isWritable) return;
+    this.#tail.readHead((index) => this.#consumer.confirmReads([{ index, context }]));
+  }
+
+  atEndOfTurn(input: () => void): void {
+    this.#parts.member.ports.clock.endOfTurn(input);
+  }
+
+  tick(): void {
+    if (this.#isStopped) return;
+    this.#checkContact();
+    this.#writes.probe();
+    this.#tail.poll();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#polls.stop();
+    this.#appender.stop();
+    this.#tail.stop();
+  }
+
+  /** Resolves when no read and no checkpoint load is in progress. */
+  idle(): Promise<void> {
+    return this.#tail.idle();
+  }
+
+  /** Reads applied entries again, as far as the journal still has them. Rejects if the database is unavailable. */
+  async readEarlier({ firstIndex, lastIndex, consume }: WantedEntries): Promise<void> {
+    for (let next = firstIndex; next <= lastIndex; ) {
+      const { batches } = await this.#parts.database.read(next - 1);
+      const decoded = batches.map((batch) => ({ ...batch, records: decodeBatch(batch.data) }));
+      const entries = entriesOf(decoded, () => {}).filter(({ index }) => index >= next && index <= lastIndex);
+      if (entries[0]?.index !== next) return;
+      await consume(entries);
+      next += entries.length;
+    }
+  }
+
+  /** Counts a failed database operation, and logs it unless another was logged recently. */
+  reportUnavailable(error: JournalUnavailableError): void {
+    const { clock, log } = this.#parts.member.ports;
+    const { metrics, database } = this.#parts;
+    if (this.#isStopped) return;
+    metrics.failures.inc();
+    if (this.#warnedMs !== undefined && clock.nowMs() - this.#warnedMs < warningPauseMs) return;
+    this.#warnedMs = clock.nowMs();
+    log.warn("journal operation failed; retrying", { journal: database.location, error: error.message });
+  }
+
+  #checkContact(): void {
+    const { ports, options } = this.#parts.member;
+    const hasContact = ports.clock.nowMs() - this.#contactMs <= livenessMs(options) && this.isWritable;
+    if (this.leader.isCurrent && !hasContact) this.#lose();
+  }
+
+  #lose(): void {
+    this.#catchUpIndex = undefined;
+    this.leader.lose();
+  }
+
+  #onHead(head: JournalHead, askedMs: number): void {
+    // After a pause of this process, a response can arrive before the tick that would notice the pause.
+    this.#checkContact();
+    this.#parts.metrics.reads.inc();
+    this.#head = head;
+    this.#contactMs = this.#parts.member.ports.clock.nowMs();
+    const { index } = this.#tail.position;
+    this.#passMilestone(index);
+    this.#milestone ??= { index: head.index, timeMs: askedMs };
+    this.#passMilestone(index);
+    if (index >= head.index || this.#deliveries.length > 0) this.leader.observe(head);
+    this.#catchUpIndex ??= head.index;
+    if (this.#consumer.appliedIndex() >= this.#catchUpIndex && this.isWritable) this.leader.caughtUp();
+    this.#polls.onRead();
+    this.#onVerified();
+  }
+
+  #passMilestone(index: number): void {
+    if (this.#milestone === undefined || index < this.#milestone.index) return;
+    this.#completeMs = this.#milestone.timeMs;
+    this.#milestone = undefined;
+  }
+
+  /** Delivers the batches up to the milestone separately from the later ones, which are known to be more recent. */
+  #deliverInParts(batches: readonly VerifiedBatch[]): void {
+    const milestoneIndex = this.#milestone?.index ?? 0;
+    const earlier = batches.filter(({ index }) => index <= milestoneIndex);
+    if (earlier.length > 0) this.#deliver(earlier);
+    if (earlier.length === batches.length || this.#isStopped) return;
+    this.#passMilestone(milestoneIndex);
+    this.#deliver(batches.slice(earlier.length));
+  }
+
+  #deliver(batches: readonly VerifiedBatch[]): void {
+    const { head: headAtStart, onMessage } = this.#parts;
+    const messages: Uint8Array[] = [];
+    const entries = entriesOf(batches, (index, message) => {
+      if (index > headAtStart.index) messages.push(message);
+    });
+    const last = batches.at(-1)!;
+    if (!this.#isBusy) this.#busyBytes = 0;
+    else for (const { data } of entries) this.#busyBytes += data.length + entryOverheadBytes;
+    if (this.#deliveries.push({ entries, last, committedAfterMs: this.#completeMs }) === 1) {
+      this.#applyQueued();
+      this.#consumer.paused?.()?.catch(this.#parts.member.events.failed.emit);
+    }
+    if (this.#isStopped) return;
+    this.leader.observe(last);
+    for (const message of messages) onMessage(message);
+    this.#polls.onChanged();
+  }
+
+  #applyQueued(): void {
+    while (this.#deliveries.length > 0 && !this.#isStopped) {
+      const { entries, last } = this.#deliveries[0]!;
+      this.#positionBefore = this.#storedPosition;
+      // A backend commit can begin as soon as the last entry is applied, but not before.
+      this.#storePosition(last);
+      if (!this.#applyFirst(() => this.#consumer.apply(entries))) return;
+    }
+  }
+
+  /** Begins or continues the first delivery, and returns whether all of it is applied. */
+  #applyFirst(apply: () => void): boolean {
+    const { last, committedAfterMs } = this.#deliveries[0]!;
+    try {
+      // A login carries no time, so its token's TTL counts from the earliest moment at which it can have been committed.
+      this.#parts.member.auth.tokens.backdate(committedAfterMs, apply);
+    } finally {
+      // An entry could not be applied. The next start must read its batch again.
+      if (this.#consumer.appliedIndex() !== last.index && this.#consumer.paused?.() === undefined)
+        this.#storePosition(this.#positionBefore);
+    }
+    if (this.#consumer.appliedIndex() !== last.index) return false;
+    this.#deliveries.shift();
+    return true;
+  }
+
+  async #loadCheckpoint(head: JournalHead): Promise<JournalPosition> {
+    assert(head.checkpoint !== undefined, "a trimmed journal has a checkpoint");
+    const { index } = head.checkpoint;
+    const { term } = head;
+    this.#head = head;
+    this.#lose();
+    await this.#consumer.paused?.();
+    const snapshot = { data: noBytes, metadata: { index, term, confState: emptyConfState() } };
+    await this.#consumer.installSnapshot(snapshot, { term, vote: noNode, commit: index });
+    return this.#storedPosition;
+  }
+}
+
+/** Returns one entry per record, and passes each message to `onMessage`. */
+function entriesOf(batches: readonly VerifiedBatch[], onMessage: (index: number, data: Uint8Array) => void): Entry[] {
+  const entries: Entry[] = [];
+  for (const { index: lastIndex, term, records } of batches) {
+    let index = lastIndex - records.length;
+    for (const { kind, term: dutyTerm, data } of records) {
+      const isApplied = kind === recordKinds.entry || (kind === recordKinds.duty && dutyTerm === term);
+      entries.push({ index: ++index, term, type: EntryType.normal, data: isApplied ? data : noBytes });
+      if (kind === recordKinds.message) onMessage(index, data);
+    }
+  }
+  return entries;
+}

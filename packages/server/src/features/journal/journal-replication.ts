@@ -1,0 +1,252 @@
+/** Creates and wires the components of a member whose log is a journal in a database. */
+
+import { type BasicStatus, emptyConfState, noNode, Role } from "@etcd-ts/raft";
+import { assert } from "../../lib/assert.ts";
+import { waitMs } from "../../lib/wait.ts";
+import {
+  type CreateReplication,
+  catchUp,
+  decodeContent,
+  type MemberCore,
+  type Replication,
+  reloadState,
+  requestTimeoutMs,
+  StoreContentError,
+} from "../../member/index.ts";
+import type { OpenDigest } from "../../ports/index.ts";
+import { digestPrefix, type TokenDigests } from "../../state/auth/index.ts";
+import { sha256 } from "./batch.ts";
+import { Checkpointer } from "./checkpointer.ts";
+import { readChunks } from "./checkpoints.ts";
+import { type JournalDatabase, JournalError, type JournalHead } from "./database.ts";
+import { JournalCluster, releaseIn } from "./journal-cluster.ts";
+import { JournalLog, livenessMs } from "./journal-log.ts";
+import { declareJournalGauges, declareJournalMetrics, type JournalMetrics } from "./journal-metrics.ts";
+import type { LiveMembership } from "./live-membership.ts";
+import { LiveServers } from "./live-servers.ts";
+import { Mailbox } from "./mailbox.ts";
+import { readPosition } from "./position-record.ts";
+import { requireRevision } from "./require-revision.ts";
+
+const startPollMs = 5;
+
+/** The opened journal, and the settings that only a journal server has. */
+export interface JournalResources {
+  readonly database: JournalDatabase;
+  readonly openDigest: OpenDigest;
+  /** The journal head as it was read at startup. */
+  readonly head: JournalHead;
+  readonly membership: LiveMembership;
+  /** The minimum time between two checkpoints. */
+  readonly checkpointIntervalMs: number;
+}
+
+/** The components that use the journal to talk to other servers. */
+interface Peers {
+  readonly servers: LiveServers;
+  readonly mailbox: Mailbox;
+  readonly cluster: JournalCluster;
+}
+
+interface JournalParts extends JournalResources {
+  readonly member: MemberCore;
+  readonly metrics: JournalMetrics;
+  readonly journal: JournalLog;
+}
+
+/** Returns the replication of a journal server. */
+export function journalReplication(resources: JournalResources): CreateReplication {
+  return (member) => {
+    const inputs = { ...resources, member, metrics: declareJournalMetrics(member.ports.metrics) };
+    let peers: Peers;
+    const journal = new JournalLog({
+      ...inputs,
+      serverCount: () => peers.servers.others.size + 1,
+      onMessage: (data) => peers.mailbox.receive(data),
+    });
+    return {
+      replicatedLog: journal,
+      network: { releaseOf: (id) => releaseIn(peers.servers.others.get(id)) },
+      applyConfChange: () => {
+        throw new Error("a journal contains no membership changes");
+      },
+      onApplied: () => {},
+      readEarlier: (wanted) => journal.readEarlier(wanted),
+      connect: () => {
+        const parts = { ...inputs, journal };
+        member.applier.startAt(readPosition(member.state.backend)?.index ?? 0, emptyConfState());
+        peers = createPeers(parts);
+        return connect({ ...parts, ...peers });
+      },
+    };
+  };
+}
+
+function createPeers(parts: JournalParts): Peers {
+  const { member, database, journal, membership } = parts;
+  const { ports, options, memberId } = member;
+  const { clock, random } = ports;
+  const mailbox: Mailbox = new Mailbox({
+    memberId,
+    clock,
+    random,
+    timeoutMs: livenessMs(options),
+    send: (data) => journal.send(data),
+    onRequest: (request) => cluster.answer(request),
+    onAnnouncement: (from, body) => servers.onAnnouncement(from, body),
+  });
+  const servers = new LiveServers({
+    member,
+    database,
+    journal,
+    membership,
+    session: random.uint64(),
+    ttlMs: livenessMs(options),
+    announce: (body) => mailbox.announce(body),
+  });
+  const timeoutMs = requestTimeoutMs(options);
+  const tokenDigests = createTokenDigests(parts.openDigest, servers);
+  const cluster = new JournalCluster({ member, ports, journal, servers, mailbox, tokenDigests, timeoutMs });
+  return { mailbox, servers, cluster };
+}
+
+function connect(parts: JournalParts & Peers): Replication {
+  const { member, database, journal, servers, mailbox, cluster } = parts;
+  const { ports, events } = member;
+  const checkpointer = new Checkpointer({
+    member,
+    database,
+    journal,
+    servers,
+    written: parts.metrics.checkpointsWritten,
+    intervalMs: parts.checkpointIntervalMs,
+  });
+  declareJournalGauges(ports.metrics, {
+    head: () => journal.head,
+    isWritable: () => journal.isWritable,
+    serverCount: () => member.membership.members.length,
+  });
+  events.leaderChanged.subscribe(() => mailbox.failAll("the leader has changed"));
+  events.backendCommitted.subscribe(() => {
+    if (journal.applyLag > 0) journal.poll();
+  });
+  events.failed.subscribe(() => servers.stop());
+  return {
+    cluster,
+    peerHashes: cluster.peerHashes,
+    installSnapshot: () => loadCheckpoint(parts),
+    status: () => statusOf(member, journal),
+    start: () => {
+      journal.poll();
+      // The first heartbeat follows the first read, so that it can claim a vacant term, and a diverged clone displaces nobody.
+      void journal.verified.then(() => servers.beat());
+    },
+    publish: (clientUrls) => publish({ ...parts, clientUrls }),
+    tick: () => {
+      if (member.failure === undefined) checkpointer.tick();
+    },
+    stop: async () => {
+      cluster.stop();
+      if (member.failure === undefined) await leave(parts);
+      servers.stop();
+      journal.stop();
+      mailbox.failAll("this server has stopped");
+      await database.close();
+      await Promise.all([journal.idle(), checkpointer.idle()]);
+    },
+    close: async () => {},
+  };
+}
+
+function statusOf({ memberId, leaderId, term, isLeader, appliedIndex }: MemberCore, journal: JournalLog): BasicStatus {
+  const role = isLeader ? Role.leader : Role.follower;
+  const indexes = { commit: journal.committedIndex, applied: appliedIndex };
+  return { id: memberId, leader: leaderId, term, role, ...indexes, vote: noNode, transferee: noNode };
+}
+
+/** Waits for a leader and the cluster version, lists this server as a member, and applies everything up to that point. */
+async function publish(parts: JournalParts & Peers & { readonly clientUrls: readonly string[] }) {
+  const { member, journal, servers, clientUrls } = parts;
+  const { ports, options, lifetime } = member;
+  while (!lifetime.isOver) {
+    const isReady = member.leaderId !== 0n && member.membership.clusterVersion !== undefined;
+    if (isReady && (await servers.publish(clientUrls))) {
+      await flushed(parts);
+      if ((await catchUp(member)) === undefined) return;
+    }
+    await waitMs(ports.clock, isReady || !journal.leader.isCurrent ? options.heartbeatMs / 4 : startPollMs);
+  }
+  throw member.failure ?? new Error("the server stopped before it had caught up with the journal");
+}
+
+/** Notifies the other servers that this one is shutting down. It waits for the database for at most two election timeouts. */
+async function leave(parts: JournalParts & Peers): Promise<void> {
+  const { ports, options } = parts.member;
+  await new Promise<void>((resolve) => {
+    const timer = ports.clock.setTimer(options.electionMs, resolve);
+    void parts.servers.leave().then(() => {
+      timer.cancel();
+      resolve();
+    });
+  });
+  await flushed(parts);
+}
+
+/** Resolves when this server's messages have been appended, or after an election timeout. */
+async function flushed({ member, journal }: JournalParts): Promise<void> {
+  const { clock } = member.ports;
+  const deadlineMs = clock.nowMs() + member.options.electionMs;
+  while (!journal.isFlushed && clock.nowMs() < deadlineMs) await waitMs(clock, startPollMs);
+}
+
+/** Replaces the state with the checkpoint that the journal's head names. If it rejects, the state is unchanged. */
+async function loadCheckpoint(parts: JournalParts): Promise<void> {
+  const { member, database, journal, metrics } = parts;
+  const { ports, state, counters, applier } = member;
+  const { checkpoint } = journal.head;
+  assert(checkpoint !== undefined, "a trimmed journal has a checkpoint");
+  const { index, sizeBytes } = checkpoint;
+  ports.log.info("loading checkpoint", { index, bytes: sizeBytes, "applied-index": applier.appliedIndex });
+  counters.snapshotApplying.inc();
+  try {
+    const content = decodeContent(readChunks(database, checkpoint));
+    await state.backend.replace(requireRevision(content, state.store.currentRevision), () => {
+      reloadState(state);
+      applier.startAt(index, emptyConfState());
+    });
+  } catch (error) {
+    if (!(error instanceof StoreContentError)) throw error;
+    throw new JournalError(
+      `the checkpoint in the journal at ${database.location} is corrupt: ${error.message}. ` +
+        "Save a snapshot from a running server and restore it to a new journal",
+    );
+  } finally {
+    counters.snapshotApplying.dec();
+  }
+  assert(readPosition(state.backend)?.index === index, "a checkpoint contains its own position");
+  member.quotaUsage.reload();
+  metrics.checkpointsLoaded.inc();
+  member.reads.release(index);
+}
+
+/** Every request with a token needs its digest, so the recent ones are cached. */
+const cachedDigestsMax = 10_000;
+
+/**
+ * Returns the digests that keep simple tokens out of the journal's tables: a login's entry carries only the SHA-256 of the token's random
+ * part. They are in use while every live server can check a token against one.
+ */
+function createTokenDigests(openDigest: OpenDigest, servers: LiveServers): TokenDigests {
+  const cache = new Map<string, string>();
+  return {
+    isInUse: () => [...servers.others.values()].every(({ knowsTokenDigests }) => knowsTokenDigests === true),
+    of(secret) {
+      let digest = cache.get(secret);
+      if (digest !== undefined) return digest;
+      digest = digestPrefix + btoa(String.fromCharCode(...sha256(openDigest, new TextEncoder().encode(secret))));
+      if (cache.size >= cachedDigestsMax) cache.clear();
+      cache.set(secret, digest);
+      return digest;
+    },
+  };
+}

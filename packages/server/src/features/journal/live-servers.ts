@@ -1,0 +1,199 @@
+/**
+ * Keeps this server's row in the database alive, and tracks the other live servers. A row expires on the database's clock, so
+ * servers never compare their own clocks. When the leader's row has expired, or says that the leader has lost contact with the
+ * journal, every server that has caught up claims the next term, and the first claim to commit wins.
+ *
+ * A server also announces in the journal that it has become ready or is leaving, so that a linearizable member list is current.
+ */
+
+import type { MemberCore } from "../../member/index.ts";
+import type { Timer } from "../../ports/index.ts";
+import { kindsOf } from "../../state/apply/index.ts";
+import { formatId } from "../../state/membership/index.ts";
+import { type JournalDatabase, JournalError, JournalUnavailableError } from "./database.ts";
+import type { JournalLog } from "./journal-log.ts";
+import type { LiveMembership } from "./live-membership.ts";
+
+/** The number of heartbeats per TTL of a server's database row. */
+const heartbeatsPerTtl = 8;
+
+/** The description that a server publishes in its database row, as JSON. A newer release may add fields. */
+export interface ServerInfo {
+  readonly name: string;
+  /** The client URLs; undefined until the server has caught up. Until then it is not listed as a member. */
+  readonly clientUrls?: readonly string[] | undefined;
+  /** Set while the server cannot lead: it is catching up, or its heartbeats work but its reads or its store do not. */
+  readonly isBehind?: boolean;
+  readonly version: string;
+  /** The kinds of extension entries that the server can apply. */
+  readonly extensions: readonly string[];
+  /** Set by releases that accept a token whose login was recorded as a digest. */
+  readonly knowsTokenDigests?: boolean;
+  readonly appliedIndex: number;
+  readonly revision: number;
+  readonly dbBytes: number;
+  readonly dbInUseBytes: number;
+}
+
+/** Dependencies and callbacks of `LiveServers`. */
+export interface LiveServersParts {
+  readonly member: MemberCore;
+  readonly database: JournalDatabase;
+  readonly journal: JournalLog;
+  readonly membership: LiveMembership;
+  readonly session: bigint;
+  readonly ttlMs: number;
+  announce(body: Uint8Array): void;
+}
+
+/** The live servers of a journal, as of this server's last heartbeat and the announcements since. */
+export class LiveServers {
+  readonly #parts: LiveServersParts;
+  #others = new Map<bigint, ServerInfo>();
+  #clientUrls: readonly string[] | undefined;
+  #announcementCount = 0;
+  /** When this process last replaced the row of another; undefined if the next heartbeat must do so. */
+  #tookOverMs: number | undefined;
+  #isStopped = false;
+  #timer: Timer | undefined;
+  #beating: Promise<boolean> = Promise.resolve(false);
+
+  constructor(parts: LiveServersParts) {
+    this.#parts = parts;
+    this.#updateMembership();
+  }
+
+  /** The other live servers, including those that are still catching up. */
+  get others(): ReadonlyMap<bigint, ServerInfo> {
+    return this.#others;
+  }
+
+  /** Sends a heartbeat after the one in progress, and periodically from then on. Resolves with whether it succeeded. */
+  beat(): Promise<boolean> {
+    this.#beating = this.#beating.then(() => this.#beatOnce());
+    return this.#beating;
+  }
+
+  /** Lists this server as a member. Resolves with false if the database was unavailable. */
+  async publish(clientUrls: readonly string[]): Promise<boolean> {
+    this.#clientUrls = clientUrls;
+    if (!(await this.beat())) return false;
+    this.#parts.announce(new TextEncoder().encode(JSON.stringify(this.#self())));
+    return true;
+  }
+
+  /** Stops the heartbeats. This server's database row then expires. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  /** Stops the heartbeats, deletes this server's row and announces that. */
+  async leave(): Promise<void> {
+    const { member, database, session, announce } = this.#parts;
+    const { memberId } = member;
+    this.stop();
+    await this.#beating;
+    // The row expires if it cannot be deleted.
+    await database.removeServers({ id: memberId, session }).catch(() => {});
+    announce(new Uint8Array(0));
+  }
+
+  /** Handles the announcement of a server: its description, or nothing if it is leaving. */
+  onAnnouncement(from: bigint, body: Uint8Array): void {
+    if (from === this.#parts.member.memberId) return;
+    this.#announcementCount++;
+    if (body.length === 0) this.#others.delete(from);
+    else this.#others.set(from, JSON.parse(new TextDecoder().decode(body)) as ServerInfo);
+    this.#updateMembership();
+  }
+
+  async #beatOnce(): Promise<boolean> {
+    const { clock } = this.#parts.member.ports;
+    const { member, ttlMs, journal } = this.#parts;
+    const { events } = member;
+    if (this.#isStopped) return false;
+    this.#timer?.cancel();
+    try {
+      await this.#exchange();
+      return true;
+    } catch (error) {
+      if (this.#isStopped) return false;
+      if (error instanceof JournalUnavailableError) journal.reportUnavailable(error);
+      else events.failed.emit(error as Error);
+      return false;
+    } finally {
+      if (!this.#isStopped) this.#timer = clock.setTimer(ttlMs / heartbeatsPerTtl, () => void this.beat());
+    }
+  }
+
+  async #exchange(): Promise<void> {
+    const { database, journal, session, ttlMs } = this.#parts;
+    const { clock } = this.#parts.member.ports;
+    const { memberId: id } = this.#parts.member;
+    const { term, id: leaderId, isCurrent } = journal.leader;
+    const announcementCount = this.#announcementCount;
+    const info = JSON.stringify(this.#self());
+    const takesOver = this.#tookOverMs === undefined;
+    const rows = await database.heartbeat({ id, session, info, ttlMs, takesOver });
+    if (this.#isStopped) return;
+    if (takesOver) this.#tookOverMs = clock.nowMs();
+    if (rows === "taken") return this.#onTaken();
+    const others = new Map(rows.map((row) => [row.id, JSON.parse(row.info) as ServerInfo]));
+    // The rows may be older than an announcement that arrived meanwhile.
+    if (announcementCount === this.#announcementCount) {
+      this.#others = others;
+      this.#updateMembership();
+    }
+    const hasLeader = leaderId === id || (others.has(leaderId) && others.get(leaderId)!.isBehind !== true);
+    if (isCurrent && !hasLeader) journal.claim(term, id);
+  }
+
+  /** Of two processes with one ID, the established one takes its row back, and the one that has just taken it over stops. */
+  #onTaken(): Promise<void> {
+    const { clock, log } = this.#parts.member.ports;
+    const { member, ttlMs } = this.#parts;
+    const { memberId } = member;
+    const problem = `another server has started with this server's ID ${formatId(memberId)}, on a copy of its data directory`;
+    if (clock.nowMs() - (this.#tookOverMs ?? 0) < ttlMs)
+      throw new JournalError(`${problem}. Start each server with an empty data directory of its own`);
+    log.warn(problem);
+    this.#tookOverMs = undefined;
+    return this.#exchange();
+  }
+
+  #self(): ServerInfo {
+    const { member, journal } = this.#parts;
+    return { ...describe(member), clientUrls: this.#clientUrls, isBehind: !journal.leader.isCurrent };
+  }
+
+  #updateMembership(): void {
+    const { member, membership } = this.#parts;
+    const { memberId } = member;
+    const { log } = this.#parts.member.ports;
+    const before = membership.members;
+    const ready = [...this.#others].filter(([, { clientUrls }]) => clientUrls !== undefined);
+    membership.setLive(
+      [[memberId, this.#self()] as const, ...ready].map(([id, { name, clientUrls = [] }]) => {
+        return { id, name, clientUrls, peerUrls: [], isLearner: false };
+      }),
+    );
+    const { members } = membership;
+    if (members !== before && members.length !== before.length && before.length > 0)
+      log.info("live servers changed", { servers: members.map(({ id, name }) => `${name} (${formatId(id)})`) });
+  }
+}
+
+function describe(member: MemberCore): ServerInfo {
+  const { ports, options } = member;
+  return {
+    name: options.name,
+    version: options.version,
+    extensions: kindsOf(ports.extensions),
+    knowsTokenDigests: true,
+    appliedIndex: member.appliedIndex,
+    revision: member.store.currentRevision,
+    dbBytes: member.sizes.sizeBytes,
+    dbInUseBytes: member.sizes.sizeInUseBytes,
+  };
+}

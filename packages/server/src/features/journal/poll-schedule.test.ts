@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FakeClock } from "../../testing/index.ts";
+import { PollSchedule } from "./poll-schedule.ts";
+
+function scheduleOf(serverCount: number, { hasHints = true } = {}) {
+  const clock = new FakeClock();
+  let polls = 0;
+  const schedule: PollSchedule = new PollSchedule({
+    clock,
+    hasHints: () => hasHints,
+    serverCount: () => serverCount,
+    poll: () => {
+      polls++;
+      schedule.onRead();
+    },
+  });
+  const pollsDuring = (ms: number) => {
+    polls = 0;
+    for (let passed = 0; passed < ms; passed++) clock.advance(1);
+    return polls;
+  };
+  return { schedule, pollsDuring };
+}
+
+test("a single server neither polls nor sends hints", () => {
+  const { schedule, pollsDuring } = scheduleOf(1, { hasHints: false });
+  assert.equal(schedule.sendsHint, false);
+  schedule.onChanged();
+  assert.equal(pollsDuring(500), 0);
+});
+
+test("a few servers send a hint with every batch, and poll only if they receive none", () => {
+  for (const hasHints of [true, false]) {
+    const { schedule, pollsDuring } = scheduleOf(4, { hasHints });
+    schedule.onChanged();
+    assert.equal(schedule.sendsHint, true);
+    assert.equal(pollsDuring(500), hasHints ? 0 : 100);
+  }
+});
+
+test("many servers together poll 2,000 times per second, however many they are", () => {
+  for (const count of [10, 50, 100]) {
+    const { schedule, pollsDuring } = scheduleOf(count);
+    schedule.onChanged();
+    assert.equal(count * pollsDuring(1000), 2000);
+  }
+});
+
+test("among many servers, hints resume before polling ends", () => {
+  const { schedule, pollsDuring } = scheduleOf(5);
+  assert.equal(schedule.sendsHint, true);
+  schedule.onChanged();
+  assert.equal(schedule.sendsHint, false);
+  pollsDuring(600);
+  assert.equal(schedule.sendsHint, true);
+  assert.ok(pollsDuring(500) > 0);
+  assert.equal(pollsDuring(500), 0);
+});

@@ -1,0 +1,48 @@
+/**
+ * Stores the journal position in the "meta" bucket: 8 bytes of index, then the chain hash. It is committed together with the
+ * entries that led to it, so a restarted server, and one that has loaded a checkpoint, can verify the batches that follow.
+ */
+
+import { assert } from "../../lib/assert.ts";
+import { equalBytes } from "../../lib/bytes.ts";
+import { type Backend, type BackendPair, buckets } from "../../ports/index.ts";
+import type { JournalOrigin, JournalPosition } from "./database.ts";
+
+const key = new TextEncoder().encode("journalPosition");
+const originKey = new TextEncoder().encode("journalOrigin");
+
+/** Encodes a journal position as a backend key-value pair, in new buffers. */
+export function positionPair({ index, hash }: JournalPosition): BackendPair {
+  assert(Number.isSafeInteger(index) && index >= 0 && hash.length === 32, "a position is an index and a SHA-256");
+  const value = new Uint8Array(8 + hash.length);
+  new DataView(value.buffer).setBigUint64(0, BigInt(index));
+  value.set(hash, 8);
+  return { bucket: buckets.meta, key: key.slice(), value };
+}
+
+/** Stages a write of the journal position that follows the entries being applied. */
+export function writePosition(backend: Pick<Backend, "put">, position: JournalPosition): void {
+  const pair = positionPair(position);
+  backend.put(pair.bucket, pair.key, pair.value);
+}
+
+/** Returns the stored journal position, or undefined if the store has applied nothing. */
+export function readPosition(backend: Pick<Backend, "get">): JournalPosition | undefined {
+  const value = backend.get(buckets.meta, key);
+  if (value === undefined) return undefined;
+  const index = Number(new DataView(value.buffer, value.byteOffset, 8).getBigUint64(0));
+  return { index, hash: new Uint8Array(value.subarray(8)) };
+}
+
+/** Stages a write of the origin of the batches being applied, unless it is stored already. */
+export function writeOrigin(backend: Pick<Backend, "get" | "put">, origin: JournalOrigin | undefined): void {
+  const value = new TextEncoder().encode(origin === undefined ? "" : JSON.stringify(origin));
+  const stored = backend.get(buckets.meta, originKey);
+  if (stored === undefined || !equalBytes(stored, value)) backend.put(buckets.meta, originKey.slice(), value);
+}
+
+/** Returns the origin of the last applied batch, or undefined if it is unknown. */
+export function readOrigin(backend: Pick<Backend, "get">): JournalOrigin | undefined {
+  const text = new TextDecoder().decode(backend.get(buckets.meta, originKey));
+  return text.startsWith("{") ? (JSON.parse(text) as JournalOrigin) : undefined;
+}

@@ -1,0 +1,239 @@
+/**
+ * Follows the journal: reads the batches after this server's position, verifies their hash chain, and delivers them in order,
+ * each once. At most one read is in flight, and it serves all requests made before it was sent.
+ *
+ * Invariant: a batch is delivered only if its hash continues the chain of everything delivered before. If the journal does not
+ * contain that history, this server stops. If the history came from this very journal, the tail also sets the stop reason, so that
+ * servers that never saw the lost entries stop too.
+ */
+import { equalBytes } from "../../lib/bytes.ts";
+import type { Clock, Counter, OpenDigest } from "../../ports/index.ts";
+import { decodeBatch, type JournalRecord, sha256 } from "./batch.ts";
+import {
+  type JournalDatabase,
+  JournalError,
+  type JournalHead,
+  type JournalOrigin,
+  type JournalPosition,
+  type JournalReading,
+  type JournalTerm,
+  JournalUnavailableError,
+  type StoredBatch,
+} from "./database.ts";
+import { checkHead, stoppedError } from "./head-check.ts";
+
+/** A batch that continues the hash chain. Its position is that of its last record. */
+export interface VerifiedBatch extends JournalPosition, JournalTerm {
+  readonly records: readonly JournalRecord[];
+}
+
+/** Dependencies and callbacks of `Tail`. */
+export interface TailParts {
+  readonly database: JournalDatabase;
+  readonly clock: Clock;
+  readonly openDigest: OpenDigest;
+  readonly clusterId: bigint;
+  /** Names this server in the stop reason. */
+  readonly serverName: string;
+  /** Counts the size of the batches that were read. */
+  readonly readBytes: Counter;
+  /** Returns whether reading must wait, because the local store has not kept up. */
+  isPaused(): boolean;
+  /** Returns the database that the last applied batch came from, if that is known. */
+  appliedOrigin(): JournalOrigin | undefined;
+  deliver(batches: readonly VerifiedBatch[]): void;
+  /** Replaces the state with the head's checkpoint and returns its position. A `JournalUnavailableError` causes a retry. */
+  loadCheckpoint(head: JournalHead): Promise<JournalPosition>;
+  /** Called after each successful read, when its batches have been delivered. The read was sent at `askedMs`. */
+  onHead(head: JournalHead, askedMs: number): void;
+  onUnavailable(error: JournalUnavailableError): void;
+  onFatal(error: Error): void;
+}
+
+/** The journal does not contain the history that this server has applied. */
+export class HistoryLostError extends Error {}
+
+/** Delivers the journal's batches after a position. Nothing is read until `poll` or `readHead` is called. */
+export class Tail {
+  readonly #parts: TailParts;
+  #position: JournalPosition;
+  #knownIndex: number;
+  #origin: JournalOrigin | undefined;
+  /** The database of the last reading, verified or not. */
+  #readOrigin: JournalOrigin | undefined;
+  #waiting: ((index: number) => void)[] = [];
+  #isWanted = false;
+  #running: Promise<void> | undefined;
+  #isLoading = false;
+  #isStopped = false;
+
+  constructor(parts: TailParts, position: JournalPosition) {
+    this.#parts = parts;
+    this.#position = position;
+    this.#knownIndex = position.index;
+  }
+
+  /** The position of the last delivered batch. */
+  get position(): JournalPosition {
+    return this.#position;
+  }
+
+  /** The highest index that is known to be committed. */
+  get knownIndex(): number {
+    return Math.max(this.#knownIndex, this.#position.index);
+  }
+
+  /** The database that was last found to contain everything delivered so far. The batches being delivered come from it. */
+  get origin(): JournalOrigin | undefined {
+    return this.#origin;
+  }
+
+  /** Reads the journal, after the read in progress if there is one. */
+  poll(): void {
+    this.#isWanted = true;
+    if (this.#running !== undefined || this.#isStopped || this.#parts.isPaused()) return;
+    this.#running = this.#run();
+  }
+
+  /** Calls `done` with the head's index from a read that starts after this call. If that read fails, `done` is never called. */
+  readHead(done: (index: number) => void): void {
+    if (this.#isStopped || this.#isLoading) return;
+    this.#waiting.push(done);
+    this.poll();
+  }
+
+  /** Delivers a batch that this server has just appended, without reading it back, if it is the next one. Otherwise reads. */
+  offer(batch: StoredBatch & { readonly digest: Uint8Array }): void {
+    if (this.#isStopped) return;
+    const hash = sha256(this.#parts.openDigest, this.#position.hash, batch.digest);
+    if (!this.#isLoading && equalBytes(hash, batch.hash)) {
+      this.#deliver([{ ...batch, records: decodeBatch(batch.data) }]);
+    } else if (batch.index !== this.#position.index || !equalBytes(batch.hash, this.#position.hash)) this.poll();
+  }
+
+  /** Stops permanently. Nothing more is delivered, but a checkpoint that is being loaded may still replace the state. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** Resolves when no read and no checkpoint load is in progress. */
+  async idle(): Promise<void> {
+    await this.#running;
+  }
+
+  async #run(): Promise<void> {
+    try {
+      do await this.#readOnce();
+      while (this.#isWanted && !this.#isStopped && !this.#parts.isPaused());
+    } catch (error) {
+      if (!this.#isStopped) await this.#report(error as Error);
+    }
+    this.#running = undefined;
+  }
+
+  async #readOnce(): Promise<void> {
+    const { database, clusterId, clock, readBytes, onHead } = this.#parts;
+    this.#isWanted = false;
+    const waiting = this.#waiting.splice(0);
+    const from = this.#position;
+    const askedMs = clock.nowMs();
+    const reading = await database.read(from.index);
+    if (this.#isStopped) return;
+    const { head, origin } = reading;
+    this.#readOrigin = origin;
+    for (const { data } of reading.batches) readBytes.inc(data.length);
+    checkHead(head, { clusterId, location: database.location });
+    this.#knownIndex = head.index;
+    if (head.trimmedIndex <= from.index) {
+      const batches = this.#verify(from, reading);
+      const undelivered = this.#undelivered(batches);
+      this.#origin = origin;
+      this.#deliver(undelivered);
+    } else if (head.trimmedIndex > this.#position.index) {
+      await this.#load(head);
+      this.#origin = origin;
+    }
+    if (this.#isStopped) return;
+    if (this.#position.index < head.index) this.#isWanted = true;
+    onHead(head, askedMs);
+    for (const done of waiting) done(head.index);
+  }
+
+  /** Returns the batches of a reading that was requested at `from`. Throws unless they continue its chain. */
+  #verify(from: JournalPosition, { head, batches }: JournalReading): VerifiedBatch[] {
+    const { openDigest } = this.#parts;
+    if (head.index < from.index) {
+      throw new HistoryLostError(`has applied entry ${from.index}, but the journal ended at entry ${head.index}`);
+    }
+    let last = from;
+    const verified = batches.map((batch) => {
+      if (!equalBytes(sha256(openDigest, last.hash, sha256(openDigest, batch.data)), batch.hash)) throw replaced(last);
+      const records = decodeBatch(batch.data);
+      if (last.index + records.length !== batch.index) throw replaced(last);
+      last = batch;
+      return { ...batch, records };
+    });
+    const isAtHead = batches.length === 0 || last.index === head.index;
+    if (isAtHead && !equalBytes(last.hash, head.hash)) throw replaced(last);
+    return verified;
+  }
+
+  /** Drops the batches that `offer` has delivered while they were being read. */
+  #undelivered(batches: readonly VerifiedBatch[]): readonly VerifiedBatch[] {
+    const { index, hash } = this.#position;
+    const first = batches.findIndex((batch) => batch.index > index);
+    if (first < 0) return [];
+    const { index: end, records } = batches[first]!;
+    const isNext = end - records.length === index && (first === 0 || equalBytes(batches[first - 1]!.hash, hash));
+    if (!isNext) throw replaced(this.#position);
+    return batches.slice(first);
+  }
+
+  #deliver(batches: readonly VerifiedBatch[]): void {
+    const last = batches.at(-1);
+    if (last === undefined) return;
+    this.#position = { index: last.index, hash: last.hash };
+    this.#parts.deliver(batches);
+  }
+
+  async #load(head: JournalHead): Promise<void> {
+    this.#isLoading = true;
+    try {
+      this.#position = await this.#parts.loadCheckpoint(head);
+    } finally {
+      this.#isLoading = false;
+    }
+  }
+
+  async #report(error: Error): Promise<void> {
+    const { database, clusterId, serverName, appliedOrigin, onUnavailable, onFatal } = this.#parts;
+    if (error instanceof JournalUnavailableError) return onUnavailable(error);
+    this.#isStopped = true;
+    if (!(error instanceof HistoryLostError)) return onFatal(error);
+    if (!descendsFrom(this.#readOrigin, appliedOrigin())) {
+      const message =
+        `this server ${error.message}. Its data directory may come from another copy of the database than ${database.location}, ` +
+        "so only this server stops. Check --journal-url. If this database was restored, keep the directory, which has newer data, " +
+        'and follow "Recover from lost entries" in docs/journal.md';
+      return onFatal(new JournalError(message));
+    }
+    const reason = `entries were lost or replaced, probably by a database failover or restore: server ${serverName} ${error.message}`;
+    // If this fails, the reason is set when this server is restarted.
+    await database.stopJournal(clusterId, reason).catch(() => {});
+    onFatal(stoppedError(database.location, reason));
+  }
+}
+
+function replaced({ index }: JournalPosition): HistoryLostError {
+  return new HistoryLostError(`has applied entry ${index}, but the journal's hash chain does not continue from it`);
+}
+
+/**
+ * Returns whether `current` must once have had the entries that were committed to `source`. A physical copy has the same tables,
+ * but a database loses commits only by a restart or a promotion. So `source` is a copy if `current` was running before it started,
+ * and has not been promoted past it.
+ */
+function descendsFrom(current: JournalOrigin | undefined, source: JournalOrigin | undefined): boolean {
+  if (current === undefined || current.tables !== source?.tables) return false;
+  return current.startedMs >= source.startedMs || current.timeline > source.timeline;
+}

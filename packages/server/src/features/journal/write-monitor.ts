@@ -1,0 +1,78 @@
+/**
+ * Tracks whether this server can commit to the journal. Reads and heartbeats prove nothing about that: they use other connections,
+ * and wait for no standby. The evidence is a recent append or, on an idle server, a probe that adds no entry.
+ */
+
+import type { Clock } from "../../ports/index.ts";
+import { type JournalDatabase, JournalUnavailableError } from "./database.ts";
+
+/** The number of probes that an idle server sends per timeout. */
+const probesPerTimeout = 4;
+
+/** Dependencies and callbacks of `WriteMonitor`. */
+export interface WriteMonitorParts {
+  readonly database: JournalDatabase;
+  readonly clock: Clock;
+  /** Without a commit for this long, the server counts as unable to write. */
+  readonly timeoutMs: number;
+  isAppending(): boolean;
+  appendEmptyEntry(): void;
+  /** Called when a commit is due. The promise resolves at the next one. */
+  onCommitDue(committed: Promise<void>): void;
+  onUnavailable(error: JournalUnavailableError): void;
+  onFatal(error: Error): void;
+}
+
+/** Knows when this server last committed, and probes when that is too long ago. */
+export class WriteMonitor {
+  readonly #parts: WriteMonitorParts;
+  #committedMs: number;
+  #hasAppendFailed = false;
+  #isProbing = false;
+  #onCommit: (() => void) | undefined;
+
+  constructor(parts: WriteMonitorParts) {
+    this.#parts = parts;
+    this.#committedMs = parts.clock.nowMs();
+  }
+
+  /** Whether this server has committed within the timeout. */
+  get isWritable(): boolean {
+    return this.#parts.clock.nowMs() - this.#committedMs <= this.#parts.timeoutMs;
+  }
+
+  /** Records that an append has been committed or abandoned. */
+  onAppend(isCommitted: boolean): void {
+    this.#hasAppendFailed = !isCommitted;
+    if (!isCommitted) return;
+    this.#committedMs = this.#parts.clock.nowMs();
+    this.#onCommit?.();
+    this.#onCommit = undefined;
+  }
+
+  /** Sends a probe if one is due. Call it periodically. */
+  probe(): void {
+    const { database, clock, timeoutMs, isAppending, appendEmptyEntry, onCommitDue, onUnavailable, onFatal } =
+      this.#parts;
+    if (clock.nowMs() - this.#committedMs < timeoutMs / probesPerTimeout) return;
+    if (this.#onCommit === undefined)
+      onCommitDue(
+        new Promise((resolve) => {
+          this.#onCommit = resolve;
+        }),
+      );
+    if (this.#isProbing || isAppending()) return;
+    // A probe inserts no row, so it can succeed while appends still fail.
+    if (this.#hasAppendFailed) return appendEmptyEntry();
+    this.#isProbing = true;
+    void database
+      .probeWrite()
+      .then(
+        () => this.onAppend(true),
+        (error) => (error instanceof JournalUnavailableError ? onUnavailable(error) : onFatal(error)),
+      )
+      .finally(() => {
+        this.#isProbing = false;
+      });
+  }
+}

@@ -1,0 +1,264 @@
+/**
+ * Keeps the process under `--memory-limit`, in two ways.
+ *
+ * Budgets give each kind of buffer a fixed share of the limit (`memoryBudgets`). The owner of a buffer enforces its budget,
+ * except for connections: the guard resets streams of those that hold the most.
+ *
+ * Measurement catches the rest. As resident memory grows, the guard releases mapped pages, collects garbage, delays large
+ * requests (`high`), and finally delays all requests that need more memory (`critical`). If the pressure persists, waiting is of no
+ * use, and they are rejected. Requests that free memory or keep the cluster alive are never delayed or rejected.
+ */
+
+import { etcdError } from "@etcd-ts/proto";
+import type { Delay, MemoryBudgets } from "../../member/index.ts";
+import { memoryBudgets } from "../../member/index.ts";
+import type { Clock, Counter, Logger, MemoryUse, Metrics, ProcessMemory, Timer } from "../../ports/index.ts";
+import { type Obstacle, WaitQueue } from "./wait-queue.ts";
+
+const mebibyte = 1024 * 1024;
+/** Thresholds for anonymous memory, as fractions of the memory limit. The rest is headroom for code and for bursts between checks. */
+const collectShare = 0.6;
+const highShare = 0.72;
+const criticalShare = 0.82;
+/** Resident memory (RSS), as a fraction of the memory limit, above which mapped pages are released. */
+const releaseShare = 0.85;
+/** Growth, as a fraction of the memory limit, that justifies another garbage collection or release of mapped pages. */
+const growthShare = 0.05;
+/** A full JavaScript heap counts as using this fraction of the memory limit. */
+const fullHeapShare = 0.9;
+/** The allocation rate that memory checks must keep up with. */
+const growthBytesPerMs = 2 * mebibyte;
+const checkMsMin = 10;
+const checkMsMax = 1_000;
+/** While load is shed, garbage collection takes at most 1/`collectRest` of the time. */
+const collectRest = 50;
+/** The same while requests wait for the pressure to end, and the minimum pause between those collections. */
+const urgentCollectRest = 4;
+const urgentCollectMsMin = 100;
+/** Pressure that has lasted this long is not a burst. */
+const persistentMs = 10_000;
+/** The interval at which a waiting request is tried again. */
+const retryMs = 5;
+const warningIntervalMs = 10_000;
+
+/** How close the process is to its memory limit. */
+export const memoryPressures = { none: 0, high: 1, critical: 2 } as const;
+/** A level of pressure, from `memoryPressures`. */
+export type MemoryPressure = (typeof memoryPressures)[keyof typeof memoryPressures];
+
+/** The kinds of request that can be rejected, as the label of the metric. */
+export type ShedKind = "read" | "watch" | "write" | "stream";
+
+/** A set of client connections whose buffered data can be dropped to free memory. */
+export interface BufferingConnections {
+  /** If the connections buffer more than `bytesMax`, resets streams until they buffer clearly less. Returns the number of streams reset. */
+  shed(bytesMax: number, options?: { readonly sparesUploads?: boolean }): number;
+}
+
+/** Dependencies of `MemoryGuard`. Without `memory` there is no limit, and the guard does nothing. */
+export interface MemoryGuardParts {
+  readonly memory?: ProcessMemory | undefined;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly metrics: Metrics;
+}
+
+/** Measures the memory of the process, and decides which requests to delay or reject. */
+export class MemoryGuard {
+  readonly budgets: MemoryBudgets;
+  /** The requests that wait for memory or for a rate limit. */
+  readonly queue: WaitQueue;
+  readonly #parts: MemoryGuardParts;
+  readonly #connections: BufferingConnections[] = [];
+  readonly #shed: Readonly<Record<ShedKind, Counter>>;
+  #pressure: MemoryPressure = memoryPressures.none;
+  #anonymousBytes = 0;
+  /** Bytes that may have been allocated since the last check. */
+  #uncheckedBytes = 0;
+  /** The lowest share of the memory limit that was used since the last garbage collection. */
+  #lowestShare = 0;
+  #mappedFloorBytes = 0;
+  #collectedMs = Number.NEGATIVE_INFINITY;
+  #collectionTookMs = 0;
+  /** The last time at which there was room for a request of each size. */
+  readonly #roomMs = { small: 0, large: 0 };
+  #warnAtMs = 0;
+  #isChecking = false;
+  #timer: Timer | undefined;
+
+  constructor(parts: MemoryGuardParts) {
+    const { memory, metrics } = parts;
+    this.#parts = parts;
+    this.budgets = memoryBudgets(memory?.limitBytes);
+    this.queue = new WaitQueue(parts.clock, this.budgets.waitingBytes);
+    this.#roomMs.small = this.#roomMs.large = parts.clock.nowMs();
+    const help = "Requests rejected and streams reset to stay under the memory limit.";
+    const counter = (kind: ShedKind) =>
+      metrics.counter({ name: "etcd_server_memory_shed_total", help, labels: { kind } });
+    this.#shed = { read: counter("read"), watch: counter("watch"), write: counter("write"), stream: counter("stream") };
+    const gauge = (name: string, text: string, read: () => number) =>
+      metrics.gaugeOf({ name: `etcd_server_memory_${name}`, help: text }, read);
+    gauge("limit_bytes", "The memory limit; 0 if there is none.", () => this.state.limitBytes ?? 0);
+    gauge("used_bytes", "Anonymous memory, which counts against the memory limit.", () => this.#anonymousBytes);
+    gauge("pressure", "0: none, 1: large requests wait or fail, 2: most requests do.", () => this.#pressure);
+  }
+
+  /** The memory limit and the result of the last check. */
+  get state(): { limitBytes: number | undefined; usedBytes: number; pressure: MemoryPressure } {
+    return { limitBytes: this.#parts.memory?.limitBytes, usedBytes: this.#anonymousBytes, pressure: this.#pressure };
+  }
+
+  /** Starts the periodic memory checks, which are more frequent near the limit. */
+  start(): void {
+    const { memory, clock } = this.#parts;
+    if (memory === undefined) return;
+    this.#check(memory);
+    const headroomBytes = collectShare * memory.limitBytes - this.#anonymousBytes;
+    const delayMs = Math.min(checkMsMax, Math.max(checkMsMin, headroomBytes / growthBytesPerMs));
+    this.#timer = clock.setTimer(delayMs, () => this.start());
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.queue.stop();
+  }
+
+  /** Registers connections whose buffers count against `budgets.connectionBytes`. */
+  watch(connections: BufferingConnections): void {
+    this.#connections.push(connections);
+  }
+
+  /** Counts streams that an I/O thread has reset to stay within `budgets.connectionBytes`. */
+  streamsShed(count: number): void {
+    this.#countShed("stream", count);
+  }
+
+  /** Returns whether a request may start now. A large one is held back earlier than a small one. */
+  hasRoomFor(size: "small" | "large"): boolean {
+    return this.#pressure < (size === "large" ? memoryPressures.high : memoryPressures.critical);
+  }
+
+  /** Returns the obstacle for a request that has no room, under the pressure or in its budget. */
+  obstacle(kind: ShedKind, size: "small" | "large"): Obstacle {
+    const refuse = () => {
+      const { grpc, text } = etcdError("memoryLimit");
+      this.#countShed(kind);
+      return { code: grpc, message: text };
+    };
+    return { lastsMs: this.#isPersistent(size) ? Number.POSITIVE_INFINITY : retryMs, refuse };
+  }
+
+  /** Returns undefined if a read or a new watch may start now, and otherwise the delay until there is room for it. */
+  delayOf(kind: "read" | "watch", size: "small" | "large"): Delay | undefined {
+    if (this.hasRoomFor(size)) return undefined;
+    const attempt = () => (this.hasRoomFor(size) ? undefined : this.obstacle(kind, size));
+    return this.queue.request({ lane: `${size} reads`, sizeBytes: 0, attempt });
+  }
+
+  /** Reports a burst of allocation, so that the next check need not wait for a timer. The check may reset client streams. */
+  allocated(bytes: number): void {
+    const { memory } = this.#parts;
+    this.#uncheckedBytes += bytes;
+    if (memory !== undefined && this.#uncheckedBytes > growthShare * memory.limitBytes) this.#check(memory);
+  }
+
+  /** Like `allocated`, for work that took this long and may have allocated as fast as it could. */
+  worked(ms: number): void {
+    this.allocated(ms * growthBytesPerMs);
+  }
+
+  #isPersistent(size: "small" | "large"): boolean {
+    return !this.hasRoomFor(size) && this.#parts.clock.nowMs() - this.#roomMs[size] >= persistentMs;
+  }
+
+  /** Counts requests that were rejected for lack of memory, and logs a rate-limited warning. */
+  #countShed(kind: ShedKind, count = 1): void {
+    const { clock, log, memory } = this.#parts;
+    this.#shed[kind].inc(count);
+    if (clock.nowMs() < this.#warnAtMs) return;
+    this.#warnAtMs = clock.nowMs() + warningIntervalMs;
+    log.warn(
+      "shedding load to stay under the memory limit; find the client with etcdctl top, or raise --memory-limit",
+      {
+        kind,
+        "memory-limit-bytes": memory?.limitBytes,
+        "memory-used-bytes": this.#anonymousBytes,
+      },
+    );
+  }
+
+  #check(memory: ProcessMemory): void {
+    if (this.#isChecking) return;
+    this.#isChecking = true;
+    this.#uncheckedBytes = 0;
+    for (const size of ["small", "large"] as const)
+      if (this.hasRoomFor(size)) this.#roomMs[size] = this.#parts.clock.nowMs();
+    let use = memory.measure();
+    this.#shedConnections(use);
+    if (memory.collectYoung !== undefined && this.#hasGrown(shareOf(use, memory))) {
+      // Most garbage is the buffers of requests that have just ended, and a full collection takes many times as long.
+      memory.collectYoung();
+      use = memory.measure();
+    }
+    if (this.#isCollectionDue(shareOf(use, memory))) use = this.#collect(memory);
+    this.#releaseMappedPages(use, memory);
+    const share = shareOf(use, memory);
+    this.#lowestShare = Math.min(this.#lowestShare, share);
+    this.#anonymousBytes = use.anonymousBytes;
+    if (share >= criticalShare) this.#pressure = memoryPressures.critical;
+    else this.#pressure = share >= highShare ? memoryPressures.high : memoryPressures.none;
+    this.#isChecking = false;
+  }
+
+  #shedConnections({ bufferBytes }: MemoryUse): void {
+    const { connectionBytes } = this.budgets;
+    const tightBytes = this.#pressure === memoryPressures.none ? connectionBytes : connectionBytes / 4;
+    // Counting the buffers takes a pass over all streams.
+    if (bufferBytes <= tightBytes) return;
+    for (const connections of this.#connections) {
+      let count = connections.shed(connectionBytes);
+      // Requests that flow control holds back are waiting for the pressure to end.
+      if (tightBytes < connectionBytes) count += connections.shed(tightBytes, { sparesUploads: true });
+      if (count > 0) this.#countShed("stream", count);
+    }
+  }
+
+  #hasGrown(share: number): boolean {
+    return share >= Math.max(collectShare, this.#lowestShare + growthShare);
+  }
+
+  #isCollectionDue(share: number): boolean {
+    if (this.#hasGrown(share)) return true;
+    if (share < highShare) return false;
+    // Delayed requests allocate nothing, so only a collection can show that the pressure is over.
+    const pauseMs = this.#isPersistent("large")
+      ? Math.max(checkMsMax, collectRest * this.#collectionTookMs)
+      : Math.max(urgentCollectMsMin, urgentCollectRest * this.#collectionTookMs);
+    return this.#parts.clock.nowMs() >= this.#collectedMs + pauseMs;
+  }
+
+  #collect(memory: ProcessMemory): MemoryUse {
+    const { clock } = this.#parts;
+    const startedMs = clock.nowMs();
+    memory.collect();
+    this.#collectedMs = clock.nowMs();
+    this.#collectionTookMs = this.#collectedMs - startedMs;
+    const use = memory.measure();
+    this.#lowestShare = shareOf(use, memory);
+    return use;
+  }
+
+  #releaseMappedPages({ anonymousBytes, mappedBytes }: MemoryUse, memory: ProcessMemory): void {
+    const { limitBytes } = memory;
+    this.#mappedFloorBytes = Math.min(this.#mappedFloorBytes, mappedBytes);
+    if (anonymousBytes + mappedBytes < releaseShare * limitBytes) return;
+    if (mappedBytes < this.#mappedFloorBytes + (growthShare / 2) * limitBytes) return;
+    memory.releaseMappedPages();
+    this.#mappedFloorBytes = memory.measure().mappedBytes;
+  }
+}
+
+/** Returns the used share of the memory limit or of the heap's limit, whichever is closer. */
+function shareOf({ anonymousBytes, heapShare }: MemoryUse, { limitBytes }: ProcessMemory): number {
+  return Math.max(anonymousBytes / limitBytes, heapShare * fullHeapShare);
+}

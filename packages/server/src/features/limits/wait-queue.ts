@@ -1,0 +1,167 @@
+/**
+ * Holds the requests that a rate limit or the memory limit cannot admit yet. Go's client does not retry `ResourceExhausted`, so a
+ * request is refused only if waiting cannot help: the limit outlasts its deadline or `waitMsMax`, or the queue is full.
+ *
+ * Requests that wait for the same resource form a lane, which is served in order of arrival. Lanes do not block each other. A
+ * lane may hold only as many bytes as are still free, so a few flooding clients leave room for the others.
+ */
+import { etcdError } from "@etcd-ts/proto";
+import type { Delay, Refusal } from "../../member/index.ts";
+import type { Clock, Timer } from "../../ports/index.ts";
+
+const waitMsMax = 15_000;
+/** A request waits for this share of the time until its deadline, so that the result or the refusal still reaches the client. */
+const deadlineShare = 0.9;
+/** The first request of a lane is tried at least this often, because a limit can be raised or deleted. */
+const retryMsMax = 250;
+/** The memory of a waiting call, without its message. */
+const overheadBytes = 2048;
+
+/** The reason why a request cannot be admitted now. */
+export interface Obstacle {
+  /** The time for which the obstacle will last at least. */
+  readonly lastsMs: number;
+  /** Counts the request as rejected, and returns the error for its client. */
+  refuse(): Refusal;
+}
+
+/** A request for a limited resource. */
+export interface Demand {
+  readonly lane: string;
+  /** The size of the request, which stays in memory while it waits. */
+  readonly sizeBytes: number;
+  /** Takes the resource and returns undefined, or takes nothing and returns the obstacle. */
+  attempt(hasWaited: boolean): Obstacle | undefined;
+}
+
+interface Waiter {
+  readonly demand: Demand;
+  readonly untilMs: number;
+  readonly timeout: Timer;
+  done(refusal?: Refusal): void;
+}
+
+interface Lane {
+  readonly name: string;
+  readonly waiters: Set<Waiter>;
+  bytes: number;
+  /** The obstacle of the first waiter, as of its last attempt. */
+  obstacle: Obstacle;
+  retry: Timer | undefined;
+}
+
+/** The waiting requests of one member. */
+export class WaitQueue {
+  readonly #clock: Clock;
+  readonly #bytesMax: number;
+  readonly #lanes = new Map<string, Lane>();
+  #count = 0;
+  #bytes = 0;
+  #delayedCount = 0;
+  #isStopped = false;
+
+  constructor(clock: Clock, bytesMax: number) {
+    this.#clock = clock;
+    this.#bytesMax = bytesMax;
+  }
+
+  /** The number of requests that are waiting now. */
+  get count(): number {
+    return this.#count;
+  }
+
+  /** The number of requests that have ever waited. */
+  get delayedCount(): number {
+    return this.#delayedCount;
+  }
+
+  /** Returns the memory that the requests of a lane hold. */
+  bytesOf(lane: string): number {
+    return this.#lanes.get(lane)?.bytes ?? 0;
+  }
+
+  /** Returns undefined if the demand was met at once. Otherwise the caller must start the returned delay in the same turn. */
+  request(demand: Demand): Delay | undefined {
+    const obstacle = this.#lanes.get(demand.lane)?.obstacle ?? demand.attempt(false);
+    return obstacle && { start: (deadlineMs, done) => this.#add(demand, { obstacle, deadlineMs, done }) };
+  }
+
+  /** Ends all waits, and refuses later ones, with an error that makes clients try another member. */
+  stop(): void {
+    this.#isStopped = true;
+    for (const lane of this.#lanes.values())
+      for (const waiter of lane.waiters) if (this.#remove(lane, waiter)) waiter.done(stopped());
+  }
+
+  #add(
+    demand: Demand,
+    { obstacle, deadlineMs, done }: { obstacle: Obstacle; deadlineMs: number | undefined; done: Waiter["done"] },
+  ): () => boolean {
+    const nowMs = this.#clock.nowMs();
+    const waitMs = Math.min(waitMsMax, deadlineShare * ((deadlineMs ?? Number.POSITIVE_INFINITY) - nowMs));
+    const bytes = demand.sizeBytes + overheadBytes;
+    const isFull = this.bytesOf(demand.lane) >= this.#bytesMax - this.#bytes;
+    if (this.#isStopped || isFull || obstacle.lastsMs > waitMs) {
+      done(this.#isStopped ? stopped() : obstacle.refuse());
+      return () => false;
+    }
+    const lane = this.#lanes.get(demand.lane) ?? this.#open(demand.lane, obstacle);
+    const timeout = this.#clock.setTimer(waitMs, () => this.#refuse(lane, waiter));
+    const waiter: Waiter = { demand, untilMs: nowMs + waitMs, timeout, done };
+    lane.waiters.add(waiter);
+    lane.bytes += bytes;
+    this.#bytes += bytes;
+    this.#count++;
+    this.#delayedCount++;
+    return () => this.#remove(lane, waiter);
+  }
+
+  #open(name: string, obstacle: Obstacle): Lane {
+    const lane: Lane = { name, waiters: new Set(), bytes: 0, obstacle, retry: undefined };
+    this.#lanes.set(name, lane);
+    this.#retryLater(lane);
+    return lane;
+  }
+
+  #retryLater(lane: Lane): void {
+    lane.retry?.cancel();
+    lane.retry = this.#clock.setTimer(Math.min(retryMsMax, lane.obstacle.lastsMs), () => this.#serve(lane));
+  }
+
+  #serve(lane: Lane): void {
+    for (const waiter of lane.waiters) {
+      const obstacle = waiter.demand.attempt(true);
+      if (obstacle === undefined) {
+        this.#remove(lane, waiter);
+        waiter.done();
+        continue;
+      }
+      lane.obstacle = obstacle;
+      if (this.#clock.nowMs() + obstacle.lastsMs <= waiter.untilMs) return this.#retryLater(lane);
+      this.#refuse(lane, waiter);
+    }
+  }
+
+  #refuse(lane: Lane, waiter: Waiter): void {
+    if (this.#remove(lane, waiter)) waiter.done(lane.obstacle.refuse());
+  }
+
+  #remove(lane: Lane, waiter: Waiter): boolean {
+    if (!lane.waiters.delete(waiter)) return false;
+    const bytes = waiter.demand.sizeBytes + overheadBytes;
+    waiter.timeout.cancel();
+    lane.bytes -= bytes;
+    this.#bytes -= bytes;
+    this.#count--;
+    if (lane.waiters.size === 0) {
+      lane.retry?.cancel();
+      this.#lanes.delete(lane.name);
+    }
+    return true;
+  }
+}
+
+function stopped(): Refusal {
+  const { grpc, text } = etcdError("stopped");
+  return { code: grpc, message: text };
+}

@@ -1,0 +1,87 @@
+/**
+ * The last step before a forced start changes the log: consults the witness and the backup again, and fences the witness.
+ *
+ * Invariant: a generation claims to lose nothing only if no witness can let another member commit afterwards.
+ */
+import { assert } from "../../lib/assert.ts";
+import { waitMs } from "../../lib/wait.ts";
+import type { ObjectStore } from "../../ports/index.ts";
+import type { Generation } from "../../state/membership/index.ts";
+import { consultBackup } from "./consult-backup.ts";
+import { consultWitness, type RecoveryPorts, signOfLifeMs, withWitness } from "./consult-witness.ts";
+import { planRecovery } from "./plan-recovery.ts";
+import type { RecoveryRequest } from "./recovery-files.ts";
+import type { Survivor } from "./survivor.ts";
+
+/** The I/O interfaces of a starting member that a recovery uses. */
+export interface ForcedStartPorts extends RecoveryPorts {
+  readonly backup?: { readonly store: ObjectStore; readonly url?: string } | undefined;
+}
+
+/** A recovery that a start is about to carry out. */
+export interface ForcedRecovery {
+  readonly survivor: Survivor;
+  /** The request to carry out; undefined for `--force-new-cluster`. */
+  readonly request: RecoveryRequest | undefined;
+  /** Whether the process advertises other peer URLs than its member has, as a copy for a drill does. */
+  readonly hasMoved: boolean;
+}
+
+/** The loss that the new generation records, or the reason why the recovery must not happen. */
+export type Clearance =
+  | { readonly loss: Generation["loss"]; readonly isFenceDue: boolean }
+  | { readonly refusal: string };
+
+/** Logs the plan of the recovery and, unless it is refused, fences the witness if that is reachable. */
+export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRecovery): Promise<Clearance> {
+  const { clock, log } = ports;
+  const { survivor, request, hasMoved } = recovery;
+  const acceptsLoss = request?.acceptsLoss === true;
+
+  if (survivor.witness !== undefined) log.info("consulting the witness before the quorum recovery");
+  // A copy can be told from its running original only after that has renewed its token.
+  if (survivor.witness !== undefined && hasMoved) await waitMs(clock, signOfLifeMs);
+  const [backup, witness] = await Promise.all([
+    consultBackup(clock, { survivor, store: ports.backup?.store }),
+    consultWitness(ports, { survivor, holderToken: request?.holderToken }),
+  ]);
+  const evidence = witness instanceof Error ? undefined : witness;
+
+  const isDrill = hasMoved && evidence?.isCopy === true;
+  const plan = planRecovery(survivor, { witness, backup, acceptsLoss: acceptsLoss || isDrill });
+  log.warn("planned a quorum recovery", { plan: plan.lines.join(" ") });
+  if (plan.refusal !== undefined) return { refusal: plan.refusal };
+  if (request?.isLossless === true && plan.loss !== "none" && !acceptsLoss)
+    return { refusal: "it can now lose writes, unlike when it was requested: run etcdutl recover-quorum again" };
+
+  const mayFence = evidence !== undefined && !evidence.isCopy;
+  const fenced = mayFence ? await withWitness(ports, survivor, (access) => access.fence(evidence)) : undefined;
+  if (fenced === false) return { refusal: "another member is using the witness" };
+  if (fenced instanceof Error && (request?.isLossless === true || evidence?.isHolderRunning === true))
+    return { refusal: `cannot fence the witness: ${fenced.message}` };
+  // The holder stops when its next check finds the fence.
+  if (fenced === true && evidence?.isHolderRunning === true) await waitMs(clock, signOfLifeMs);
+
+  const isFenceDue = witness instanceof Error || fenced instanceof Error;
+  if (acceptsLoss) return { loss: "accepted", isFenceDue };
+  if (plan.loss !== "none" || isFenceDue) return { loss: "unknown", isFenceDue };
+
+  assert(survivor.witness === undefined || fenced === true, "a recovery without loss has fenced its witness");
+  return { loss: "none", isFenceDue };
+}
+
+/** Keeps trying to fence a witness that was unreachable, until that succeeds or the member stops. Never rejects for a store's failure. */
+export async function fenceLater(
+  ports: RecoveryPorts,
+  { survivor, lifetime }: { readonly survivor: Survivor; readonly lifetime: { readonly isOver: boolean } },
+): Promise<void> {
+  while (!lifetime.isOver) {
+    const isDone = await withWitness(ports, survivor, async (witness) => {
+      const evidence = await witness.consult();
+      return evidence.isCopy || evidence.rivalId !== undefined || (await witness.fence(evidence));
+    });
+    if (isDone === true) return;
+
+    await waitMs(ports.clock, signOfLifeMs);
+  }
+}

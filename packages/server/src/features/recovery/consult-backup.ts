@@ -1,0 +1,40 @@
+/** Finds the end of a survivor's continuous backup. It reads no data, so it needs no encryption key. */
+
+import { within } from "../../lib/wait.ts";
+import type { Clock, ObjectStore } from "../../ports/index.ts";
+import { type ArchivePoint, findTimelines, Timeline } from "../backup/archive/index.ts";
+import type { Survivor } from "./survivor.ts";
+
+const timeoutMs = 10_000;
+
+interface BackupEnd extends ArchivePoint {
+  /** Another timeline that ends later, such as that of an earlier recovery on another member. */
+  readonly laterTimeline?: string | undefined;
+}
+
+/** The newest archived point, or the reason why it is unknown. */
+export type BackupFinding = BackupEnd | Error;
+
+/** Returns the end of the survivor's timeline in `store`; undefined if the cluster has no backup. Never rejects. */
+export async function consultBackup(
+  clock: Clock,
+  { survivor, store }: { readonly survivor: Survivor; readonly store: ObjectStore | undefined },
+): Promise<BackupFinding | undefined> {
+  const { timeline } = survivor;
+  if (store === undefined) return timeline === undefined ? undefined : new Error("--backup-url is not set");
+  if (timeline === undefined) return new Error("this member's store names no timeline");
+
+  const end = findEnd(store, timeline).catch((error: Error) => error);
+  return (
+    (await within(clock, timeoutMs, end)) ?? new Error(`${store.url} did not respond within ${timeoutMs / 1_000} s`)
+  );
+}
+
+async function findEnd(store: ObjectStore, path: string): Promise<BackupEnd> {
+  const point = await new Timeline(store, path).end();
+  if (point === undefined) throw new Error(`${store.url} has nothing of timeline ${path}`);
+
+  const others = (await findTimelines(store)).filter(({ timeline }) => timeline.path !== path);
+  const later = others.findLast(({ end }) => end.timeMs > point.timeMs);
+  return { ...point, laterTimeline: later?.timeline.path };
+}

@@ -1,0 +1,63 @@
+/** Asks the witness of a survivor whether another member has gone on alone, and whether that member is still running. */
+
+import { AssertionError } from "../../lib/assert.ts";
+import { waitMs } from "../../lib/wait.ts";
+import { type MemberPorts, memberPaths } from "../../member/index.ts";
+import { type WitnessEvidence, WitnessFence, type WitnessOptions } from "../witness/index.ts";
+import type { Survivor } from "./survivor.ts";
+
+/** The time within which a running member renews its token and reads the record. It does both every 10 s. */
+export const signOfLifeMs = 15_000;
+const pollMs = 1_000;
+
+/** The I/O interfaces that a recovery uses. */
+export interface RecoveryPorts extends Pick<MemberPorts, "disk" | "clock" | "random" | "log" | "openBackend"> {
+  readonly witness?: WitnessOptions | undefined;
+}
+
+/** The evidence of a witness, or the reason why there is none. */
+export type WitnessFinding = (WitnessEvidence & { readonly isHolderRunning: boolean }) | Error;
+
+/**
+ * Returns what the witness shows; undefined without one. It watches a holder for up to `signOfLifeMs`, unless `holderToken` gives that
+ * member's token from an earlier call.
+ */
+export function consultWitness(
+  ports: RecoveryPorts,
+  { survivor, holderToken }: { readonly survivor: Survivor; readonly holderToken?: string | undefined },
+): Promise<WitnessFinding | undefined> {
+  return withWitness(ports, survivor, async (witness) => {
+    let evidence = await witness.consult();
+    const token = holderToken ?? evidence.holder?.token;
+
+    const endMs = ports.clock.nowMs() + (holderToken === undefined ? signOfLifeMs : 0);
+    while (token !== undefined && evidence.holder?.token === token && ports.clock.nowMs() < endMs) {
+      await waitMs(ports.clock, pollMs);
+      evidence = await witness.consult();
+    }
+    return { ...evidence, isHolderRunning: evidence.holder !== undefined && evidence.holder.token !== token };
+  });
+}
+
+/** Runs `use` on the survivor's witness. Returns the error if the store fails, and undefined if there is no witness. */
+export async function withWitness<Result>(
+  { witness: access, disk, random }: RecoveryPorts,
+  survivor: Survivor,
+  use: (witness: WitnessFence) => Promise<Result>,
+): Promise<Result | Error | undefined> {
+  const { witness, memberId, clusterId } = survivor;
+  if (witness === undefined) return undefined;
+  if (access === undefined) return new Error("this process has no access to stores");
+
+  // While the witness is idle, only an epoch that begins after the commit index can have left the survivor out.
+  const epoch = witness.epoch || survivor.commit;
+  const path = `${memberPaths(survivor).member}/witness-token`;
+  try {
+    const store = await access.open(witness.url);
+    const place = { store, random, witnessId: witness.id, clusterId, memberId };
+    return await use(new WitnessFence(place, { disk, path, epoch })).finally(() => store.close());
+  } catch (error) {
+    if (error instanceof AssertionError) throw error;
+    return error as Error;
+  }
+}

@@ -1,0 +1,116 @@
+/**
+ * Decides from the evidence what a recovery can lose and whether it may proceed. The tool and the start use this one function.
+ *
+ * Invariant: the loss is `none` only with proof that the survivor was part of every commit quorum.
+ */
+import { formatId } from "../../state/membership/index.ts";
+import type { BackupFinding } from "./consult-backup.ts";
+import type { WitnessFinding } from "./consult-witness.ts";
+import type { Survivor } from "./survivor.ts";
+
+/** The consequences of a recovery from one state. */
+export interface RecoveryPlan {
+  /** The index and term of the last entry that is kept. */
+  readonly index: number;
+  readonly term: number;
+  /** No write up to this index is lost. A later leader may have replaced the entries after it. */
+  readonly commit: number;
+  /** Whether later writes were acknowledged. `likely`: the witness or the backup shows that the cluster went on. */
+  readonly loss: "none" | "possible" | "likely";
+  /** The report for the operator, in sentences. */
+  readonly lines: readonly string[];
+  /** Why the recovery must not happen; undefined if it may. */
+  readonly refusal: string | undefined;
+}
+
+/** The evidence beyond the survivor's own data, and the operator's choice. */
+export interface Findings {
+  readonly witness: WitnessFinding | undefined;
+  readonly backup: BackupFinding | undefined;
+  readonly acceptsLoss: boolean;
+}
+
+/** Returns the text that identifies a survivor's state, in a request and in messages. */
+export function stateOf({ memberId, clusterId, index, term }: Survivor): string {
+  return `member ${formatId(memberId)} of cluster ${formatId(clusterId)} at index ${index}, term ${term}`;
+}
+
+/** Returns the plan of a recovery from this survivor. */
+export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPlan {
+  const { index, term, commit, membership, memberId } = survivor;
+  const loss = lossOf(survivor, findings);
+  const others = membership.members.filter(({ id }) => id !== memberId).map(({ id }) => nameOf(survivor, id));
+
+  const lossTexts = {
+    none: "none. This member was part of every commit quorum, unless its disk was reverted.",
+    possible: `any write that other members acknowledged after index ${commit}, unless it is in this member's WAL.`,
+    likely: `the writes after index ${commit} that are not in this member's WAL. The cluster went on without this data.`,
+  };
+  const lines = [
+    `Survivor: ${stateOf(survivor)}.`,
+    `Removes: ${others.join(", ") || "no member"}.`,
+    `Loses: ${lossTexts[loss]}`,
+  ];
+  if (loss === "possible" && survivor.isInEveryMajority && findings.witness === undefined)
+    lines.push("With two voters there is no such write, unless the voters changed just before the failure.");
+  if (findings.witness !== undefined) lines.push(`Witness: ${describeWitness(survivor, findings.witness)}`);
+  lines.push(`Backup: ${describeBackup(survivor, findings.backup)}`);
+
+  return { index, term, commit, loss, lines, refusal: refusalOf(survivor, findings) };
+}
+
+function lossOf(survivor: Survivor, { witness, backup }: Findings): RecoveryPlan["loss"] {
+  if (backup !== undefined && !(backup instanceof Error) && backup.index > survivor.index) return "likely";
+  if (witness instanceof Error) return "possible";
+  if (witness?.mayLackCommits === true) return "likely";
+  if (!survivor.isInEveryMajority || witness?.isCopy === true) return "possible";
+
+  // A leader commits with the earlier voters until it has applied their change. Only the entry that begins an epoch proves that it has.
+  const areVotersInForce = survivor.membership.voters.length === 1 || (survivor.witness?.epoch ?? 0) !== 0;
+  return areVotersInForce ? "none" : "possible";
+}
+
+function refusalOf(survivor: Survivor, { witness, acceptsLoss }: Findings): string | undefined {
+  if (survivor.membership.isRemoved(survivor.memberId))
+    return "this member was removed from its cluster: recover from another one";
+  if (acceptsLoss || witness === undefined || witness instanceof Error) return undefined;
+
+  const override = "etcdutl recover-quorum --accept-data-loss";
+  const other = nameOf(survivor, witness.record.writer);
+  if (witness.rivalId !== undefined)
+    return `the quorum was already recovered on member ${other}: join it, or if it is lost too, use ${override}`;
+  if (witness.isHolderRunning)
+    return `member ${other} is running and holds the witness: repair the link to it, or discard its writes with ${override}`;
+  return undefined;
+}
+
+function describeWitness(survivor: Survivor, witness: WitnessFinding): string {
+  if (witness instanceof Error)
+    return `cannot be read (${witness.message}). Make sure that no other member is running alone.`;
+
+  const other = `member ${nameOf(survivor, witness.record.writer)}`;
+  const fate = witness.isCopy
+    ? "This data directory is an outdated copy, so the recovery does not fence the witness."
+    : "The recovery fences and drops the witness.";
+  if (witness.rivalId !== undefined) return `fenced by a recovery on ${other}.`;
+  if (witness.holder === undefined) return `no other member holds it. ${fate}`;
+  return `${other} went on without this data, and ${witness.isHolderRunning ? "is running" : "has stopped using the witness"}. ${fate}`;
+}
+
+function describeBackup({ index, commit }: Survivor, backup: BackupFinding | undefined): string {
+  if (backup === undefined) return "none.";
+  if (backup instanceof Error) return `may have more, but was not checked (${backup.message}).`;
+
+  const end = `index ${backup.index} (revision ${backup.revision}, ${new Date(backup.timeMs).toISOString()})`;
+  if (backup.index > index)
+    return `HAS MORE, up to ${end}. To keep those writes, use etcdutl snapshot restore instead.`;
+  if (backup.laterTimeline !== undefined)
+    return `may have more on timeline ${backup.laterTimeline}, which ends later. This member's timeline ends at ${end}.`;
+  if (backup.index > commit)
+    return `ends at ${end}. It has more only if a later leader replaced the entries after ${commit}.`;
+  return `has nothing more. It ends at ${end}.`;
+}
+
+function nameOf({ membership }: Survivor, id: bigint): string {
+  return membership.member(id)?.name || formatId(id);
+}

@@ -1,0 +1,108 @@
+/**
+ * The files of a recovery in a data directory:
+ *
+ *   member/RECOVER_QUORUM    the request, which the next start carries out or cancels, and removes before it serves anyone
+ *   member/locations.json    the `--wal-dir` and `--backup-url` of the last start, for `etcdutl recover-quorum`
+ *   recovery-tokens          the used `--once` tokens; outside `member`, so that they also cover a later member on the volume
+ */
+import { memberPaths } from "../../member/index.ts";
+import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
+
+/** An operator's request to recover from one state. IDs are hexadecimal. */
+export interface RecoveryRequest {
+  /** The state for which the operator was told the loss. If undefined, the next start binds the request to the state that it finds. */
+  readonly state?: string | undefined;
+  /** The ID of the generation to begin, by which a start recognizes an interrupted recovery. */
+  readonly generation?: string | undefined;
+  /** Whether the operator was told that nothing is lost. */
+  readonly isLossless?: boolean;
+  readonly acceptsLoss?: boolean;
+  /** The token of the witness's holder, which had stopped renewing it. */
+  readonly holderToken?: string | undefined;
+}
+
+/** The places outside the data directory that a member writes to. */
+export interface Locations {
+  readonly walDir?: string | undefined;
+  readonly backupUrl?: string | undefined;
+}
+
+/** Returns the request, if there is one. A malformed one matches no state. Release 1.1 wrote an empty file. */
+export async function readRequest(disk: Disk, dataDir: string): Promise<RecoveryRequest | undefined> {
+  const text = await readTextFile(disk, requestPath(dataDir));
+  if (text === undefined) return undefined;
+
+  const fields = text === "" ? {} : (objectIn(text) ?? { state: "an unreadable state" });
+  return {
+    state: textOf(fields["state"]),
+    generation: textOf(fields["generation"]),
+    isLossless: fields["isLossless"] === true,
+    acceptsLoss: fields["acceptsLoss"] === true,
+    holderToken: textOf(fields["holderToken"]),
+  };
+}
+
+/** Stores a request atomically and durably. */
+export function writeRequest(disk: Disk, dataDir: string, request: RecoveryRequest): Promise<void> {
+  return replaceTextFile(disk, { path: requestPath(dataDir), text: `${JSON.stringify(request)}\n` });
+}
+
+/** Removes the request durably. Returns whether there was one. */
+export async function removeRequest(disk: Disk, dataDir: string): Promise<boolean> {
+  if ((await disk.stat(requestPath(dataDir))) === undefined) return false;
+
+  await disk.remove(requestPath(dataDir));
+  await disk.syncDirectory(memberDir(dataDir));
+  return true;
+}
+
+/** Returns whether a `--once` token was used on this volume. */
+export async function isTokenUsed(disk: Disk, { dataDir, once }: { dataDir: string; once: string }): Promise<boolean> {
+  const used = (await readTextFile(disk, `${dataDir}/recovery-tokens`)) ?? "";
+  return used.split("\n").includes(JSON.stringify(once));
+}
+
+/** Records durably that a `--once` token was used. */
+export async function spendToken(disk: Disk, { dataDir, once }: { dataDir: string; once: string }): Promise<void> {
+  const path = `${dataDir}/recovery-tokens`;
+  const used = (await readTextFile(disk, path)) ?? "";
+  await replaceTextFile(disk, { path, text: `${used}${JSON.stringify(once)}\n` });
+}
+
+/** Returns the locations of the last start; none if an earlier release made it. */
+export async function readLocations(disk: Disk, dataDir: string): Promise<Locations> {
+  const fields = objectIn((await readTextFile(disk, locationsPath(dataDir))) ?? "{}") ?? {};
+  return { walDir: textOf(fields["walDir"]), backupUrl: textOf(fields["backupUrl"]) };
+}
+
+/** Stores the locations of this start, unless they are unchanged. */
+export async function recordLocations(disk: Disk, dataDir: string, { walDir, backupUrl }: Locations): Promise<void> {
+  const known = await readLocations(disk, dataDir);
+  if (known.walDir === walDir && known.backupUrl === backupUrl) return;
+
+  await replaceTextFile(disk, { path: locationsPath(dataDir), text: `${JSON.stringify({ walDir, backupUrl })}\n` });
+}
+
+function objectIn(text: string): Record<string, unknown> | undefined {
+  try {
+    return text.startsWith("{") ? (JSON.parse(text) as Record<string, unknown>) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function textOf(value: unknown): string | undefined {
+  return typeof value === "string" ? value : undefined;
+}
+
+function requestPath(dataDir: string): string {
+  return `${memberDir(dataDir)}/RECOVER_QUORUM`;
+}
+
+function locationsPath(dataDir: string): string {
+  return `${memberDir(dataDir)}/locations.json`;
+}
+
+function memberDir(dataDir: string): string {
+  return memberPaths({ dataDir, walDir: undefined }).member;
+}

@@ -1,0 +1,89 @@
+/**
+ * The file `recover-quorum` in a pod's data directory. An operator cannot run `etcdutl recover-quorum` while the container's first
+ * process holds the data, and leaves this file instead. If it contains `accept-data-loss`, it acts like that flag.
+ *
+ * Invariant: the file applies only to the state in which it was created. It survives neither a start nor a quorum, and it is void
+ * once the log has gone on.
+ */
+import { waitMs, within } from "../../lib/wait.ts";
+import { catchUp, type Member, type MemberPorts, memberPaths } from "../../member/index.ts";
+import { readTextFile } from "../../ports/index.ts";
+import { Wal } from "../../storage/wal/index.ts";
+import { writeRequest } from "./recovery-files.ts";
+import type { Directories } from "./survivor.ts";
+
+const pollMs = 1_000;
+const quorumCheckMs = 2_000;
+/** The time after the file's creation in which a member that shuts down may still write its log. */
+const shutdownMs = 15_000;
+
+/** The I/O interfaces that the trigger needs. */
+export interface TriggerPorts extends Pick<MemberPorts, "disk" | "clock" | "log"> {
+  /** Returns the modification time of an existing file. */
+  modifiedMs(path: string): Promise<number>;
+}
+
+/** Turns the file into a recovery request, or discards it. */
+export class RecoveryTrigger {
+  readonly #ports: TriggerPorts;
+  readonly #directories: Directories;
+  readonly #path: string;
+
+  constructor(ports: TriggerPorts, directories: Directories) {
+    this.#ports = ports;
+    this.#directories = directories;
+    this.#path = `${directories.dataDir}/recover-quorum`;
+  }
+
+  /** Consumes the file, if it exists. Call it before every start, even on an empty volume. */
+  async consume(): Promise<void> {
+    const { disk } = this.#ports;
+    const text = await readTextFile(disk, this.#path);
+    if (text === undefined) return;
+
+    const obstacle = await this.#obstacle();
+    if (obstacle !== undefined) return this.#discard(obstacle);
+
+    // Removed first: a request that is lost can be repeated, but one that takes effect twice splits the cluster.
+    await this.#remove();
+    await writeRequest(disk, this.#directories.dataDir, { acceptsLoss: text.trim() === "accept-data-loss" });
+  }
+
+  /** Calls `discardIfQuorate` every second, until the member stops. */
+  async watch(member: Member): Promise<void> {
+    for (; !member.stopping; await waitMs(this.#ports.clock, pollMs)) await this.discardIfQuorate(member);
+  }
+
+  /** Discards the file if a quorum responds to the member. Call it before a shutdown too. Logs a failure of the disk. */
+  async discardIfQuorate(member: Member): Promise<void> {
+    const { disk, clock, log } = this.#ports;
+    try {
+      if (member.leaderId === 0n || (await disk.stat(this.#path)) === undefined) return;
+
+      const hasQuorum = catchUp(member).then((error) => error === undefined);
+      if (await within(clock, quorumCheckMs, hasQuorum)) await this.#discard("the cluster has a quorum");
+    } catch (error) {
+      log.warn("failed to check for a recovery request", { path: this.#path, error: (error as Error).message });
+    }
+  }
+
+  async #obstacle(): Promise<string | undefined> {
+    const ports = this.#ports;
+    const { wal } = memberPaths(this.#directories);
+    if (!(await Wal.exists(ports.disk, wal))) return "this pod has no data: recover on a pod that has";
+
+    const segments = (await ports.disk.readdir(wal)).filter((name) => name.endsWith(".wal")).sort();
+    const ageMs = (await ports.modifiedMs(`${wal}/${segments.at(-1)}`)) - (await ports.modifiedMs(this.#path));
+    return ageMs > shutdownMs ? "the member's log has changed since the request" : undefined;
+  }
+
+  async #discard(reason: string): Promise<void> {
+    await this.#remove();
+    this.#ports.log.error("canceled the quorum recovery", { reason, path: this.#path });
+  }
+
+  async #remove(): Promise<void> {
+    await this.#ports.disk.remove(this.#path);
+    await this.#ports.disk.syncDirectory(this.#directories.dataDir);
+  }
+}

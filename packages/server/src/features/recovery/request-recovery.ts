@@ -1,0 +1,98 @@
+/** Implements `etcdutl recover-quorum`: reports what a recovery would lose, and asks the member's next start to carry it out. */
+import { memberPaths } from "../../member/index.ts";
+import type { ObjectStore } from "../../ports/index.ts";
+import { formatId } from "../../state/membership/index.ts";
+import { Wal } from "../../storage/wal/index.ts";
+import { consultBackup } from "./consult-backup.ts";
+import { consultWitness, type RecoveryPorts } from "./consult-witness.ts";
+import { planRecovery, type RecoveryPlan, stateOf } from "./plan-recovery.ts";
+import {
+  isTokenUsed,
+  type Locations,
+  type RecoveryRequest,
+  readLocations,
+  spendToken,
+  writeRequest,
+} from "./recovery-files.ts";
+import { readSurvivor, type Survivor } from "./survivor.ts";
+
+/** The I/O interfaces of the command. */
+export interface RequestPorts extends RecoveryPorts {
+  /** Opens the archive at a URL. The command closes it. */
+  readonly openArchive?: ((url: string) => Promise<ObjectStore>) | undefined;
+}
+
+/** The arguments of the command. The locations default to those of the member's last start. */
+export interface RecoveryOptions extends Locations {
+  readonly dataDir: string;
+  readonly once?: string | undefined;
+  readonly acceptsLoss?: boolean;
+  readonly isDryRun?: boolean;
+}
+
+/** The result of the command. Only `scheduled` affects the next start; `planned` is the result of a dry run. */
+export interface RecoveryResult {
+  readonly outcome: "scheduled" | "planned" | "refused" | "tokenUsed" | "noData";
+  readonly plan?: RecoveryPlan;
+  /** The report for the operator, in sentences. */
+  readonly lines: readonly string[];
+}
+
+/** Requests the recovery of a stopped member. The caller holds the lock of the data directory. Rejects if the data is corrupt. */
+export async function requestRecovery(ports: RequestPorts, options: RecoveryOptions): Promise<RecoveryResult> {
+  const { disk } = ports;
+  const { dataDir, once, isDryRun = false } = options;
+  if (once !== undefined && (await isTokenUsed(disk, { dataDir, once }))) return { outcome: "tokenUsed", lines: [] };
+
+  const { request, ...result } = await prepare(ports, options);
+  if (isDryRun) return result;
+
+  // The request comes first: after a crash in between, a repeated command must still have its effect.
+  if (request !== undefined) await writeRequest(disk, dataDir, request);
+  // A refusal spends the token too. Otherwise the command would take effect at some later start.
+  if (once !== undefined) await spendToken(disk, { dataDir, once });
+  return request === undefined ? result : { ...result, outcome: "scheduled" };
+}
+
+type Prepared = RecoveryResult & { readonly request?: RecoveryRequest };
+
+async function prepare(ports: RequestPorts, options: RecoveryOptions): Promise<Prepared> {
+  const { disk } = ports;
+  const { dataDir, acceptsLoss = false } = options;
+  const paths = memberPaths({ dataDir, walDir: undefined });
+  if ((await disk.stat(paths.store)) === undefined) return { outcome: "noData", lines: [] };
+
+  const known = await readLocations(disk, dataDir);
+  const walDir = options.walDir ?? ((await Wal.exists(disk, paths.wal)) ? undefined : known.walDir);
+  const survivor = await readSurvivor(ports, { dataDir, walDir });
+  if (survivor?.index === 0) return { outcome: "noData", lines: [] };
+  if (survivor !== undefined)
+    return assess(ports, { survivor, acceptsLoss, backupUrl: options.backupUrl ?? known.backupUrl });
+
+  if (options.walDir !== undefined) throw new Error(`${options.walDir} holds no WAL: check --wal-dir`);
+  const lines = ["Loses: any write that this member lacks. Its WAL was not found: add --wal-dir for a full report."];
+  return { outcome: "planned", lines, request: { acceptsLoss } };
+}
+
+async function assess(
+  ports: RequestPorts,
+  { survivor, acceptsLoss, backupUrl }: { survivor: Survivor; acceptsLoss: boolean; backupUrl: string | undefined },
+): Promise<Prepared> {
+  const store = backupUrl === undefined ? undefined : await ports.openArchive?.(backupUrl);
+  const [backup, witness] = await Promise.all([
+    consultBackup(ports.clock, { survivor, store }).finally(() => store?.close()),
+    consultWitness(ports, { survivor }),
+  ]);
+
+  const plan = planRecovery(survivor, { witness, backup, acceptsLoss });
+  if (plan.refusal !== undefined) return { outcome: "refused", plan, lines: plan.lines };
+
+  const request = {
+    state: stateOf(survivor),
+    generation: formatId(ports.random.uint64() | 1n),
+    isLossless: plan.loss === "none",
+    acceptsLoss,
+    holderToken: witness instanceof Error || witness?.isHolderRunning ? undefined : witness?.holder?.token,
+  };
+  return { outcome: "planned", plan, lines: plan.lines, request };
+}

@@ -1,0 +1,172 @@
+/**
+ * Derives from the primary's heartbeats when the archive is worth listing, up to when the replica is complete, and
+ * whether its timeline is still the primary's.
+ */
+import type { replicapb } from "@etcd-ts/proto";
+import type { Clock } from "../../ports/index.ts";
+import {
+  ArchiveError,
+  currentTimelines,
+  type Heartbeat,
+  HeartbeatWatcher,
+  heartbeatPeriodMs,
+  listTimelines,
+  quietIntervals,
+  standingOf,
+  type Timeline,
+  type TimelineOverview,
+  whyNotDefault,
+} from "../backup/archive/index.ts";
+
+/** A time of the primary that is further ahead than this is taken for a wrong clock. */
+export const clockSkewMsMax = 5_000;
+
+/** How often a timeline is listed in full while its heartbeats are absent or overdue. */
+const blindListMs = 30_000;
+const lineageMsMax = 600_000;
+/** The longest pause between comparisons of the timelines while the replica's is not the default. */
+const doubtMsMax = 60_000;
+/** How long a notice may stay without a response before the primary counts as having left the timeline. */
+const responseIntervals = 3;
+
+/** The result of comparing the replica's timeline with the others. */
+interface Verdict {
+  readonly problem?: string | undefined;
+  /** Whether the timeline may hold entries of another copy of the primary. */
+  readonly isForked?: boolean;
+  /** The timeline on which the same cluster goes on with another key. */
+  readonly successor?: TimelineOverview | undefined;
+}
+
+/** Watches one timeline for a replica's leader. */
+export class PrimaryWatch {
+  readonly timeline: Timeline;
+  readonly #clock: Clock;
+  /** Whether the operator named a timeline, so that it need not be the default. */
+  readonly #isChosen: boolean;
+  readonly #heartbeats: HeartbeatWatcher;
+  #verdict: Verdict = {};
+  #comparison = { dueMs: 0, pauseMs: 500 };
+  #noticedMs = Number.NEGATIVE_INFINITY;
+  #wroteMs: number;
+  #listedMs = Number.NEGATIVE_INFINITY;
+  #needsListing = true;
+
+  constructor(timeline: Timeline, { clock, isChosen }: { clock: Clock; isChosen: boolean }) {
+    this.timeline = timeline;
+    this.#clock = clock;
+    this.#isChosen = isChosen;
+    this.#heartbeats = new HeartbeatWatcher(timeline, clock);
+    this.#wroteMs = clock.nowMs();
+  }
+
+  /** The primary's upload interval, or the default. */
+  get intervalMs(): number {
+    return this.#heartbeats.newest?.intervalMs ?? 1_000;
+  }
+
+  /** Makes the next poll compare the timelines and request a full listing. */
+  refresh(): void {
+    this.#needsListing = true;
+    this.#comparison = { dueMs: 0, pauseMs: this.intervalMs / 2 };
+  }
+
+  /** Records that the primary has uploaded a segment, so that more may follow without a heartbeat. */
+  wrote(): void {
+    this.#wroteMs = this.#clock.nowMs();
+  }
+
+  /** Reads new heartbeats, and returns what must be listed. Throws if the timeline must not be followed any further. */
+  async poll(): Promise<"none" | "segments" | "all"> {
+    const before = this.#heartbeats.newest;
+    const news = await this.#heartbeats.poll();
+    const nowMs = this.#clock.nowMs();
+    if (news.some(({ activity }) => activity === "writing")) this.wrote();
+    if (news.some(({ notice }) => notice !== undefined)) this.#noticedMs = nowMs;
+    if (news.some((one) => one.notice !== undefined || standingKeyOf(one) !== standingKeyOf(before))) this.refresh();
+    const isBlind = this.#heartbeats.newest === undefined || this.#heartbeats.isOverdue;
+    this.#needsListing ||= news.length > 0 || (isBlind && nowMs - this.#listedMs >= blindListMs);
+    if (nowMs >= this.#comparison.dueMs) await this.#compare();
+    if (this.#verdict.isForked === true) throw new ArchiveError(this.#verdict.problem);
+    const isActive = nowMs - this.#wroteMs <= (quietIntervals + 3) * this.intervalMs;
+    if (this.#needsListing) return "all";
+    // A primary of a release before 1.0 announces nothing.
+    return isActive || this.#heartbeats.newest === undefined ? "segments" : "none";
+  }
+
+  /** Records that the listing that `poll` requested has reached the end of the timeline. */
+  listed(): void {
+    if (this.#needsListing) this.#listedMs = this.#clock.nowMs();
+    this.#needsListing = false;
+  }
+
+  /** Returns an error if the primary has archived entries after `index`. */
+  shortfall(index: number): Error | undefined {
+    const archived = this.#heartbeats.newest?.complete.index ?? 0;
+    if (archived <= index) return undefined;
+    return new ArchiveError(`entries ${index + 1} to ${archived} are missing from timeline ${this.timeline.path}`);
+  }
+
+  /** Returns the timeline to change to, once it has a checkpoint and the primary has had time to object. */
+  successor(): TimelineOverview | undefined {
+    const { successor } = this.#verdict;
+    return successor !== undefined && successor.checkpoints.length > 0 ? successor : undefined;
+  }
+
+  /** Returns the report of a replica that has the entries up to `index`. Throws if the timeline is not the primary's. */
+  check(index: number): replicapb.ReplicaCheck {
+    if (this.#verdict.problem !== undefined) throw new ArchiveError(this.#verdict.problem);
+    const { newest, isOverdue } = this.#heartbeats;
+    const { complete = { index: 0, timeMs: 0 }, activity = "running" } = newest ?? {};
+    const aheadMs = complete.timeMs - this.#clock.wallMs();
+    const periodMs = heartbeatPeriodMs(this.intervalMs);
+    const isRecent =
+      newest === undefined ? this.#clock.nowMs() - this.#wroteMs < periodMs : !isOverdue && -aheadMs < 2 * periodMs;
+    return {
+      problem: "",
+      idleAtMs: complete.index <= index && aheadMs <= clockSkewMsMax ? complete.timeMs : 0,
+      primaryMayRun: isRecent && activity !== "stopped",
+    };
+  }
+
+  async #compare(): Promise<void> {
+    const all = await listTimelines(this.timeline.store);
+    const own = all.find(({ timeline }) => timeline.path === this.timeline.path);
+    const problem = `timeline ${this.timeline.path} is no longer in ${this.timeline.store.url}`;
+    this.#verdict = own === undefined ? { problem } : this.#verdictOn(own, all);
+    const isDoubted = this.#verdict.problem !== undefined || own?.heartbeat === undefined;
+    const pauseMs =
+      all.length === 1 && !isDoubted
+        ? lineageMsMax
+        : Math.min(2 * this.#comparison.pauseMs, isDoubted ? doubtMsMax : lineageMsMax);
+    this.#comparison = { dueMs: this.#clock.nowMs() + pauseMs, pauseMs };
+  }
+
+  #verdictOn(own: TimelineOverview, all: readonly TimelineOverview[]): Verdict {
+    const { path } = own.timeline;
+    const standing = standingOf(own, all);
+    const current = currentTimelines(all);
+    const childOf = (reason: string) =>
+      current.find(({ parent, heartbeat }) => parent?.timeline === path && heartbeat?.header.reason === reason);
+    const advice = "start the replica's members on empty data directories";
+    if (standing === "superseded") {
+      const isFinal =
+        this.#clock.nowMs() - this.#noticedMs >= responseIntervals * this.intervalMs && current.length === 1;
+      const problem = `timeline ${path} has ended, because the primary continues on another one: to follow it, ${advice}`;
+      return {
+        problem,
+        successor: isFinal ? childOf("key change") : undefined,
+        isForked: childOf("fork") !== undefined,
+      };
+    }
+    const isForked = childOf("fork") !== undefined;
+    if (!isForked && this.#isChosen) return {};
+    return { problem: whyNotDefault(own, all), isForked };
+  }
+}
+
+/** Changes with the facts of a heartbeat that affect which timeline is the default. */
+function standingKeyOf(heartbeat: Heartbeat | undefined): string {
+  const { header, problem, notice } = heartbeat ?? {};
+  return [header?.outlived.at(-1), header?.choice?.number, problem, notice].join();
+}

@@ -1,0 +1,254 @@
+/** A primary with continuous backup and a replica of three members, on fakes. `REPLICA_SEEDS=50` runs more seeds of the test with faults. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  AlarmAction,
+  AlarmRequest,
+  AlarmType,
+  CompactionRequest,
+  DeleteRangeRequest,
+  LeaseGrantRequest,
+  PutRequest,
+  Request,
+} from "@etcd-ts/proto";
+import { FakeCluster, text } from "../../member/testing/index.ts";
+import { buckets, ObjectStoreError } from "../../ports/index.ts";
+import type { RequestField } from "../../state/apply/index.ts";
+import { nobody } from "../../state/auth/index.ts";
+import { MemoryObjectStore, SeededRandom } from "../../testing/index.ts";
+import { readTimelineRecord } from "../backup/index.ts";
+import type { FullMember } from "../index.ts";
+
+/** Two clusters that share an archive and advance together. */
+class Sites {
+  readonly objects = new Map<string, Uint8Array>();
+  readonly primary = new FakeCluster();
+  readonly replica = new FakeCluster({ snapshotCount: 40, snapshotCatchupEntries: 5 });
+  isCutOff = false;
+
+  async startPrimary(): Promise<FullMember> {
+    const schedule = { intervalMs: 200, snapshotIntervalMs: 5_000, retentionMs: 1e9 };
+    this.primary.morePorts = () => ({ backup: { ...schedule, store: new MemoryObjectStore(this.objects) } });
+    await this.primary.found(1);
+    return this.primary.hosts[0]!.member!;
+  }
+
+  async startReplica(): Promise<void> {
+    const open = async () => {
+      const store = new MemoryObjectStore(this.objects);
+      store.intercept = async (_, act) =>
+        this.isCutOff ? Promise.reject(new ObjectStoreError("unavailable", "cut off")) : act();
+      return store;
+    };
+    this.replica.morePorts = () => ({ replicaSource: { open, timeline: undefined } });
+    await this.replica.found(3);
+  }
+
+  get replicas(): FullMember[] {
+    return this.replica.hosts.flatMap(({ member }) => member ?? []);
+  }
+
+  async until(condition: () => boolean): Promise<void> {
+    for (let round = 0; round < 3_000 && !condition(); round++) await this.pass(20);
+    assert.ok(condition(), JSON.stringify(this.replicas.map(({ replica }) => replica.status())));
+  }
+
+  async pass(byMs: number): Promise<void> {
+    for (let left = byMs; left > 0; left -= 20)
+      for (const cluster of [this.primary, this.replica]) await cluster.pass(20);
+  }
+
+  async finish<Result>(promise: Promise<Result>): Promise<Result> {
+    let isSettled = false;
+    const settled = promise.finally(() => {
+      isSettled = true;
+    });
+    settled.catch(() => {});
+    await this.until(() => isSettled);
+    return settled;
+  }
+
+  /** Resolves to the error's message, or to "ok". */
+  propose(member: FullMember, [field, raw]: readonly [RequestField, Uint8Array]): Promise<string> {
+    return this.finish(
+      new Promise((resolve) => member.propose(field, raw, (error) => resolve(error?.message ?? "ok"))),
+    );
+  }
+
+  proposeV2(member: FullMember, request: Partial<Request>): Promise<string> {
+    return this.finish(
+      new Promise((resolve) =>
+        member.proposeV2(Request.create(request), (_, result) => resolve(result?.failure?.cause ?? "ok")),
+      ),
+    );
+  }
+
+  /** Waits until every replica member has the primary's revision and v2 index, and compares their data. */
+  async agree(primary: FullMember): Promise<void> {
+    const positionOf = ({ store, v2, lessor }: FullMember) =>
+      [store.currentRevision, store.compactRevision, v2.index, lessor.size].join();
+    await this.until(() => this.replicas.every((member) => positionOf(member) === positionOf(primary)));
+    const hashOf = async ({ store, v2 }: FullMember) => [await this.finish(store.hashKv(0)), v2.peek("/1/k")?.value];
+    for (const member of this.replicas) assert.deepEqual(await hashOf(member), await hashOf(primary));
+    assert.deepEqual(
+      this.replica.hosts.flatMap(({ ends }) => ends),
+      [],
+    );
+  }
+}
+
+const put = (key: string, { size = 1, lease = 0n } = {}) =>
+  ["put", PutRequest.encode(PutRequest.create({ key: text(key), value: new Uint8Array(size), lease }))] as const;
+const remove = (key: string) =>
+  ["deleteRange", DeleteRangeRequest.encode(DeleteRangeRequest.create({ key: text(key) }))] as const;
+const grant = (id: bigint, ttl: number) => ["leaseGrant", LeaseGrantRequest.encode({ id, ttl })] as const;
+const compact = (revision: number) => ["compaction", CompactionRequest.encode({ revision, physical: false })] as const;
+const noSpace = (action: AlarmAction) =>
+  ["alarm", AlarmRequest.encode({ action, memberId: 1n, alarm: AlarmType.NOSPACE })] as const;
+
+test("entries have the results that they had on the primary, whatever the replica's own members and alarms", async () => {
+  const sites = new Sites();
+  const primary = await sites.startPrimary();
+  await sites.startReplica();
+  await sites.propose(sites.replicas[0]!, noSpace(AlarmAction.ACTIVATE));
+  for (const request of [
+    put("a"),
+    noSpace(AlarmAction.ACTIVATE),
+    put("rejected"),
+    noSpace(AlarmAction.DEACTIVATE),
+    put("b"),
+  ])
+    await sites.propose(primary, request);
+  await sites.finish(primary.cluster.changes.add({ peerUrls: ["http://learner:2380"], isLearner: true }));
+  await sites.proposeV2(primary, { method: "PUT", path: "/1/k", val: "1" });
+  assert.equal(
+    await sites.proposeV2(primary, { method: "PUT", path: "/1/k", val: "2", prevIndex: primary.v2.index }),
+    "ok",
+  );
+  await sites.agree(primary);
+  assert.equal(primary.store.currentRevision, 3);
+  for (const member of sites.replicas) assert.equal(member.membership.members.length, 3);
+  assert.match(await sites.propose(sites.replicas[1]!, remove("a")), /read-only replica/);
+  assert.match(await sites.proposeV2(sites.replicas[1]!, { method: "DELETE", path: "/1/k" }), /read-only replica/);
+  await sites.agree(primary);
+});
+
+test("leases do not expire before the promotion, which needs force without the archive", async () => {
+  const sites = new Sites();
+  const primary = await sites.startPrimary();
+  await sites.startReplica();
+  for (const request of [grant(7n, 8), put("leased", { lease: 7n })]) await sites.propose(primary, request);
+  await sites.agree(primary);
+  sites.isCutOff = true;
+  await sites.pass(12_000);
+  const [member] = sites.replicas as [FullMember];
+  assert.deepEqual([primary.store.keyCount, member.store.keyCount], [0, 1]);
+  assert.ok(member.replica.status().lagMs > 11_000);
+  await assert.rejects(
+    sites.finish(member.replica.promote(nobody, { force: false, bumpRevision: 0 })),
+    /cut off.*--force/,
+  );
+  await sites.finish(member.replica.promote(nobody, { force: true, bumpRevision: 0 }));
+  sites.isCutOff = false;
+  await sites.pass(5_000);
+  assert.equal(member.store.keyCount, 1, "the holder has time to reconnect, and the primary is no longer followed");
+  await sites.until(() => member.store.keyCount === 0);
+  assert.equal(readTimelineRecord(member.v2).parent?.timeline, readTimelineRecord(primary.v2).timeline);
+  assert.equal(await sites.propose(member, put("own")), "ok");
+});
+
+test("a promotion first reads the rest of the archive", async () => {
+  const sites = new Sites();
+  const primary = await sites.startPrimary();
+  await sites.startReplica();
+  await sites.agree(primary);
+  primary.propose(...put("last"), () => {});
+  await sites.primary.until(() => primary.backupStatus()?.newestRestorable?.revision === 2);
+  await sites.finish(sites.replicas[0]!.replica.promote(nobody, { force: false, bumpRevision: 0 }));
+  assert.equal(sites.replicas[0]!.store.currentRevision, 2);
+});
+
+test("a promotion bumps the revision once, on every member and across a restart", async () => {
+  const sites = new Sites();
+  const primary = await sites.startPrimary();
+  await sites.startReplica();
+  await sites.propose(primary, put("archived"));
+  await sites.agree(primary);
+  const [member] = sites.replicas as [FullMember];
+  const promote = (bumpRevision: number) => sites.finish(member.replica.promote(nobody, { force: true, bumpRevision }));
+  for (const invalid of [-1, 2 ** 53 - 1]) await assert.rejects(promote(invalid), /negative or too large/);
+  await promote(1_000);
+  const { appliedIndex } = member;
+  await promote(1_000);
+  assert.equal(member.appliedIndex, appliedIndex, "a second promotion proposes nothing");
+  await sites.pass(1_000);
+  const host = sites.replica.hosts.findLast((one) => one !== sites.replica.leader)!;
+  await sites.replica.kill(host);
+  await sites.replica.run(host);
+  await sites.propose(sites.replicas[0]!, put("own"));
+  await sites.until(() => sites.replicas.every(({ store }) => store.keyCount === 2));
+  for (const { store } of sites.replicas)
+    assert.deepEqual([store.compactRevision, store.currentRevision], [1_002, 1_003]);
+});
+
+for (let seed = 1; seed <= Number(process.env["REPLICA_SEEDS"] ?? 2); seed++) {
+  test(`the replica converges through crashes, outages and pruned segments (seed ${seed})`, async () => {
+    const [sites, random] = [new Sites(), new SeededRandom(seed)];
+    const primary = await sites.startPrimary();
+    const write = async () => {
+      const key = `k${random.below(30)}`;
+      const requests = [
+        put(key, { size: random.below(20_000) }),
+        put(key),
+        remove(key),
+        compact(primary.store.currentRevision),
+      ];
+      await sites.propose(primary, requests[random.below(20) === 0 ? 3 : random.below(3)]!);
+      if (random.below(4) === 0) await sites.proposeV2(primary, { method: "PUT", path: "/1/k", val: key });
+    };
+    await sites.startReplica();
+    for (let round = 0; round < 6; round++) {
+      // The replica misses segments, and must load a checkpoint while one of its members crashes.
+      sites.isCutOff = round % 2 === 0;
+      for (let i = 0; i < 15; i++) await write();
+      if (sites.isCutOff) {
+        await sites.pass(6_000);
+        for (const name of [...sites.objects.keys()]) if (name.endsWith(".segment")) sites.objects.delete(name);
+        sites.isCutOff = false;
+      }
+      await sites.pass(2_800 + random.below(1_600));
+      const host = (random.below(2) === 0 ? sites.replica.leader : undefined) ?? sites.replica.hosts[random.below(3)]!;
+      await sites.replica.kill(host);
+      for (let i = random.below(15); i > 0; i--) await write();
+      await sites.replica.run(host);
+    }
+    await sites.agree(primary);
+    for (const member of sites.replicas) {
+      const view = await sites.finish(member.stateReader.view());
+      const parts = view.slice(buckets.meta, { start: text("replica/part/"), end: text("replica/part0"), limit: 1 });
+      view.close();
+      assert.deepEqual(parts, []);
+    }
+  });
+}
+
+test("a replica that is ahead of its primary reports it, and loads no checkpoint that would take its revision back", async () => {
+  const sites = new Sites();
+  const primary = await sites.startPrimary();
+  await sites.startReplica();
+  await sites.propose(primary, put("a"));
+  await sites.agree(primary);
+  for (const { store, watchHub } of sites.replicas) {
+    store.bumpRevision(100);
+    watchHub.restored();
+  }
+  await sites.propose(primary, put("b"));
+  await sites.pass(2_000);
+  await sites.propose(primary, put("c"));
+  await sites.pass(10_000);
+  assert.deepEqual(
+    sites.replica.hosts.flatMap(({ ends }) => ends),
+    [],
+  );
+  for (const { replica } of sites.replicas) assert.match(replica.status().problem, /revision differs/);
+});

@@ -1,0 +1,209 @@
+/** A member's role in a replica cluster: startup, following the archive as leader, status, promotion, and the refusal of client requests. */
+
+import { type EtcdError, etcdError, replicapb, wrapInternalRequest } from "@etcd-ts/proto";
+import { ended } from "../../lib/ended.ts";
+import { waitMs } from "../../lib/wait.ts";
+import type { ClientRequest, Member, Refusal, Service } from "../../member/index.ts";
+import { encodeExtension } from "../../state/apply/index.ts";
+import type { Requester } from "../../state/auth/index.ts";
+import type { TimelineParent } from "../backup/archive/index.ts";
+import { ArchiveFollower, type ReplicaSource } from "./archive-follower.ts";
+import { clockSkewMsMax } from "./primary-watch.ts";
+import { type ReplicaMachine, replicaExtension } from "./replica-machine.ts";
+
+type Command = Partial<replicapb.ReplicaCommand>;
+
+const waitStepMs = 50;
+/** How long a promotion waits for the rest of the archive. */
+const drainTimeoutMs = 30_000;
+const healthRoutes: ReadonlySet<string> = new Set(["GET /health", "GET /readyz"]);
+
+/** Manages replica mode. Exists on every member, and does nothing unless the cluster is a replica or the member has a source to follow. */
+export class Replica implements Service {
+  readonly #member: Member;
+  readonly #machine: ReplicaMachine;
+  readonly #source: ReplicaSource | undefined;
+  #follower: { readonly task: ArchiveFollower; readonly term: number } | undefined;
+  #wasReadOnly = false;
+  #isActive = false;
+
+  constructor(member: Member, source: ReplicaSource | undefined) {
+    this.#member = member;
+    this.#machine = member.state.extensions.stateOf(replicaExtension);
+    this.#source = source;
+    this.#wasReadOnly = this.isReadOnly;
+    this.#machine.onChanged = () => this.#recordChanged();
+    member.events.leaderChanged.subscribe(() => this.#follow());
+    if (this.isReadOnly) this.#activate();
+  }
+
+  /** Whether the cluster is a replica, or this member was started to make it one. */
+  get isReadOnly(): boolean {
+    const { record } = this.#machine;
+    return record === undefined ? this.#source !== undefined : !record.isPromoted;
+  }
+
+  /**
+   * Makes a new cluster a replica if this member has a source. Resolves once there is data to serve, or a problem to report. Rejects
+   * if the cluster has data of its own. Call it after the member has caught up.
+   */
+  async ready(): Promise<void> {
+    const { ports, lifetime } = this.#member;
+    if (this.#source === undefined) return;
+    while (!lifetime.isOver) {
+      const { record, isEmpty } = this.#machine;
+      if (record?.isPromoted === true) return ports.log.info("--replica-of is ignored: the cluster has been promoted");
+      if (record !== undefined && (record.source !== undefined || record.problem !== "")) return;
+      if (record === undefined && !isEmpty)
+        throw new Error(
+          "--replica-of needs a new cluster, but this one has data of its own: use empty data directories, or remove the flag",
+        );
+      if (record === undefined) await this.#propose({}).catch(() => {});
+      await waitMs(ports.clock, waitStepMs);
+    }
+  }
+
+  /** Stops following the archive, because the member has begun to stop. */
+  stop(): void {
+    this.#follow();
+  }
+
+  /** Returns whether the cluster is a replica that was promoted at this point of its primary's archive. */
+  isPromotedFrom({ timeline, index }: TimelineParent): boolean {
+    const { source, position } = this.#machine.record ?? {};
+    return source?.timeline === timeline && position?.index === index;
+  }
+
+  /** Follows the archive if this member is the running leader of a replica, and stops otherwise. */
+  #follow(): void {
+    const { ports, leader, lifetime } = this.#member;
+    const follows = leader.isSelf && this.#machine.readOnlyRefusal !== undefined && !lifetime.isOver;
+    if (follows && this.#follower?.term === leader.term) return;
+    this.#follower?.task.stop();
+    this.#follower = undefined;
+    if (!follows) return;
+    const { term } = leader;
+    const isWanted = () => leader.isSelf && leader.term === term && this.#follower?.task === task;
+    const propose = async (commands: readonly Command[]) => {
+      await Promise.all(commands.map((command) => this.#propose(command, { isWanted })));
+    };
+    const task: ArchiveFollower = new ArchiveFollower({
+      ...ports,
+      source: this.#source,
+      machine: this.#machine,
+      propose,
+    });
+    this.#follower = { task, term };
+    void task.run();
+  }
+
+  /** Returns the replica status as this member has applied it. */
+  status(): replicapb.ReplicaStatusResponse {
+    const {
+      source,
+      position,
+      isPromoted,
+      idleAtMs = 0,
+      problem = "",
+      primaryMayRun = false,
+    } = this.#machine.record ?? {};
+    const { revision = 0, timeMs: lastChangeMs = 0 } = position ?? {};
+    const replicaState = source === undefined ? "loading" : "following";
+    const state = this.isReadOnly ? replicaState : isPromoted === true ? "promoted" : "none";
+    const nowMs = this.#member.ports.clock.wallMs();
+    // A time from the future proves nothing.
+    const sinceMs =
+      nowMs - Math.max(0, ...[lastChangeMs, idleAtMs].filter((timeMs) => timeMs <= nowMs + clockSkewMsMax));
+    const lagMs = state === "following" ? Math.max(0, sinceMs) : 0;
+    return { state, timeline: source?.timeline ?? "", revision, lastChangeMs, lagMs, problem, primaryMayRun };
+  }
+
+  /** Makes the cluster writable; unless `force` is set, only after it has everything in the archive. Has no effect a second time. */
+  async promote(by: Requester, { force, bumpRevision }: replicapb.ReplicaPromoteRequest): Promise<void> {
+    const replica = this.#machine;
+    await ended((done) => this.#member.reads.add(done));
+    if (replica.record === undefined) throw etcdError("notReplica");
+    if (!force) await this.#drained();
+    // Members that cannot apply the command may have joined since the promotion.
+    if (replica.record.isPromoted) return;
+    await this.#propose({ promote: true, bumpRevision }, { by }).catch((error: unknown) => {
+      if (replica.record?.isPromoted !== true) throw error;
+    });
+  }
+
+  /** Resolves once a poll of the archive that began after this call has reached the archive's end. */
+  async #drained(): Promise<void> {
+    const { ports, lifetime } = this.#member;
+    const deadlineMs = ports.clock.nowMs() + drainTimeoutMs;
+    if (!this.#machine.record!.isPromoted) await this.#propose({ refresh: true });
+    // The next check may already be in progress.
+    const wanted = this.#machine.record!.checkCount + 2;
+    for (;;) {
+      const { isPromoted, checkCount, problem } = this.#machine.record!;
+      if (isPromoted || checkCount >= wanted) return;
+      if (lifetime.isOver) throw etcdError("stopped");
+      if (problem !== "" || ports.clock.nowMs() > deadlineMs) {
+        const { revision } = this.status();
+        const reason = problem || "the replica is still reading it";
+        throw etcdError("replicaBehind", {
+          detail: `${reason}; try again, or use --force to promote at revision ${revision}`,
+        });
+      }
+      await waitMs(ports.clock, waitStepMs);
+    }
+  }
+
+  /** Proposes a command of any size: the primary may accept larger requests than this cluster. */
+  #propose(
+    command: Command,
+    { by, isWanted }: { readonly by?: Requester; readonly isWanted?: () => boolean } = {},
+  ): Promise<void> {
+    const { ids, proposer } = this.#member;
+    const raw = encodeExtension("replica", replicapb.ReplicaCommand.encode(replicapb.ReplicaCommand.create(command)));
+    const id = ids.next();
+    const data = wrapInternalRequest({ headerId: id, ...by, field: "extension", raw });
+    return ended((done) =>
+      proposer.add({ id, field: "extension", data, isWanted }, (error) => done(error), Number.POSITIVE_INFINITY),
+    );
+  }
+
+  #recordChanged(): void {
+    if (this.isReadOnly) this.#activate();
+    this.#follow();
+    if (this.#wasReadOnly === this.isReadOnly) return;
+    this.#wasReadOnly = this.isReadOnly;
+    this.#member.events.readOnlyChanged.emit();
+  }
+
+  /** Adds the admission check and the metrics, which only replica clusters need. */
+  #activate(): void {
+    if (this.#isActive) return;
+    this.#isActive = true;
+    this.#member.admission.addCheck((request) => (this.isReadOnly ? this.#refusalOf(request) : undefined));
+    const gauge = (name: string, help: string, read: (status: replicapb.ReplicaStatusResponse) => number) =>
+      this.#member.ports.metrics.gaugeOf({ name: `etcd_replica_${name}`, help }, () => read(this.status()));
+    gauge("read_only", "1 until the replica is promoted, then 0.", () => Number(this.isReadOnly));
+    gauge(
+      "lag_seconds",
+      "Age of the newest state of the primary that the replica is known to have.",
+      ({ lagMs }) => lagMs / 1000,
+    );
+    gauge("failing", "1 while the replica cannot follow its primary, otherwise 0.", ({ problem }) =>
+      Number(problem !== ""),
+    );
+    gauge(
+      "last_change_timestamp_seconds",
+      "When the primary applied the last entry that the replica has.",
+      ({ lastChangeMs }) => lastChangeMs / 1000,
+    );
+  }
+
+  /** Refuses writes early; the state machine rejects whatever else would change data. An empty replica has no users yet, and rejects clients. */
+  #refusalOf({ kind, method }: ClientRequest): Refusal | undefined {
+    const refuse = ({ grpc, text }: EtcdError): Refusal => ({ code: grpc, message: text });
+    if (kind === "write" || kind === "keepAlive") return refuse(etcdError("readOnlyReplica"));
+    if (this.#machine.record?.source !== undefined) return undefined;
+    const isServed = kind === "status" || kind === "login" || (kind === "health" && !healthRoutes.has(method));
+    return isServed ? undefined : refuse(etcdError("replicaLoading"));
+  }
+}

@@ -1,0 +1,83 @@
+/**
+ * Keeps a copy of a data directory from using the original's witness. A copy has the same IDs, so only its age tells it apart: each
+ * member keeps replacing a random token, first in its data directory and then, by compare-and-swap, in the store. A member that does not know
+ * the store's token is an outdated copy, or sees an outdated copy of the store. Of two copies, at most one can go on renewing the token.
+ */
+
+import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
+import { formatId } from "../../state/membership/index.ts";
+import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
+
+/** The store has one of these tokens. An empty token stands for a missing object. */
+interface Tokens {
+  readonly held: string;
+  readonly next: string | undefined;
+}
+
+/** Finishing an interrupted renewal takes one round, an own renewal another, and a lost response a third. */
+const roundsMax = 4;
+
+/** One member's token at one witness. */
+export class CloneGuard {
+  readonly #place: WitnessPlace;
+  readonly #name: string;
+  readonly #disk: Disk;
+  readonly #path: string;
+  #tokens: Tokens | undefined;
+
+  /** `path` is the member's file for the tokens. */
+  constructor(place: WitnessPlace, { disk, path }: { readonly disk: Disk; readonly path: string }) {
+    this.#place = place;
+    this.#name = objectName(place, "token");
+    this.#disk = disk;
+    this.#path = path;
+  }
+
+  /** Replaces the token with one that no copy knows. Rejects with the `WitnessError` `cloned` if the store's token is unknown. */
+  async renew(): Promise<void> {
+    const { store, random } = this.#place;
+    let drawn: string | undefined;
+    for (let round = 0; round < roundsMax; round++) {
+      const { token, version, tokens } = await this.#read();
+      if (token === drawn) return;
+      let { next } = tokens;
+      // An earlier write of `next` may still arrive, so it is repeated until the store has it.
+      if (next === undefined || token === next) {
+        next = drawn = formatId(random.uint64());
+        const text = `${formatId(this.#place.witnessId)} ${token} ${next}\n`;
+        await replaceTextFile(this.#disk, { path: this.#path, text });
+        this.#tokens = { held: token, next };
+      }
+      const isStored = await store.swap(this.#name, { expected: version, bytes: new TextEncoder().encode(next) });
+      if (isStored && next === drawn) return;
+    }
+    throw new WitnessError("contended", `${store.url} rejected every write of ${this.#name}`);
+  }
+
+  /** Rejects with the `WitnessError` `cloned` if the store's token is unknown. Writes nothing. */
+  async verify(): Promise<void> {
+    await this.#read();
+  }
+
+  async #read(): Promise<{ token: string; version: string | undefined; tokens: Tokens }> {
+    const { store } = this.#place;
+    this.#tokens ??= await this.#load();
+    const before = this.#tokens;
+    const stored = await store.read(this.#name);
+    const token = new TextDecoder().decode(stored?.bytes);
+    // A renewal may have run during the read.
+    const tokens = this.#tokens;
+    if ([before.held, tokens.held, tokens.next].includes(token)) return { token, version: stored?.version, tokens };
+    if (stored === undefined) throw new WitnessError("missing", `${this.#name} at ${store.url} is missing`);
+    throw new WitnessError(
+      "cloned",
+      `${this.#name} at ${store.url} does not match ${this.#path}: either this data directory is a clone or a restored copy, ` +
+        "or a clone has used the witness, or the witness was restored",
+    );
+  }
+
+  async #load(): Promise<Tokens> {
+    const [witnessId, held = "", next] = ((await readTextFile(this.#disk, this.#path)) ?? "").trimEnd().split(" ");
+    return witnessId === formatId(this.#place.witnessId) ? { held, next } : { held: "", next: undefined };
+  }
+}

@@ -1,0 +1,180 @@
+/**
+ * Protects the writes that only the holder of the witness has (ADR 0033). Raft trusts a voter to have kept its log, so a holder that
+ * returns empty or reverted would elect an outdated member.
+ *
+ * Invariants: a holder that finds its own data outdated takes no part in elections. A candidate does not count the vote of a holder
+ * whose log ends before the witness's epoch. A holder stops when it finds that a recovery has fenced the witness.
+ */
+import { decodeWitnessRecord, isFenced, type Message, MessageType, type WitnessRecord } from "@etcd-ts/raft";
+import { AssertionError } from "../../lib/assert.ts";
+import { waitMs, within } from "../../lib/wait.ts";
+import type { Member, WitnessLink } from "../../member/index.ts";
+import { formatId } from "../../state/membership/index.ts";
+import type { WitnessMonitor } from "./witness-monitor.ts";
+import { connectedVoters } from "./witness-peers.ts";
+import type { RecordStep } from "./witness-record.ts";
+
+const retryMs = 2_000;
+/** A majority must be able to elect a leader without the witness, so a restarted member waits only this long for it. */
+const readMsMax = 5_000;
+/** The time for which a read of the record vouches for a voter with a short log. */
+const clearanceMs = 5_000;
+/** The election timeouts within which a running voter has campaigned. */
+const deferenceTimeouts = 3;
+
+/** `unread`: the first read is in progress. `unknown`: the witness has not responded. `outdated`: it holds the witness with old data. */
+type Standing = "unread" | "unknown" | "current" | "outdated";
+
+/** Screens the election messages that reach a member with a witness. */
+export class HolderGuard {
+  readonly #member: Member;
+  readonly #link: WitnessLink;
+  readonly #monitor: () => WitnessMonitor | undefined;
+  #standing: Standing = "unread";
+  /** The voters with a short log whose votes wait for a read of the record. */
+  readonly #suspects = new Set<bigint>();
+  #cleared = { ids: new Set<bigint>(), untilMs: 0 };
+  #problem = "";
+  /** Until then, a member that has had no leader since its start leaves the election to a connected majority. */
+  #defersUntilMs: number;
+  #dueMs = Number.NEGATIVE_INFINITY;
+
+  constructor(member: Member, { link, monitor }: { link: WitnessLink; monitor: () => WitnessMonitor | undefined }) {
+    this.#member = member;
+    this.#link = link;
+    this.#monitor = monitor;
+    this.#defersUntilMs = member.ports.clock.nowMs() + deferenceTimeouts * member.options.electionMs;
+    link.admits = (message) => this.#admits(message);
+  }
+
+  /** Why this member keeps the cluster from electing a leader; empty if it does not. */
+  get problem(): string {
+    return this.#member.leaderId === 0n ? this.#problem : "";
+  }
+
+  /** Resolves with the step to apply for one of this member's own requests. It keeps an outdated holder from electing itself. */
+  async screen(step: RecordStep): Promise<RecordStep> {
+    const member = this.#member;
+    const { clock } = member.ports;
+
+    // The witness cannot compare logs. A running voter can, and so notices a disk that was reverted since the last check.
+    const isMajorityConnected = () => 2 * (connectedVoters(member).length + 1) > member.membership.voters.length;
+    while (clock.nowMs() < this.#defersUntilMs && member.leaderId === 0n && isMajorityConnected())
+      await waitMs(clock, member.options.heartbeatMs);
+
+    return (payload) => {
+      if (this.#standing === "outdated") throw new Error("this data directory is older than its member's hold");
+      return step(payload);
+    };
+  }
+
+  /** Returns whether Raft may receive a message. A candidate repeats an election whose messages were dropped. */
+  #admits({ type, from, index, reject }: Message): boolean {
+    const isVote = type === MessageType.voteResp || type === MessageType.preVoteResp;
+    if (!isVote && type !== MessageType.vote && type !== MessageType.preVote) return true;
+    if (this.#standing === "unread" || this.#standing === "outdated") return false;
+
+    // A vote carries the index after the voter's last entry, or 0 from earlier releases.
+    if (!isVote || reject || index === 0 || index > this.#link.epoch) return true;
+    if (this.#cleared.ids.has(from) && this.#member.ports.clock.nowMs() < this.#cleared.untilMs) return true;
+
+    if (this.#member.membership.member(from) !== undefined) this.#suspects.add(from);
+    return false;
+  }
+
+  /** Reads the witness if there is a doubt to settle, and stops a holder that was fenced. */
+  tick(): void {
+    const { leaderId, ports } = this.#member;
+    const monitor = this.#monitor();
+    if (leaderId !== 0n) {
+      this.#problem = "";
+      this.#defersUntilMs = Number.NEGATIVE_INFINITY;
+      if (this.#standing === "unread" || monitor === undefined) this.#standing = "unknown";
+    }
+    if (monitor === undefined) return;
+
+    const isHolding = this.#link.role === "holding";
+    if (isHolding && monitor.record !== undefined && isFenced(monitor.record)) return this.#stopFenced(monitor.record);
+
+    const isUnsettled = this.#standing === "outdated" || (this.#standing !== "current" && leaderId === 0n);
+    // A virtual machine that was reverted together with its memory still believes that it is current.
+    const hasDoubt = isUnsettled || this.#suspects.size > 0 || (isHolding && monitor.problem !== "");
+    if (!hasDoubt || ports.clock.nowMs() < this.#dueMs) return;
+
+    this.#dueMs = Number.POSITIVE_INFINITY;
+    void this.#read(monitor);
+  }
+
+  async #read(monitor: WitnessMonitor): Promise<void> {
+    const member = this.#member;
+    const { clock } = member.ports;
+    const suspects = [...this.#suspects];
+    this.#suspects.clear();
+
+    const found = await within(clock, readMsMax, monitor.inspect()).catch((error: Error) => {
+      if (error instanceof AssertionError) member.fail(error);
+      return undefined;
+    });
+    const record = found && decodeWitnessRecord(found.payload);
+    this.#dueMs = clock.nowMs() + retryMs;
+    if (member.lifetime.isOver) return;
+
+    if (record !== undefined) this.#judgeSelf(record, { isCopy: found?.isCopy === true });
+    else if (this.#standing === "unread") this.#standing = "unknown";
+
+    // Both of two voters had the epoch's entry, so a short log proves a loss. With more, a voter may merely lag.
+    const known = record ?? (member.membership.voters.length > 2 ? (monitor.record ?? "free") : undefined);
+    const isCleared = (id: bigint) =>
+      known === "free" || (known !== undefined && !isFenced(known) && !this.#isHeldBy(known, id));
+    this.#cleared = { ids: new Set(suspects.filter(isCleared)), untilMs: clock.nowMs() + clearanceMs };
+
+    const emptied = suspects.find((id) => !isCleared(id));
+    if (emptied !== undefined)
+      this.#report(`member ${this.#nameOf(emptied)} may have committed alone, and has returned without its data`);
+  }
+
+  #judgeSelf(record: WitnessRecord, { isCopy }: { readonly isCopy: boolean }): void {
+    const { memberId, term, leaderId, isLeader, events } = this.#member;
+    const wasOutdated = this.#standing === "outdated";
+
+    // A member's term is durable before it writes the record.
+    const isOutdated = this.#isHeldBy(record, memberId) && (isCopy || record.term > term);
+    this.#standing = isOutdated ? "outdated" : "current";
+
+    // One read may come from a cache. And a leader that was elected without this member has all commits.
+    if (!isOutdated || !wasOutdated || (leaderId !== 0n && !isLeader)) return;
+    this.#report(
+      `member ${this.#nameOf(memberId)} has committed alone, and this data directory is an older copy of its data`,
+    );
+    const loses = "the writes that only this member has; it cannot join before a quorum recovery on another member";
+    events.superseded.emit({ code: "reverted-holder", reason: this.#problem, loses, mayKeepData: false });
+  }
+
+  /** A writer of a later epoch counts too, because its release says nothing about the voters that this member knows. */
+  #isHeldBy(record: WitnessRecord, id: bigint): boolean {
+    const { epoch } = this.#link;
+    if (record.writer !== id || epoch === 0) return false;
+    return record.epoch > epoch || (record.epoch === epoch && record.isHeld);
+  }
+
+  #stopFenced({ writer }: WitnessRecord): void {
+    this.#member.events.superseded.emit({
+      code: "fenced",
+      reason:
+        `a quorum recovery on member ${this.#nameOf(writer)} has fenced the witness, with which this member was committing; ` +
+        "to keep this member's history instead, stop both, and run etcdutl recover-quorum --accept-data-loss here",
+      loses: "the writes that the recovered member lacks, which are set aside in this data directory",
+      mayKeepData: false,
+    });
+  }
+
+  #report(cause: string): void {
+    const problem = `${cause}: start it on its current data, or give up those writes with etcdutl recover-quorum`;
+    if (problem !== this.#problem) this.#member.ports.log.error("cannot elect a leader", { reason: problem });
+    this.#problem = problem;
+  }
+
+  #nameOf(id: bigint): string {
+    return this.#member.membership.member(id)?.name || formatId(id);
+  }
+}

@@ -1,0 +1,55 @@
+/** Gives a cluster that has never had a witness that of `--witness-url`. */
+import type { Member } from "../../member/index.ts";
+import type { WitnessSetting } from "../../state/membership/index.ts";
+import { WitnessError } from "./witness-place.ts";
+
+const retryMs = 2_000;
+/** Followers try too, because the leader may lack the flag or the credentials. */
+const followerDelayMs = 10_000;
+
+/** Tries to set one witness until the cluster has any. Every attempt uses the same ID, so failures leave at most one folder behind. */
+export class WitnessBootstrap {
+  /** Why the flag has not taken effect; empty once the cluster has had a witness. */
+  problem = "it has not been set yet";
+  readonly #member: Member;
+  readonly #setting: WitnessSetting;
+  readonly #setFirst: (setting: WitnessSetting) => Promise<void>;
+  /** When the next attempt is due; undefined before the first leader is known. */
+  #dueMs: number | undefined;
+
+  constructor(member: Member, setting: WitnessSetting, setFirst: (setting: WitnessSetting) => Promise<void>) {
+    this.#member = member;
+    this.#setting = setting;
+    this.#setFirst = setFirst;
+  }
+
+  /** Starts an attempt if one is due. */
+  tick(): void {
+    const { ports, membership, leaderId, isLeader } = this.#member;
+    if (this.problem === "") return;
+    if (membership.hadWitness) return this.#finish();
+    if (leaderId === 0n) return;
+    const nowMs = ports.clock.nowMs();
+    this.#dueMs ??= nowMs;
+    if (nowMs < this.#dueMs + (isLeader ? 0 : followerDelayMs)) return;
+    this.#dueMs = Number.POSITIVE_INFINITY;
+    this.#setFirst(this.#setting).catch((error: Error) => this.#failed(error));
+  }
+
+  #failed(error: Error): void {
+    const { clock, log } = this.#member.ports;
+    if (this.problem === "") return;
+    // A store with a race would pass the probe sooner or later.
+    if (!(error instanceof WitnessError && error.failure === "unsafe")) this.#dueMs = clock.nowMs() + retryMs;
+    if (error.message !== this.problem) log.warn("cannot set the witness of --witness-url", { error: error.message });
+    this.problem = error.message;
+  }
+
+  #finish(): void {
+    const { membership, ports } = this.#member;
+    this.problem = "";
+    if (membership.witness?.url === this.#setting.url) return;
+    const advice = 'use "etcdctl witness set" to change the witness';
+    ports.log.warn("ignoring --witness-url, because the cluster has or had another witness", { advice });
+  }
+}

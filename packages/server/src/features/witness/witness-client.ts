@@ -1,0 +1,75 @@
+/**
+ * One member's use of one witness. The record is updated only after the store has passed the probe in this process, and only while the
+ * member's token shows that it is no clone.
+ */
+import { assert } from "../../lib/assert.ts";
+import type { Disk } from "../../ports/index.ts";
+import { CloneGuard } from "./clone-guard.ts";
+import { probeStore } from "./probe-store.ts";
+import { isOutdatedCopy } from "./witness-fence.ts";
+import { WitnessError, type WitnessPlace } from "./witness-place.ts";
+import { type RecordStep, WitnessRecord } from "./witness-record.ts";
+
+/** Checks and updates a witness. Every method rejects with a `WitnessError` or an `ObjectStoreError`. */
+export class WitnessClient {
+  readonly #place: WitnessPlace;
+  readonly #record: WitnessRecord;
+  readonly #guard: CloneGuard;
+  #checking: Promise<Uint8Array> | undefined;
+  /** A store that failed the probe is never probed again, because one with a race passes it sometimes. */
+  #probe: "due" | "passed" | WitnessError = "due";
+
+  /** `path` is the member's file for its token. */
+  constructor(place: WitnessPlace, tokenFile: { readonly disk: Disk; readonly path: string }) {
+    this.#place = place;
+    this.#record = new WitnessRecord(place);
+    this.#guard = new CloneGuard(place, tokenFile);
+  }
+
+  /** Whether the store has passed the probe, so that an update starts no check. */
+  get isProbed(): boolean {
+    return this.#probe === "passed";
+  }
+
+  /**
+   * Makes the round trips of an update, with the conditional write going to the token, and calls `onRehearsed`. Then probes the store
+   * if that is due, and returns the record's payload. Overlapping calls share the run of the first.
+   */
+  check(onRehearsed = () => {}): Promise<Uint8Array> {
+    this.#checking ??= this.#check(onRehearsed).finally(() => {
+      this.#checking = undefined;
+    });
+    return this.#checking;
+  }
+
+  /** Returns the record's payload, and whether the member's token shows that its data is a copy. Writes nothing. */
+  async inspect(): Promise<{ payload: Uint8Array; isCopy: boolean }> {
+    const [payload, isCopy] = await Promise.all([this.#record.read(), isOutdatedCopy(this.#guard)]);
+    return { payload, isCopy };
+  }
+
+  /** Applies a step to the record: see `WitnessRecord.update`. */
+  async update(step: RecordStep): Promise<Uint8Array> {
+    await (this.#probe === "passed" ? this.#guard.verify() : this.check());
+    assert(this.isProbed, "the witness record is written only to a store that has passed the probe");
+    return await this.#record.update(step);
+  }
+
+  async #check(onRehearsed: () => void): Promise<Uint8Array> {
+    if (this.#probe instanceof WitnessError) throw this.#probe;
+    // In this order, nothing is written to a folder that is not mounted, and a clone does not disturb the original's probe.
+    const payload = await this.#record.read();
+    await this.#guard.renew();
+    onRehearsed();
+
+    if (this.#probe === "passed") return payload;
+    try {
+      await probeStore(this.#place);
+    } catch (error) {
+      if (error instanceof WitnessError && error.failure === "unsafe") this.#probe = error;
+      throw error;
+    }
+    this.#probe = "passed";
+    return payload;
+  }
+}

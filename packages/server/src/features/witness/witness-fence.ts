@@ -1,0 +1,85 @@
+/**
+ * The use of a witness by a forced recovery (ADR 0033): finds out whether another member has committed alone, and retires the record.
+ *
+ * Invariants: the fence replaces only the record that was consulted, and a copy of a data directory never writes it.
+ */
+import {
+  decodeWitnessRecord,
+  fenceWitness,
+  isFenced,
+  mayLackCommits,
+  type WitnessRecord as State,
+} from "@etcd-ts/raft";
+import { assert } from "../../lib/assert.ts";
+import { equalBytes } from "../../lib/bytes.ts";
+import type { Disk } from "../../ports/index.ts";
+import { CloneGuard } from "./clone-guard.ts";
+import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
+import { WitnessRecord } from "./witness-record.ts";
+
+/** The evidence of a witness about the survivor of a recovery. */
+export interface WitnessEvidence {
+  readonly payload: Uint8Array;
+  readonly record: State;
+  /** Whether the data directory does not know its member's token: it is a clone, or was reverted. */
+  readonly isCopy: boolean;
+  /** Whether entries may have been committed without a majority of the survivor's voters, and without the survivor. */
+  readonly mayLackCommits: boolean;
+  /** The member that may be committing without the survivor. Its token changes for as long as it runs. */
+  readonly holder: { readonly id: bigint; readonly token: string } | undefined;
+  /** The member on which another recovery has fenced the witness. */
+  readonly rivalId: bigint | undefined;
+}
+
+/** A stopped member's access to its witness. Every method rejects with a `WitnessError` or an `ObjectStoreError`. */
+export class WitnessFence {
+  readonly #place: WitnessPlace;
+  readonly #record: WitnessRecord;
+  readonly #guard: CloneGuard;
+  readonly #survivor: { readonly from: bigint; readonly epoch: number };
+
+  /** `path` is the member's file for its token, and `epoch` the witness's epoch at the end of its log. */
+  constructor(place: WitnessPlace, { disk, path, epoch }: { disk: Disk; path: string; epoch: number }) {
+    this.#place = place;
+    this.#record = new WitnessRecord(place);
+    this.#guard = new CloneGuard(place, { disk, path });
+    this.#survivor = { from: place.memberId, epoch };
+  }
+
+  /** Reads the record and the tokens. Writes nothing. */
+  async consult(): Promise<WitnessEvidence> {
+    const payload = await this.#record.read();
+    const record = decodeWitnessRecord(payload);
+    if (record === undefined) throw new WitnessError("damaged", "its record is corrupt, or a later release wrote it");
+
+    const isCopy = await isOutdatedCopy(this.#guard);
+    const mayLack = mayLackCommits(record, this.#survivor) || (isCopy && record.isHeld);
+    const evidence = { payload, record, isCopy, mayLackCommits: mayLack, holder: undefined, rivalId: undefined };
+    if (isFenced(record))
+      return record.writer === this.#place.memberId ? evidence : { ...evidence, rivalId: record.writer };
+    if (!mayLack) return evidence;
+
+    const stored = await this.#place.store.read(objectName({ ...this.#place, memberId: record.writer }, "token"));
+    return { ...evidence, holder: { id: record.writer, token: new TextDecoder().decode(stored?.bytes) } };
+  }
+
+  /** Makes the witness refuse every later request. Returns false, and writes nothing, if the record has changed since `consult`. */
+  async fence({ payload, record, isCopy }: WitnessEvidence): Promise<boolean> {
+    assert(!isCopy, "a copy of a data directory does not fence the original's witness");
+
+    const fenced = fenceWitness(record, this.#survivor);
+    const stored = await this.#record.update((current) => (equalBytes(current, payload) ? fenced : undefined));
+    return equalBytes(stored, fenced);
+  }
+}
+
+/** Returns whether the store has a token that this data directory does not know. Rejects if that cannot be read. */
+export async function isOutdatedCopy(guard: CloneGuard): Promise<boolean> {
+  try {
+    await guard.verify();
+    return false;
+  } catch (error) {
+    if (error instanceof WitnessError && error.failure === "cloned") return true;
+    throw error;
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * The graceful shutdown of a voter. It asks the leader to hold the witness, and stays until that is done, so commits do not pause for
+ * an election timeout. A leader does the same after it has transferred its leadership. Safety does not depend on any of this.
+ */
+import { waitMs } from "../../lib/wait.ts";
+import type { Member } from "../../member/index.ts";
+import type { PeerResponse } from "../../ports/index.ts";
+import type { WitnessMonitor } from "./witness-monitor.ts";
+import { askPeer, isInHalf, responseOf, statuses } from "./witness-peers.ts";
+
+/** Twice as long as an update of a store that is `ready`. */
+const handoverMsMax = 5_000;
+const peerTimeoutMs = 1_000;
+const pollMs = 20;
+
+/** Both sides of the handover: the member that stops, and its leader. */
+export class WitnessHandover {
+  readonly #member: Member;
+  #phase: "running" | "departing" | "failed" = "running";
+  #isRepeating = false;
+
+  constructor(member: Member) {
+    this.#member = member;
+  }
+
+  /** Resolves once the cluster commits without this member, or when that cannot be arranged. Never rejects. */
+  async depart(): Promise<void> {
+    const { clock, log } = this.#member.ports;
+    if (this.#phase === "failed") return;
+    this.#phase = "departing";
+
+    const endMs = clock.nowMs() + handoverMsMax;
+    let status = await this.#announce();
+    while (status === statuses.pending && clock.nowMs() < endMs) {
+      await waitMs(clock, pollMs);
+      status = await this.#announce();
+    }
+    if (status === statuses.ok) return;
+
+    this.#phase = "failed";
+    log.warn("shutting down although the leader does not hold the witness; writes pause until it does");
+  }
+
+  /** Repeats the announcement, which would otherwise expire while the member finishes its clients' requests. */
+  tick(): void {
+    if (this.#phase !== "departing" || this.#isRepeating) return;
+
+    this.#isRepeating = true;
+    void this.#announce().then(() => {
+      this.#isRepeating = false;
+    });
+  }
+
+  /** Handles the announcement of another member. */
+  serve(sender: bigint, monitor: WitnessMonitor): PeerResponse {
+    // When all members stop together, the record stays free, so that either half can start alone.
+    if (this.#phase !== "running") return responseOf("unable");
+
+    if (this.#member.cluster.witness?.announceDeparture(sender) === true) return responseOf("ok");
+    return responseOf(monitor.hasUpdateFailed ? "unable" : "pending");
+  }
+
+  /** Resolves with the status of the leader's response, or with `ok` if there is nothing to hand over. */
+  async #announce(): Promise<number | undefined> {
+    const member = this.#member;
+    const isCounted = (member.cluster.witness?.epoch ?? 0) !== 0 && isInHalf(member);
+    if (!isCounted || member.isLeader || member.leaderId === 0n) return statuses.ok;
+
+    const response = await askPeer(member, { id: member.leaderId, route: "depart", timeoutMs: peerTimeoutMs });
+    return response?.status;
+  }
+}

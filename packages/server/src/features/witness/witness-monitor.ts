@@ -1,0 +1,233 @@
+/**
+ * Keeps the store of one witness setting open, checks it, and remembers the last result. A check rehearses a failover: it makes the
+ * same round trips, in a fraction of the time that a failover has for them, and the other voters must read what it wrote.
+ */
+import { decodeWitnessRecord, isFenced, type WitnessRecord } from "@etcd-ts/raft";
+import { AssertionError, assert } from "../../lib/assert.ts";
+import { type Member, memberPaths, type WitnessLink } from "../../member/index.ts";
+import type { WitnessStore } from "../../ports/index.ts";
+import { formatId, type WitnessSetting } from "../../state/membership/index.ts";
+import { checkedStep } from "./checked-step.ts";
+import { StoreComparison } from "./store-comparison.ts";
+import { WitnessClient } from "./witness-client.ts";
+import { connectedVoters } from "./witness-peers.ts";
+import type { WitnessPlace } from "./witness-place.ts";
+import type { RecordStep } from "./witness-record.ts";
+
+/** Each check costs one small write. */
+const checkIntervalMs = 10_000;
+const retryIntervalMs = 2_000;
+
+/** The time that an update of the record may take, however short the election timeout is. */
+export const updateTimeoutMs = 10_000;
+/** The rest of the timeout is left for a conflict, a retry, or a store that has become slower since. */
+const rehearsalMsMax = updateTimeoutMs / 4;
+const slowProblem = `the store is too slow for a dependable failover: two reads and a write took more than ${rehearsalMsMax / 1000} s`;
+
+/** An open store, and its users. */
+interface Connection {
+  readonly store: WitnessStore;
+  readonly client: WitnessClient;
+  readonly comparison: StoreComparison;
+}
+
+/** Opens the store at a URL without contacting it. Rejects if the URL is invalid, with an error that does not quote it. */
+export type OpenWitnessStore = (url: string) => Promise<WitnessStore>;
+
+/** Returns the place of a witness, as a member uses it. */
+export function placeOf(
+  { ports, clusterId, memberId }: Member,
+  { store, witnessId }: Pick<WitnessPlace, "store" | "witnessId">,
+): WitnessPlace {
+  return { store, witnessId, clusterId, memberId, random: ports.random };
+}
+
+/** One member's connection to one witness. */
+export class WitnessMonitor {
+  readonly setting: WitnessSetting;
+  /** Why the member cannot use the witness; empty if the last check succeeded. */
+  problem = "it has not been checked yet";
+  /** The record as this member last saw it. */
+  record: WitnessRecord | undefined;
+  /** Whether an update has failed, and neither an update nor a check has succeeded since. */
+  hasUpdateFailed = false;
+  readonly #member: Member;
+  readonly #link: WitnessLink;
+  readonly #open: OpenWitnessStore;
+  #opening: Promise<Connection> | undefined;
+  #comparison: StoreComparison | undefined;
+  /** Whether the member could read and write the store in its last check. */
+  #isAccessible = false;
+  #hasPassed = false;
+  #checkedMs = Number.NEGATIVE_INFINITY;
+  #checking: Promise<void> | undefined;
+  #dueMs = Number.NEGATIVE_INFINITY;
+  #lastHold = "";
+  #isHoldUnchecked = false;
+  #isClosed = false;
+
+  constructor(
+    member: Member,
+    { setting, link, open }: { setting: WitnessSetting; link: WitnessLink; open: OpenWitnessStore },
+  ) {
+    this.#member = member;
+    this.setting = setting;
+    this.#link = link;
+    this.#open = open;
+  }
+
+  /** Whether a connected voter has yet to respond to the request to read this member's last write. */
+  get isUnconfirmed(): boolean {
+    return this.#comparison?.isComplete !== true;
+  }
+
+  /** Whether a whole check has passed since the member's start, and no voter is known to use another store. */
+  get isProven(): boolean {
+    return this.#hasPassed && this.#comparison?.problem === undefined;
+  }
+
+  /** Starts a check if one is due. */
+  tick(): void {
+    const nowMs = this.#member.ports.clock.nowMs();
+    const isRetryDue = nowMs >= this.#checkedMs + retryIntervalMs && this.isUnconfirmed;
+    if (nowMs >= this.#dueMs || isRetryDue || this.#isHoldUnchecked) void this.check();
+  }
+
+  /** Checks the witness, or joins the check in progress. Never rejects. */
+  check(): Promise<void> {
+    this.#checking ??= this.#findProblem()
+      .catch((error: Error) => {
+        if (error instanceof AssertionError) this.#member.fail(error);
+        this.#isAccessible = false;
+        return error.message;
+      })
+      .then((problem) => this.#checked(problem));
+    return this.#checking;
+  }
+
+  /** Reads the record and the member's token: see `WitnessClient.inspect`. */
+  async inspect(): ReturnType<WitnessClient["inspect"]> {
+    return (await this.#connect()).client.inspect();
+  }
+
+  /** Applies a step of the protocol to the record: see `WitnessClient.update`. */
+  async update(step: RecordStep): Promise<Uint8Array> {
+    try {
+      const { client, comparison } = await this.#connect();
+      if (!client.isProbed) await this.check();
+      const refusal = client.isProbed ? comparison.problem : this.problem;
+      if (refusal !== undefined) throw new Error(refusal);
+
+      const payload = await client.update(checkedStep(step, this.#member.memberId));
+      this.hasUpdateFailed = false;
+      this.record = decodeWitnessRecord(payload);
+      this.#checkAfterHold();
+      return payload;
+    } catch (error) {
+      if (error instanceof AssertionError) this.#member.fail(error);
+      this.hasUpdateFailed = true;
+      this.#dueMs = Math.min(this.#dueMs, this.#member.ports.clock.nowMs() + retryIntervalMs);
+      throw error;
+    }
+  }
+
+  /** Reads another member's token for its `StoreComparison`. Resolves with undefined if this member cannot use the store. */
+  async readToken(memberId: bigint): Promise<Uint8Array | undefined> {
+    if (!this.#isAccessible) return undefined;
+    return await this.#comparison?.readToken(memberId).catch(() => undefined);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#opening?.then(
+      ({ store }) => store.close(),
+      () => {},
+    );
+  }
+
+  /** Makes the next tick replace the token after each new hold, so that every earlier image of the data directory is known as outdated. */
+  #checkAfterHold(): void {
+    const { record } = this;
+    if (record?.isHeld !== true || record.writer !== this.#member.memberId) return;
+
+    const hold = `${record.epoch} ${record.term} ${record.sequence}`;
+    this.#isHoldUnchecked ||= hold !== this.#lastHold;
+    this.#lastHold = hold;
+  }
+
+  async #findProblem(): Promise<string> {
+    this.#isHoldUnchecked = false;
+    const { clock } = this.#member.ports;
+    const { client, comparison } = await this.#connect();
+    const before = { role: this.#link.role, term: this.#member.term };
+
+    const startedMs = clock.nowMs();
+    let rehearsalMs: number | undefined;
+    const payload = await client.check(() => {
+      rehearsalMs = clock.nowMs() - startedMs;
+    });
+    assert(rehearsalMs !== undefined, "only the monitor's check replaces the witness token");
+    this.#isAccessible = true;
+    this.record = decodeWitnessRecord(payload);
+    const recordProblem = this.#recordProblem(before);
+
+    await comparison.compare();
+    return comparison.problem ?? (recordProblem || (rehearsalMs > rehearsalMsMax ? slowProblem : ""));
+  }
+
+  /** Compares the record that was just read with the member's role and term from before the read. */
+  #recordProblem({ role, term }: { role: WitnessLink["role"]; term: number }): string {
+    const member = this.#member;
+    const { record } = this;
+    if (record === undefined) return "its record is corrupt, or a later release wrote it";
+    if (isFenced(record)) return `a quorum recovery on member ${formatId(record.writer)} has fenced it`;
+    const hasWritten = (role === "holding" || role === "released") && role === this.#link.role && term === member.term;
+    if (!hasWritten) return "";
+    const isOwn = record.writer === member.memberId && record.term === term && record.isHeld === (role === "holding");
+    return isOwn
+      ? ""
+      : `its record is not the one that this leader wrote in term ${term}: member ${formatId(record.writer)} wrote it in term ${record.term}`;
+  }
+
+  #checked(problem: string): void {
+    const { clock, log } = this.#member.ports;
+    const { url } = this.setting;
+    this.#checking = undefined;
+    this.#dueMs = clock.nowMs() + (problem === "" ? checkIntervalMs : retryIntervalMs);
+    this.#checkedMs = clock.nowMs();
+    if (problem === "") {
+      this.hasUpdateFailed = false;
+      this.#hasPassed ||= !this.isUnconfirmed && connectedVoters(this.#member).length > 0;
+    }
+
+    if (this.#isClosed || problem === this.problem) return;
+    this.problem = problem;
+    if (problem === "") log.info("the witness is usable", { url });
+    else log.warn("cannot use the witness; will retry", { url, error: problem });
+  }
+
+  async #connect(): Promise<Connection> {
+    if (this.#isClosed) throw new Error("the witness is no longer in use");
+
+    this.#opening ??= this.#openConnection().catch((error: unknown) => {
+      this.#opening = undefined;
+      throw error;
+    });
+    return await this.#opening;
+  }
+
+  async #openConnection(): Promise<Connection> {
+    const member = this.#member;
+    const store = await this.#open(this.setting.url);
+    const place = placeOf(member, { store, witnessId: this.setting.id });
+    const tokenFile = { disk: member.ports.disk, path: `${memberPaths(member.options).member}/witness-token` };
+
+    try {
+      this.#comparison = await StoreComparison.open(member, place);
+    } catch (error) {
+      store.close();
+      throw error;
+    }
+    return { store, client: new WitnessClient(place, tokenFile), comparison: this.#comparison };
+  }
+}

@@ -1,0 +1,47 @@
+/**
+ * The objects of one witness. Each `witness set` draws a new ID, so it never touches the objects of another cluster or of an earlier
+ * witness at the same URL:
+ *
+ *   etcd-witness-<ID>/record            the state of the protocol (`witness-record.ts`)
+ *   etcd-witness-<ID>/token-<member>    the proof that a member is no clone (`clone-guard.ts`)
+ *   etcd-witness-<ID>/probe-<member>*   the objects on which a member tests the store (`probe-store.ts`)
+ */
+
+import type { Random, WitnessStore } from "../../ports/index.ts";
+import { formatId } from "../../state/membership/index.ts";
+
+/** A witness, and the member that uses it. */
+export interface WitnessPlace {
+  readonly store: WitnessStore;
+  readonly random: Random;
+  readonly witnessId: bigint;
+  readonly clusterId: bigint;
+  readonly memberId: bigint;
+}
+
+/** Returns the folder that holds the objects of a witness. */
+export function folderOf(witnessId: bigint): string {
+  return `etcd-witness-${formatId(witnessId)}`;
+}
+
+/** Returns the name of an object of the witness. */
+export function objectName({ witnessId, memberId }: WitnessPlace, kind: "record" | "token" | "probe"): string {
+  return `${folderOf(witnessId)}/${kind}${kind === "record" ? "" : `-${formatId(memberId)}`}`;
+}
+
+/**
+ * Why a member cannot use a witness that responds. `missing`, `damaged` and `foreign` describe the record. `unsafe`: the store does not
+ * enforce conditional writes. `cloned`: the data directory or the store is a copy. `contended`: other writers won every attempt.
+ */
+export type WitnessFailure = "missing" | "damaged" | "foreign" | "unsafe" | "cloned" | "contended";
+
+/** A witness that responds, but must not be used. The message never contains credentials. */
+export class WitnessError extends Error {
+  override readonly name = "WitnessError";
+  readonly failure: WitnessFailure;
+
+  constructor(failure: WitnessFailure, message: string) {
+    super(message);
+    this.failure = failure;
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * The `witness` check of `/readyz`. A rolling restart stops the next member when this one is ready, so a member that has returned
+ * passes only once it could take over. Load balancers use the same page, so the half that serves alone passes, and an outage of the
+ * store does not fail a member that has used it since its start.
+ */
+import type { witnesspb } from "@etcd-ts/proto";
+import { within } from "../../lib/wait.ts";
+import type { Member } from "../../member/index.ts";
+import { formatId } from "../../state/membership/index.ts";
+import type { WitnessMonitor } from "./witness-monitor.ts";
+import { connectedVoters, isInHalf, witnessSections } from "./witness-peers.ts";
+
+const peerTimeoutMs = 4_000;
+
+/** The page needs no login, so these name neither the store nor its errors. */
+const reasons = {
+  unusable: 'this member cannot use the witness yet; run "etcdctl witness status"',
+  unreleased: "the leader has not released the witness yet, so this member could not take over",
+} as const;
+
+/** Decides whether one member is ready, as far as the witness is concerned. */
+export class WitnessReadiness {
+  readonly #member: Member;
+  #hasPassed = false;
+  /** Concurrent probes share one request to the leader. */
+  #asking: Promise<witnesspb.WitnessReport | undefined> | undefined;
+
+  constructor(member: Member) {
+    this.#member = member;
+  }
+
+  /** Resolves with the reason for failing, or undefined. The monitor is undefined while `--witness-url` has not taken effect. */
+  async whyNotReady(monitor: WitnessMonitor | undefined): Promise<string | undefined> {
+    const member = this.#member;
+    if (!isInHalf(member)) return undefined;
+
+    const reason = member.isLeader ? this.#asLeader(monitor) : await this.#asFollower(monitor);
+    this.#hasPassed ||= reason === undefined;
+    return reason;
+  }
+
+  /** A leader waits only for its first attempt. If it failed too while the store is down, clients would have no endpoint. */
+  #asLeader(monitor: WitnessMonitor | undefined): string | undefined {
+    if (this.#hasPassed || monitor === undefined || monitor.hasUpdateFailed) return undefined;
+
+    const role = this.#member.cluster.witness?.role;
+    return role === "holding" || role === "released" ? undefined : reasons.unreleased;
+  }
+
+  async #asFollower(monitor: WitnessMonitor | undefined): Promise<string | undefined> {
+    const member = this.#member;
+    if (monitor === undefined || !monitor.isProven) return reasons.unusable;
+    if (member.leaderId === 0n) return "no leader";
+
+    this.#asking ??= this.#askLeader().finally(() => {
+      this.#asking = undefined;
+    });
+    const report = await this.#asking;
+    if (report === undefined) return "the leader does not respond";
+    if (report.id !== formatId(monitor.setting.id)) return reasons.unusable;
+
+    const connected = connectedVoters(member);
+    const isInServingHalf =
+      report.isDegraded &&
+      connected.includes(member.leaderId) &&
+      connected.length < member.membership.voters.length / 2;
+    return report.isReleased || isInServingHalf ? undefined : reasons.unreleased;
+  }
+
+  async #askLeader(): Promise<witnesspb.WitnessReport | undefined> {
+    const member = this.#member;
+    const { leaderId, ports } = member;
+
+    const last = await within(ports.clock, peerTimeoutMs, member.reportOf(leaderId, witnessSections.last));
+    if (last?.state !== "unsupported") return last?.value;
+    return (await within(ports.clock, peerTimeoutMs, member.reportOf(leaderId, witnessSections.checked)))?.value;
+  }
+}

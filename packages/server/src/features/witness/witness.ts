@@ -1,0 +1,241 @@
+/** The witness as a feature of a member: sets and removes it, connects the Raft driver to its record, and reports its state. */
+import { EtcdError, etcdError, witnesspb } from "@etcd-ts/proto";
+import { within } from "../../lib/wait.ts";
+import type { Member, Service, WitnessLink } from "../../member/index.ts";
+import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
+import { formatId, type WitnessSetting } from "../../state/membership/index.ts";
+import { HolderGuard } from "./holder-guard.ts";
+import { probeStore } from "./probe-store.ts";
+import { WitnessBootstrap } from "./witness-bootstrap.ts";
+import { witnessExtension } from "./witness-extension.ts";
+import { WitnessHandover } from "./witness-handover.ts";
+import { declareWitnessMetrics } from "./witness-metrics.ts";
+import { type OpenWitnessStore, placeOf, updateTimeoutMs, WitnessMonitor } from "./witness-monitor.ts";
+import { responseOf, routeOf, senderOf, type WitnessRoute, witnessSections } from "./witness-peers.ts";
+import { folderOf } from "./witness-place.ts";
+import { WitnessReadiness } from "./witness-readiness.ts";
+import { WitnessRecord } from "./witness-record.ts";
+import { assessWitness } from "./witness-status.ts";
+
+/** Both fit in the default timeout of `etcdctl`. */
+const checkMsMax = 3_500;
+const reportMsMax = 4_200;
+const urlLengthMax = 2_048;
+const [kind] = witnessExtension.kinds;
+
+/** The access to witness stores, and the URL of `--witness-url`. */
+export interface WitnessOptions {
+  readonly open: OpenWitnessStore;
+  readonly url?: string | undefined;
+}
+
+const withoutStores: WitnessOptions = { open: () => Promise.reject(new Error("this member has no access to stores")) };
+
+/** The witness of a member's cluster. Without a setting it does nothing. */
+export class Witness implements Service {
+  readonly #member: Member;
+  /** The link to Raft; undefined with a journal. */
+  readonly #link: WitnessLink | undefined;
+  readonly #open: OpenWitnessStore;
+  #monitor: WitnessMonitor | undefined;
+  readonly #bootstrap: WitnessBootstrap | undefined;
+  readonly #handover: WitnessHandover;
+  readonly #readiness: WitnessReadiness;
+  readonly #holderGuard: HolderGuard | undefined;
+  #isSetting = false;
+
+  constructor(member: Member, { open, url }: WitnessOptions = withoutStores) {
+    this.#member = member;
+    this.#link = member.cluster.witness;
+    this.#open = open;
+    this.#handover = new WitnessHandover(member);
+    this.#readiness = new WitnessReadiness(member);
+    if (url !== undefined)
+      this.#bootstrap = new WitnessBootstrap(member, this.#newSetting(url), (setting) =>
+        this.#set(setting, { onlyFirst: true }),
+      );
+    this.#link?.connect(
+      async ({ id }, step) => {
+        const screened = (await this.#holderGuard?.screen(step)) ?? step;
+        const monitor = this.#follow();
+        if (monitor?.setting.id !== id) throw new Error("the witness is no longer in use");
+        return await monitor.update(screened);
+      },
+      { timeoutMsMin: updateTimeoutMs },
+    );
+    this.#holderGuard = this.#link && new HolderGuard(member, { link: this.#link, monitor: () => this.#follow() });
+    member.report.provide(witnessSections.checked, () => this.checkedReport());
+    member.report.provide(witnessSections.last, () => this.report());
+    declareWitnessMetrics(member.ports.metrics, () => this.report());
+  }
+
+  tick(): void {
+    this.#follow()?.tick();
+    this.#bootstrap?.tick();
+    this.#holderGuard?.tick();
+    this.#handover.tick();
+  }
+
+  async handOver(): Promise<void> {
+    if (this.#link?.setting !== undefined) await this.#handover.depart();
+  }
+
+  /** Whether the cluster has a witness, or is about to get that of `--witness-url`. */
+  get isInUse(): boolean {
+    const link = this.#link;
+    if (link === undefined || this.#member.isReadOnly) return false;
+    return link.setting !== undefined || (this.#bootstrap !== undefined && !link.wasEverSet);
+  }
+
+  /** Resolves with the reason why `/readyz` must fail, or undefined: see `WitnessReadiness`. */
+  async whyNotReady(): Promise<string | undefined> {
+    return this.isInUse ? await this.#readiness.whyNotReady(this.#follow()) : undefined;
+  }
+
+  async close(): Promise<void> {
+    this.#monitor?.close();
+  }
+
+  /** Returns this member's view, as of its last check. */
+  report(): witnesspb.WitnessReport {
+    const [link, monitor] = [this.#link, this.#monitor];
+    if (link === undefined || monitor === undefined || monitor.setting.id !== link.setting?.id)
+      return witnesspb.WitnessReport.create({ problem: this.#bootstrap?.problem ?? "" });
+
+    const { role, epoch } = link;
+    const { record } = monitor;
+    const isHeld = record?.isHeld === true && record.epoch === epoch;
+    const isStopped = epoch !== 0 && role === "none" && this.#member.leaderId === 0n;
+    return {
+      id: formatId(monitor.setting.id),
+      isCounted: epoch !== 0,
+      isDegraded: role === "holding" || (isHeld && role === "recovering"),
+      isReleased: role === "released",
+      isStopped,
+      holder: isStopped && isHeld ? formatId(record.writer) : "",
+      isUnconfirmed: monitor.isUnconfirmed,
+      problem: this.#holderGuard?.problem || monitor.problem,
+    };
+  }
+
+  /** Checks the witness now, and resolves with this member's view. */
+  async checkedReport(): Promise<witnesspb.WitnessReport> {
+    const check = this.#follow()?.check() ?? Promise.resolve();
+    const isDone = await within(
+      this.#member.ports.clock,
+      checkMsMax,
+      check.then(() => true),
+    );
+    const report = this.report();
+    return isDone ? report : { ...report, problem: report.problem || `no response within ${checkMsMax / 1000} s` };
+  }
+
+  servePeer(request: PeerRequest): Promise<PeerResponse> | undefined {
+    const route = routeOf(request);
+    return route === undefined ? undefined : this.#serve(route, request);
+  }
+
+  async #serve(route: WitnessRoute, request: PeerRequest): Promise<PeerResponse> {
+    const monitor = this.#follow();
+    const sender = senderOf(this.#member, request);
+    if (monitor === undefined || sender === undefined) return responseOf("unable");
+    if (route === "depart") return this.#handover.serve(sender, monitor);
+
+    const checksum = await monitor.readToken(sender);
+    return checksum === undefined ? responseOf("unable") : responseOf("ok", checksum);
+  }
+
+  /** Makes every voter check the witness, and resolves with the result. Needs no quorum. */
+  async status(): Promise<witnesspb.WitnessStatusResponse> {
+    const member = this.#member;
+    const setting = this.#link?.setting;
+    const voters = this.#link === undefined ? [] : member.membership.voters;
+    const reports = await Promise.all(
+      voters.map(async ({ id, name }) => ({ id, name, report: await this.#reportOf(id) })),
+    );
+    if (setting === undefined) return { ...assessWitness("", reports), url: "", folder: "" };
+    const { state, problems } = assessWitness(formatId(setting.id), reports);
+    const isIncapable = member.membership.members.some(({ id }) => {
+      const release = member.network.releaseOf(id);
+      return release !== undefined && release.extensions?.includes(kind) !== true;
+    });
+    const refusal = isIncapable ? member.refusalOfExtension(kind) : undefined;
+    if (refusal !== undefined) problems.push(refusal.message);
+    return { state, problems, url: setting.url, folder: folderOf(setting.id) };
+  }
+
+  /** Probes the store, creates a new record in it, and makes that the cluster's witness. Rejects with an `EtcdError`. */
+  async set(url: string): Promise<void> {
+    if (this.#isSetting) throw refused("another request to set it is in progress");
+    this.#isSetting = true;
+    try {
+      await this.#set(this.#newSetting(url), { onlyFirst: false });
+    } catch (error) {
+      throw error instanceof EtcdError ? error : refused((error as Error).message);
+    } finally {
+      this.#isSetting = false;
+    }
+  }
+
+  /** Stops using the witness, if there is one. Rejects with an `EtcdError`. */
+  async remove(): Promise<void> {
+    const failure = await this.#linkForChange().remove();
+    if (failure !== undefined) throw failure;
+  }
+
+  async #set(setting: WitnessSetting, options: { onlyFirst: boolean }): Promise<void> {
+    const member = this.#member;
+    const link = this.#linkForChange();
+    if (setting.url.length > urlLengthMax) throw refused(`the URL is longer than ${urlLengthMax} characters`);
+    if (member.isReadOnly) throw refused("the cluster is a replica; set its witness after the promotion");
+    const refusal = member.refusalOfExtension(kind);
+    if (refusal !== undefined) throw refusal;
+    const store = await this.#open(setting.url);
+    try {
+      const place = placeOf(member, { store, witnessId: setting.id });
+      await probeStore(place);
+      await new WitnessRecord(place).create(new Uint8Array(0));
+    } finally {
+      store.close();
+    }
+    const failure = await link.set(setting, options);
+    if (failure !== undefined) throw failure;
+  }
+
+  /** The leader would drop a change that no majority can commit, and the request would time out. */
+  #linkForChange(): WitnessLink {
+    const { membership, memberId, cluster } = this.#member;
+    if (this.#link === undefined) throw refused("the cluster uses a PostgreSQL journal, which needs no quorum");
+    const { voters } = membership;
+    const connected = voters.filter(({ id }) => id === memberId || cluster.connectionOf(id).isConnected);
+    if (connected.length > voters.length / 2) return this.#link;
+    throw refused(
+      `only ${connected.length} of ${voters.length} voters are connected, and it takes a majority; start the others, or remove them`,
+    );
+  }
+
+  /** Returns the monitor of the current setting, after closing that of an earlier one. */
+  #follow(): WitnessMonitor | undefined {
+    const link = this.#link;
+    const setting = link?.setting;
+    if (setting?.id === this.#monitor?.setting.id) return this.#monitor;
+    this.#monitor?.close();
+    this.#monitor = link && setting && new WitnessMonitor(this.#member, { setting, link, open: this.#open });
+    return this.#monitor;
+  }
+
+  async #reportOf(id: bigint): Promise<witnesspb.WitnessReport | undefined> {
+    if (id === this.#member.memberId) return await this.checkedReport();
+
+    const request = this.#member.reportOf(id, witnessSections.checked);
+    return (await within(this.#member.ports.clock, reportMsMax, request))?.value;
+  }
+
+  #newSetting(url: string): WitnessSetting {
+    return { id: this.#member.ports.random.uint64() | 1n, url };
+  }
+}
+
+function refused(detail: string): EtcdError {
+  return etcdError("witnessRefused", { detail });
+}

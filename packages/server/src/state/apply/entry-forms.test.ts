@@ -1,0 +1,121 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  AuthUserAddRequest,
+  AuthUserChangePasswordRequest,
+  EMPTY_BYTES,
+  peekInternalRequest,
+  Request,
+  wrapInternalRequest,
+} from "@etcd-ts/proto";
+import { type Entry, EntryType } from "@etcd-ts/raft";
+import { fromHex, recordedEntries, toHex } from "../../testing/index.ts";
+import { entriesForRelease } from "./entry-forms.ts";
+import { readLogRequest } from "./log-request.ts";
+
+const entry = (data: Uint8Array, index = 1): Entry => ({ term: 1, index, type: EntryType.normal, data });
+const inForm = (digits: string, release: string) =>
+  toHex(entriesForRelease([entry(fromHex(digits))], release)![0]!.data);
+const [old, young] = [recordedEntries["3.4.23"], recordedEntries["3.7.1"]];
+/** The part of an entry by which its proposer knows it. */
+const idOf = (digits: string) => /08([0-9a-f]{14}b9a001)/.exec(digits)![1]!;
+
+test("what a member of 3.4 says of itself and the cluster reaches one of 3.7 byte for byte as that release writes it", () => {
+  for (const [said, written] of [
+    [old.v2Attributes, young.clusterMemberAttrSet],
+    [old.v2Version, young.clusterVersionSet.replace("332e37", "332e34")],
+  ] as const)
+    assert.equal(inForm(said, "3.7.1"), written.replace(idOf(written), idOf(said)));
+});
+
+test("what a member of 3.7 says of itself and the cluster reaches one of 3.4 as a write to the v2 tree, which 3.7 gets back as it was", () => {
+  for (const said of [young.clusterMemberAttrSet, young.clusterVersionSet]) {
+    const written = inForm(said, "3.4.23");
+    const request = readLogRequest(fromHex(written));
+    assert.ok("request" in request);
+    assert.match(request.request.path, /^\/0\/(members\/b2c22e2fcf42a073\/attributes|version)$/);
+    assert.equal(inForm(written, "3.7.1"), said);
+  }
+  assert.equal(
+    inForm(young.clusterMemberAttrSet, "3.4.23"),
+    old.v2Attributes.replace(idOf(old.v2Attributes), idOf(young.clusterMemberAttrSet)),
+  );
+});
+
+test("another request of v2 reaches a member of 3.6 or later as a read, with the request inside for whoever keeps the tree", () => {
+  const request = Request.create({ id: 7n, method: "PUT", path: "/1/a", val: "é", prevExist: false, time: 5n });
+  const [bare] = [toHex(Request.encode(request))];
+  const carried = inForm(bare, "3.7.1");
+  const view = peekInternalRequest(fromHex(carried));
+  assert.deepEqual([view.field, view.id], ["range", 7n]);
+  assert.deepEqual(readLogRequest(fromHex(carried)), { field: "v2", id: 7n, request, isCarried: true });
+  assert.equal(inForm(carried, "3.4.23"), bare);
+  assert.equal(inForm(carried, "3.7.1"), carried);
+});
+
+test("entries that every release reads are passed on as they are, and those of a cluster without a choice of form too", () => {
+  const { put, leaseGrant, deleteRange, authEnable, downgradeInfoSet } = young;
+  const same = [put, leaseGrant, deleteRange, authEnable, downgradeInfoSet, "", "ff"].map((digits) =>
+    entry(fromHex(digits)),
+  );
+  same.push({ ...entry(fromHex(old.v2Version)), type: EntryType.confChange });
+  for (const form of ["3.4.23", "3.7.1"]) assert.equal(entriesForRelease(same, form), same);
+  const ofKeys = same.slice(0, 3);
+  assert.equal(entriesForRelease(ofKeys, undefined), ofKeys);
+  const own = [entry(fromHex(old.v2Version))];
+  assert.equal(entriesForRelease(own, "3.4.23"), own);
+});
+
+test("while nobody knows what the reader is, nothing is written that might end it or that it might skip", () => {
+  for (const said of [
+    old.v2Attributes,
+    old.v2Version,
+    young.clusterMemberAttrSet,
+    young.clusterVersionSet,
+    young.authEnable,
+    young.downgradeInfoSet,
+  ])
+    assert.equal(entriesForRelease([entry(fromHex(young.put)), entry(fromHex(said), 2)], undefined), undefined);
+});
+
+test("a run with an entry in another form is made of new objects: encoders know a run by its first entry", () => {
+  const run = [entry(fromHex(young.put)), entry(fromHex(old.v2Version), 2)];
+  const changed = entriesForRelease(run, "3.7.1")!;
+  assert.deepEqual(changed[0], run[0]);
+  assert.notEqual(changed[0], run[0]);
+  assert.equal(toHex(run[1]!.data), old.v2Version, "the log keeps its own");
+});
+
+test("3.6 is the first release that reads no requests of v2", () => {
+  for (const release of ["3.0.0", "3.5.21"]) assert.equal(inForm(old.v2Version, release), old.v2Version);
+  for (const release of ["3.6.0-alpha.0", "3.6.5", "3.10.0", "4.0.0"])
+    assert.notEqual(inForm(old.v2Version, release), old.v2Version);
+});
+
+test("a question that 3.4 does not know reaches it as a read, and is the same question when it comes back", () => {
+  const asked = toHex(wrapInternalRequest({ headerId: 7n, username: "root", field: "authStatus", raw: EMPTY_BYTES }));
+  const carried = inForm(asked, "3.4.23");
+  assert.equal(peekInternalRequest(fromHex(carried)).field, "range");
+  assert.deepEqual(readLogRequest(fromHex(carried)), { ...readLogRequest(fromHex(asked)), isCarried: true });
+  for (const release of ["3.5.21", "3.7.1"]) assert.equal(inForm(asked, release), asked);
+});
+
+test("3.4, which would take the hash of a password for none, gets a password that nobody knows", () => {
+  const passwordIn = (digits: string) => {
+    const { password, hashedPassword } = AuthUserAddRequest.decode(peekInternalRequest(fromHex(digits)).raw);
+    return { password, hashedPassword };
+  };
+  const { hashedPassword } = passwordIn(young.authUserAdd);
+  const password = hashedPassword.slice(0, 60);
+  assert.equal(password.length, 60);
+  assert.deepEqual(passwordIn(inForm(young.authUserAdd, "3.4.23")), { password, hashedPassword });
+  assert.equal(inForm(young.authUserAdd, "3.5.21"), young.authUserAdd);
+  const change = { name: "a", password: "", hashedPassword };
+  const raw = AuthUserChangePasswordRequest.encode(change);
+  const changed = inForm(toHex(wrapInternalRequest({ headerId: 7n, field: "authUserChangePassword", raw })), "3.4.23");
+  const view = peekInternalRequest(fromHex(changed));
+  assert.deepEqual(AuthUserChangePasswordRequest.decode(view.raw), { ...change, password });
+  const clear = AuthUserChangePasswordRequest.encode({ ...change, password: "clear", hashedPassword: "" });
+  const own = toHex(wrapInternalRequest({ headerId: 7n, field: "authUserChangePassword", raw: clear }));
+  assert.equal(inForm(own, "3.4.23"), own);
+});

@@ -1,0 +1,168 @@
+/**
+ * Replicated state that only etcd-ts has. Its log entries share one field of InternalRaftRequest, and name their kind. Members
+ * advertise the kinds that they can apply on every peer connection, and are never sent any other (`entry-forms.ts`).
+ *
+ * An `Extension` declares all that the core must know about such state. `features/extensions.ts` lists them.
+ */
+
+import { type EtcdError, ExtensionRequest } from "@etcd-ts/proto";
+import { assert } from "../../lib/assert.ts";
+import type { Backend, Logger, Metrics } from "../../ports/index.ts";
+import type { Alarms } from "../alarm/index.ts";
+import type { Auth } from "../auth/index.ts";
+import type { Lessor } from "../lease/index.ts";
+import type { Membership } from "../membership/index.ts";
+import type { MvccStore } from "../mvcc/index.ts";
+import type { WatchHub } from "../mvcc/watch/index.ts";
+import type { QuotaStore } from "../quota/index.ts";
+import type { V2Store } from "../v2/index.ts";
+import type { EntryOrigin } from "./auth-machine.ts";
+
+/** The replicated state that every member has, and the ports that go with it. */
+export interface CoreState {
+  readonly backend: Backend;
+  readonly store: MvccStore;
+  readonly lessor: Lessor;
+  readonly alarms: Alarms;
+  readonly membership: Membership;
+  /** Receives the events of every write, in order, before the next entry is applied. */
+  readonly watchHub: WatchHub;
+  /** The key space of the v2 API. */
+  readonly v2: V2Store;
+  /** The users and roles of the v3 API. */
+  readonly auth: Auth;
+  /** Prefix quotas and rate limits, which are checked on the path of every write. */
+  readonly quotas: QuotaStore;
+  readonly log: Logger;
+  readonly metrics: Metrics;
+}
+
+/** The opened state of an extension on one member. */
+export interface ExtensionState {
+  /** Applies a payload deterministically and returns the proposer's response. Throws an `EtcdError` to reject it on every member. */
+  apply(payload: Uint8Array, from: EntryOrigin): unknown;
+  /** Reads the state again, after a snapshot has replaced the backend's content. */
+  reload(): void;
+  /** The error for requests that change data, while this state makes the cluster read-only. */
+  readonly readOnlyRefusal?: EtcdError | undefined;
+  /** Whether a running member must do some work before it applies the next entry. */
+  readonly blocksEntries?: boolean;
+}
+
+/** Describes when members that lack an extension would diverge, and so are ignored (`member/cluster/extension-fence.ts`). */
+export interface Fence<State> {
+  isInUse(state: State): boolean;
+  /** Completes the warning "ignoring a member whose release cannot …". */
+  readonly lack: string;
+  /** Completes the advice "run this release on that member, or …". */
+  readonly remedy: string;
+  /** The error for a snapshot to such a member. */
+  readonly snapshotRefusal: string;
+}
+
+/** The consequences of an export to Go etcd, which drops an extension's records. */
+export interface ExtensionExport {
+  /** Whether the WAL may hold writes that this state rejects, and that Go etcd would apply. */
+  readonly rejectsWrites?: boolean;
+  /** Tells the operator what is lost. */
+  readonly warning?: string | undefined;
+}
+
+/** The descriptor of a replicated extension. */
+export interface Extension<State extends ExtensionState = ExtensionState> {
+  /** The kinds of its entries, oldest first. A change of the payload that an earlier release would misread needs a new kind. */
+  readonly kinds: readonly [string, ...string[]];
+  /** The prefix of its records in bucket "meta", such as `state/quota/`. */
+  readonly keyPrefix: string;
+  /**
+   * `data` goes where the keys go: into snapshot files, restored clusters and replicas. The CORRUPT alarm blocks its changes.
+   * `cluster` stays with this cluster, as its members do, and can also be changed on a read-only replica.
+   */
+  readonly scope: "data" | "cluster";
+  /** Set if a cluster that is restored from a continuous backup keeps the records, although their scope is `cluster`. */
+  readonly survivesRestore?: boolean;
+  /** Set if `apply` authorizes its entries. Otherwise they need the root role. */
+  readonly authorizesItself?: boolean;
+  /** Absent if the state never changes the result of other entries. */
+  readonly fence?: Fence<State>;
+  /** Loads the state from the backend. */
+  open(core: CoreState, extensions: Extensions): State;
+  /** Inspects the store before an export to Go etcd. Throws to refuse the export. */
+  export?(backend: Backend): ExtensionExport;
+}
+
+/** The opened extensions of one member. */
+export class Extensions {
+  readonly list: readonly Extension[];
+  readonly #byKind = new Map<string, Extension>();
+  readonly #states = new Map<Extension, ExtensionState>();
+  readonly #opened: ExtensionState[] = [];
+
+  constructor(list: readonly Extension[], core: CoreState) {
+    this.list = list;
+    for (const extension of list) {
+      const { kinds, keyPrefix } = extension;
+      const overlaps = list.some((other) => other !== extension && other.keyPrefix.startsWith(keyPrefix));
+      assert(keyPrefix.endsWith("/") && !overlaps, "each extension has records of its own");
+      for (const kind of kinds) {
+        assert(!this.#byKind.has(kind), "each kind of entry has one extension");
+        this.#byKind.set(kind, extension);
+      }
+      const state = extension.open(core, this);
+      this.#states.set(extension, state);
+      this.#opened.push(state);
+    }
+  }
+
+  /** The error for requests that change data, while the cluster is read-only. */
+  get readOnlyRefusal(): EtcdError | undefined {
+    for (const { readOnlyRefusal } of this.#opened) if (readOnlyRefusal !== undefined) return readOnlyRefusal;
+    return undefined;
+  }
+
+  /** Whether the next entry must wait for work that only a running member can do. */
+  get blocksEntries(): boolean {
+    return this.#opened.some((state) => state.blocksEntries === true);
+  }
+
+  /** Returns the extension that applies a kind of entry; undefined if this release does not know the kind. */
+  ofKind(kind: string): Extension | undefined {
+    return this.#byKind.get(kind);
+  }
+
+  /** Returns the opened state of a listed extension. */
+  stateOf<State extends ExtensionState>(extension: Extension<State>): State {
+    const state = this.#states.get(extension);
+    assert(state !== undefined, "the extension is listed in features/extensions.ts");
+    return state as State;
+  }
+
+  /** Returns the fence of an extension that is in use, and whose first kind is not among a peer's `kinds`. */
+  fenceAgainst(kinds: readonly string[] | undefined): Fence<ExtensionState> | undefined {
+    for (const [extension, state] of this.#states) {
+      if (extension.fence?.isInUse(state) === true && kinds?.includes(extension.kinds[0]) !== true)
+        return extension.fence;
+    }
+    return undefined;
+  }
+
+  /** Reloads every state, after a snapshot has replaced the backend's content. */
+  reload(): void {
+    for (const state of this.#opened) state.reload();
+  }
+}
+
+/** Returns the kinds of entry that the extensions apply, as a member advertises them. */
+export function kindsOf(extensions: readonly Extension[]): readonly string[] {
+  return extensions.flatMap(({ kinds }) => kinds).sort();
+}
+
+/** Returns the key prefixes of the records in bucket "meta" that snapshot files carry. */
+export function snapshotPrefixesOf(extensions: readonly Extension[]): readonly string[] {
+  return extensions.filter(({ scope }) => scope === "data").map(({ keyPrefix }) => keyPrefix);
+}
+
+/** Encodes the request to propose as the field `extension`. */
+export function encodeExtension(kind: string, payload: Uint8Array): Uint8Array {
+  return ExtensionRequest.encode({ kind, payload });
+}

@@ -1,0 +1,70 @@
+/**
+ * Decodes the request in a normal log entry. As in etcd, there are two forms: v3 requests wrapped in an InternalRaftRequest, and
+ * bare v2 requests, recognized by not decoding as one. Either may be carried inside a `range` request if it passed through the
+ * log of a member that does not support it: see entry-forms.ts.
+ */
+import {
+  DecodeError,
+  type InternalRequestView,
+  peekInternalRequest,
+  peekV2RequestId,
+  RangeRequest,
+  Request,
+  wrapInternalRequest,
+} from "@etcd-ts/proto";
+import { equalBytes } from "../../lib/bytes.ts";
+
+/** A v3 request (still encoded) or a decoded v2 request. `isCarried` is set if it was wrapped in a `range`. */
+export type LogRequest = (
+  | InternalRequestView
+  | { readonly field: "v2"; readonly id: bigint; readonly request: Request }
+) & { readonly isCarried?: true };
+
+/** The `range_end` that marks a range request whose key is another entry's data. Client ranges never go through the log. */
+const carrierEnd = new TextEncoder().encode("etcd-ts/entry");
+
+/** A cache of v2 requests proposed by this member, whose entries need no decoding. */
+export interface KnownRequests {
+  /** Returns the request that was encoded into this very buffer, or undefined. */
+  requestOf(id: bigint, data: Uint8Array): Request | undefined;
+}
+
+/** Decodes an entry's data, using `known` if it has the request. Throws `DecodeError` if the data is neither a v2 nor a v3 request. */
+export function readLogRequest(data: Uint8Array, known?: KnownRequests): LogRequest {
+  // Fast path only: a failed attempt to decode the v3 form would cost a stack trace.
+  const v2Id = peekV2RequestId(data);
+  if (v2Id !== undefined) return asV2(data, known?.requestOf(v2Id, data));
+  const view = peek(data);
+  if (view === undefined) return asV2(data);
+  if (view.field === "v2") return asV2(view.raw);
+  return view.field === "range" ? (carriedIn(view.raw) ?? view) : view;
+}
+
+/** Wraps an entry's data in a range request, which is a no-op for Go etcd and which this implementation unwraps. */
+export function carry(data: Uint8Array, headerId: bigint): Uint8Array {
+  const raw = RangeRequest.encode(RangeRequest.create({ key: data, rangeEnd: carrierEnd }));
+  return wrapInternalRequest({ headerId, field: "range", raw });
+}
+
+/** Returns the data that `carry` wrapped, given an entry that `readLogRequest` reports as carried. */
+export function carriedData(data: Uint8Array): Uint8Array {
+  return RangeRequest.decode(peekInternalRequest(data).raw).key;
+}
+
+function carriedIn(raw: Uint8Array): LogRequest | undefined {
+  const { key, rangeEnd } = RangeRequest.decode(raw);
+  return equalBytes(rangeEnd, carrierEnd) ? { ...readLogRequest(key), isCarried: true } : undefined;
+}
+
+function asV2(data: Uint8Array, request = Request.decode(data)): LogRequest {
+  return { field: "v2", id: request.id, request };
+}
+
+function peek(data: Uint8Array): InternalRequestView | undefined {
+  try {
+    return peekInternalRequest(data);
+  } catch (error) {
+    if (error instanceof DecodeError) return undefined;
+    throw error;
+  }
+}

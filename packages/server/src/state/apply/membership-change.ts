@@ -1,0 +1,72 @@
+/**
+ * Decodes a membership change from a committed Raft entry. The node ID and change type are Raft fields. The member's details
+ * (name, URLs, learner flag) are in the entry's context, in etcd's format.
+ */
+import {
+  asConfChangeV2,
+  type ConfChange,
+  ConfChangeType,
+  type ConfChangeV2,
+  decodeConfChange,
+  decodeConfChangeV2,
+  type Entry,
+  EntryType,
+  isWitnessChange,
+} from "@etcd-ts/raft";
+import { assert } from "../../lib/assert.ts";
+import {
+  decodeConfigChangeContext,
+  decodeGenerationChange,
+  decodeRemovalCause,
+  decodeWitnessChange,
+  type Generation,
+  type MembershipChange,
+  type WitnessChange,
+} from "../membership/index.ts";
+
+/**
+ * A decoded change, for the Raft core and for the membership. `change` is undefined for a ConfChangeV2, which only ends a joint
+ * configuration, and for a change of the witness or the generation.
+ */
+export interface CommittedChange {
+  readonly raft: ConfChangeV2;
+  /** The proposer's request ID; 0n if the entry has none. */
+  readonly id: bigint;
+  readonly change: MembershipChange | undefined;
+  /** A change of the witness, and the index of its entry. */
+  readonly witness?: { readonly change: WitnessChange; readonly index: number };
+  /** The generation that the entry begins. */
+  readonly generation?: Generation;
+  /** Whether this is a bootstrap entry of a cluster that stores no members in the v2 tree, as before etcd 2.0. */
+  readonly legacy: boolean;
+}
+
+/** Decodes the entry. Throws if its context is malformed, because continuing could make the members diverge. */
+export function decodeCommittedChange(entry: Entry): CommittedChange {
+  if (entry.type === EntryType.confChangeV2) {
+    const raft = decodeConfChangeV2(entry.data);
+    assert(raft !== undefined, () => `entry ${entry.index} is no membership change`);
+    return { raft, id: 0n, change: undefined, legacy: false };
+  }
+  const change = decodeConfChange(entry.data);
+  assert(change !== undefined, () => `entry ${entry.index} is no membership change`);
+  const common = { raft: asConfChangeV2(change), id: change.id };
+  const generation = decodeGenerationChange(change);
+  if (generation !== undefined) return { ...common, change: undefined, generation, legacy: false };
+  const witness = isWitnessChange(change) ? decodeWitnessChange(change.context) : undefined;
+  if (witness === undefined) return { ...common, ...meaningOf(change) };
+  return { ...common, change: undefined, witness: { change: witness, index: entry.index }, legacy: false };
+}
+
+function meaningOf({ type, nodeId, context }: ConfChange): { change: MembershipChange; legacy: boolean } {
+  if (type === ConfChangeType.removeNode) {
+    const cause = decodeRemovalCause(context);
+    return { change: { type: "remove", id: nodeId, ...(cause && { cause }) }, legacy: false };
+  }
+  const decoded = decodeConfigChangeContext(context, nodeId);
+  if (!decoded.ok) throw new Error(`membership change of ${nodeId.toString(16)}: ${decoded.error}`);
+  const { member, isPromote, legacy } = decoded.value;
+  const update: MembershipChange = { type: "update", id: nodeId, peerUrls: member.peerUrls };
+  if (type === ConfChangeType.updateNode) return { change: update, legacy };
+  return { change: isPromote ? { type: "promote", id: nodeId } : { type: "add", member }, legacy };
+}

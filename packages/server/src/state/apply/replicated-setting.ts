@@ -1,0 +1,58 @@
+/** The simplest extension: one value that all members agree on, which each entry replaces. */
+import { buckets } from "../../ports/index.ts";
+import type { CoreState, Extension, ExtensionState } from "./extension.ts";
+
+/** The stored form of a setting, which is also the payload of its entries. A generated protobuf message has these functions. */
+export interface SettingCodec<Value> {
+  encode(value: Value): Uint8Array;
+  /** Must throw only `DecodeError` or `EtcdError`, which reject the entry. */
+  decode(bytes: Uint8Array): Value;
+}
+
+/** The declaration of a setting. `kind` names its entries and its record, and so can never change. */
+export interface SettingOptions<Value> extends Omit<Extension<Setting<Value>>, "kinds" | "keyPrefix" | "open"> {
+  readonly kind: string;
+  readonly codec: SettingCodec<Value>;
+}
+
+/** The value of a replicated setting on one member. `Member.proposeSetting` changes it. */
+export class Setting<Value> implements ExtensionState {
+  readonly kind: string;
+  readonly codec: SettingCodec<Value>;
+  readonly #core: CoreState;
+  #value: Value | undefined;
+
+  constructor(core: CoreState, { kind, codec }: SettingOptions<Value>) {
+    this.#core = core;
+    this.kind = kind;
+    this.codec = codec;
+    this.reload();
+  }
+
+  /** The value as this member has applied it; undefined if it was never set. */
+  get value(): Value | undefined {
+    return this.#value;
+  }
+
+  apply(payload: Uint8Array): void {
+    // The payload is a view of the entry, and the decoded value may be a view of the payload.
+    const record = Uint8Array.from(payload);
+    this.#value = this.codec.decode(record);
+    this.#core.backend.put(buckets.meta, this.#key(), record);
+  }
+
+  reload(): void {
+    const record = this.#core.backend.get(buckets.meta, this.#key());
+    this.#value = record && this.codec.decode(Uint8Array.from(record));
+  }
+
+  #key(): Uint8Array {
+    return new TextEncoder().encode(`${this.kind}/value`);
+  }
+}
+
+/** Returns the descriptor of a replicated setting, for `features/extensions.ts`. */
+export function replicatedSetting<Value>(options: SettingOptions<Value>): Extension<Setting<Value>> {
+  const { kind } = options;
+  return { ...options, kinds: [kind], keyPrefix: `${kind}/`, open: (core) => new Setting(core, options) };
+}

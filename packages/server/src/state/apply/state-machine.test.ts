@@ -1,0 +1,49 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { EMPTY_BYTES, wrapInternalRequest } from "@etcd-ts/proto";
+import { fromHex, MemoryBackend, recordedEntries } from "../../testing/index.ts";
+import type { Auth } from "../auth/index.ts";
+import { Membership } from "../membership/index.ts";
+import { type CoreState, Extensions } from "./extension.ts";
+import { StateMachine } from "./state-machine.ts";
+import { UnknownRequestError } from "./unknown-request.ts";
+
+/** A machine with nothing but a membership: whatever else an entry touched would throw. */
+function fixture() {
+  const membership = new Membership({ backend: new MemoryBackend(), maxLearners: 1 });
+  const state = { membership, auth: {} as Auth } as CoreState;
+  return { membership, machine: new StateMachine(state, new Extensions([], state)) };
+}
+
+test("an entry of a release to come is refused by its number, and one of no form as what it is; none is skipped", () => {
+  const { machine } = fixture();
+  for (const [digits, kind] of [
+    // The next number that etcd may give to a request about the cluster, and one of a single byte.
+    ["a2060b0881da9584f7d0e8b9a001ba51020801", "request 1303 of InternalRaftRequest"],
+    ["62020801a2060b0881da9584f7d0e8b9a001", "request 12 of InternalRaftRequest"],
+    ["a2060b0881da9584f7d0e8b9a001", "no request"],
+    ["ff", "no request"],
+  ] as const)
+    assert.throws(
+      () => machine.apply({ data: fromHex(digits), index: 1 }),
+      (error) => error instanceof UnknownRequestError && error.message === kind,
+      digits,
+    );
+});
+
+test("reads and tests that etcd may put into the log change nothing", () => {
+  const { machine } = fixture();
+  for (const field of ["range", "downgradeVersionTest"] as const) {
+    const [id, outcome] = machine.apply({
+      data: wrapInternalRequest({ headerId: 7n, field, raw: EMPTY_BYTES }),
+      index: 1,
+    });
+    assert.deepEqual([id, outcome], [7n, { error: undefined, response: undefined }]);
+  }
+});
+
+test("a downgrade that was asked for at a member of etcd is known here", () => {
+  const { membership, machine } = fixture();
+  machine.apply({ data: fromHex(recordedEntries["3.7.1"].downgradeInfoSet), index: 1 });
+  assert.deepEqual(membership.downgrade, { enabled: true, targetVersion: "3.6.0" });
+});

@@ -1,0 +1,362 @@
+/**
+ * The replicated state machine: applies the request in one committed log entry to the state.
+ *
+ * It is deterministic: the same entries produce the same state on every member, independent of time, randomness and member
+ * identity. A rejected request (no space, unknown lease, …) is rejected on every member and changes nothing.
+ */
+
+import {
+  AlarmAction,
+  AlarmRequest,
+  CompactionRequest,
+  DecodeError,
+  DeleteRangeRequest,
+  EMPTY_BYTES,
+  EtcdError,
+  type EtcdErrorCode,
+  ExtensionRequest,
+  etcdError,
+  type InternalRequestField,
+  LeaseCheckpointRequest,
+  LeaseGrantRequest,
+  LeaseRevokeRequest,
+  membershippb,
+  PutRequest,
+  type Request,
+  type RequestOp,
+  type ResponseHeader,
+  TxnRequest,
+} from "@etcd-ts/proto";
+import type { Entry } from "@etcd-ts/raft";
+import { keyBytes } from "../../lib/key-string.ts";
+import { keysBelow } from "../../lib/prefix.ts";
+import { atOnce, type Slices } from "../../lib/slices.ts";
+import { alarmName } from "../alarm/index.ts";
+import type { AuthRefusal } from "../auth/index.ts";
+import { formatId, refusalForClients } from "../membership/index.ts";
+import {
+  type Applied,
+  applyDeleteRangeInSlices,
+  applyPut,
+  applyTxnInSlices,
+  type Failure,
+  intervalOf,
+  isFailure,
+  sortInSlices,
+} from "../mvcc/index.ts";
+import type { AppliedResponses, Outcome, RequestField } from "./applied-request.ts";
+import { createAuthAppliers, type EntryOrigin } from "./auth-machine.ts";
+import type { CoreState, Extensions } from "./extension.ts";
+import { type KnownRequests, type LogRequest, readLogRequest } from "./log-request.ts";
+import type { CommittedChange } from "./membership-change.ts";
+import { type Growth, refusalByAlarm, txnGrowth } from "./refusal-by-alarm.ts";
+import { UnknownRequestError } from "./unknown-request.ts";
+import { V2Machine } from "./v2-machine.ts";
+
+/** The apply function for each v3 request, by InternalRaftRequest field. */
+type Appliers = {
+  [Field in Exclude<RequestField, "v2" | "extension" | SlicedField>]: (
+    raw: Uint8Array,
+    from: EntryOrigin,
+  ) => AppliedResponses[Field];
+};
+
+/** An applied entry: its request ID, its outcome, and its request type (the v3 field or v2 method). */
+export type AppliedRequest = [id: bigint, outcome: Outcome, request: string];
+
+/** The requests that can delete any number of keys. */
+type SlicedField = "deleteRange" | "txn" | "leaseRevoke";
+type KeyField = "put" | "compaction" | "leaseGrant" | "leaseCheckpoint";
+type ClusterField = "alarm" | "clusterVersionSet" | "clusterMemberAttrSet" | "downgradeInfoSet";
+
+/** The remaining request types that etcd defines. Applying them is a no-op. */
+const withoutEffect: Readonly<Record<Exclude<InternalRequestField, RequestField>, true>> = {
+  range: true,
+  downgradeVersionTest: true,
+};
+
+/** The requests that a read-only cluster applies. They read, or change only its own alarms, members and tokens. */
+const allowedWhenReadOnly: ReadonlySet<InternalRequestField> = new Set<InternalRequestField>([
+  "alarm",
+  "clusterVersionSet",
+  "clusterMemberAttrSet",
+  "downgradeInfoSet",
+  "authenticate",
+  "authStatus",
+  "authUserGet",
+  "authUserList",
+  "authRoleGet",
+  "authRoleList",
+]);
+
+/** Applies committed entries to the replicated state, deterministically. */
+export class StateMachine {
+  readonly #state: CoreState;
+  readonly #appliers: Appliers;
+  readonly #v2: V2Machine;
+  readonly #extensions: Extensions;
+  readonly #isForeign: boolean;
+
+  /** Set `isForeign` to apply the entries of another cluster: a read-only state accepts them, except those about that cluster itself. */
+  constructor(state: CoreState, extensions: Extensions, { isForeign = false } = {}) {
+    this.#state = state;
+    this.#extensions = extensions;
+    this.#isForeign = isForeign;
+    this.#v2 = new V2Machine({ ...state, readOnlyRefusal: () => this.#readOnlyRefusal });
+    this.#appliers = {
+      ...this.#createKeyAppliers(),
+      ...this.#createClusterAppliers(),
+      ...createAuthAppliers(state.auth, { log: state.log, header: () => this.#header() }),
+    };
+  }
+
+  get #readOnlyRefusal(): EtcdError | undefined {
+    return this.#isForeign ? undefined : this.#extensions.readOnlyRefusal;
+  }
+
+  /** Applies a normal entry without a pause. Throws as `begin` does. */
+  apply(entry: Pick<Entry, "data" | "index">, known?: KnownRequests): AppliedRequest {
+    const begun = this.begin(entry, known);
+    return Array.isArray(begun) ? begun : atOnce(begun);
+  }
+
+  /**
+   * Applies a normal entry, or the first slice of a large one. The caller must run the remaining slices before the next entry. Throws
+   * `UnknownRequestError`, without changing anything, if the request has no apply function and is not in `withoutEffect`.
+   */
+  begin(
+    { data, index }: Pick<Entry, "data" | "index">,
+    known?: KnownRequests,
+  ): AppliedRequest | Slices<AppliedRequest> {
+    const read = readOrRefuse(data, known);
+    if ("request" in read) return [read.id, this.#applyV2(read.request, index), read.request.method];
+    const { id, field, raw, username, authRevision } = read;
+    if (field === undefined) throw new UnknownRequestError(data);
+    if (field in withoutEffect) return [id, { error: undefined, response: undefined }, field];
+    try {
+      const readOnly = this.#readOnlyRefusal;
+      if (readOnly !== undefined && !this.#isAllowedWhenReadOnly(field, raw)) throw readOnly;
+      const from = { username, authRevision, index };
+      if (field === "deleteRange" || field === "txn" || field === "leaseRevoke") {
+        const slices =
+          field === "txn"
+            ? this.#txn(raw, from)
+            : field === "deleteRange"
+              ? this.#deleteRange(raw, from)
+              : this.#revoke(raw, from);
+        const step = slices.next();
+        return step.done === true
+          ? [id, { error: undefined, response: step.value }, field]
+          : rest(slices, { id, field });
+      }
+      const response =
+        field === "extension"
+          ? this.#applyExtension(raw, from, data)
+          : this.#appliers[field as keyof Appliers](raw, from);
+      return [id, { error: undefined, response }, field];
+    } catch (error) {
+      return [id, refused(error), field];
+    }
+  }
+
+  *#deleteRange(raw: Uint8Array, by: EntryOrigin): Slices<AppliedResponses["deleteRange"]> {
+    const { store, lessor, auth } = this.#state;
+    const request = DeleteRangeRequest.decode(raw);
+    this.#mustBeAllowed("shrinks", auth.authorizer.refusalOfDeleteRange(by, request));
+    return this.#written(yield* applyDeleteRangeInSlices(store, request, { leases: lessor }));
+  }
+
+  *#txn(raw: Uint8Array, by: EntryOrigin): Slices<AppliedResponses["txn"]> {
+    const { store, lessor, auth, quotas } = this.#state;
+    const request = TxnRequest.decode(raw);
+    this.#mustBeAllowed(txnGrowth(request), auth.authorizer.refusalOfTxn(by, request));
+    const checkQuotas = (operations: readonly RequestOp[]) =>
+      reject(quotas.prefixes.refusalOfOperations(operations, this.#mayRead(by)));
+    const checkOperations = quotas.prefixes.size > 0 ? checkQuotas : undefined;
+    return this.#written(
+      yield* applyTxnInSlices(store, request, { leases: lessor, defersRanges: true, checkOperations }),
+    );
+  }
+
+  /** Returns a test of whether a requester may read all keys of a prefix. */
+  #mayRead(by: EntryOrigin): (prefix: Uint8Array) => boolean {
+    return (prefix) => this.#state.auth.authorizer.refusalOfRead(by, keysBelow(prefix)) === undefined;
+  }
+
+  *#revoke(raw: Uint8Array, by: EntryOrigin): Slices<AppliedResponses["leaseRevoke"]> {
+    const { store, lessor, auth } = this.#state;
+    const { id } = LeaseRevokeRequest.decode(raw);
+    this.#mustBeAllowed("shrinks", auth.authorizer.refusalOfLeaseUse(by, id));
+    const keys = lessor.end(id);
+    if (keys === undefined) throw etcdError("leaseNotFound");
+    const changes = yield* store.writeInSlices(lessor, function* (txn) {
+      // Moving a key costs a small part of deleting it.
+      const sorted = yield* sortInSlices(keys, (a, b) => (a < b ? -1 : 1), { keysMax: 8 * store.sliceKeys });
+      for (const key of sorted) yield* txn.deleteInSlices(intervalOf(keyBytes(key), EMPTY_BYTES));
+    });
+    return this.#written({ response: { header: this.#header() }, changes });
+  }
+
+  #applyExtension(raw: Uint8Array, from: EntryOrigin, data: Uint8Array): unknown {
+    const { kind, payload } = ExtensionRequest.decode(raw);
+    const extension = this.#extensions.ofKind(kind);
+    if (extension === undefined) throw new UnknownRequestError(data);
+    if (extension.scope === "data") this.#mustBeAllowed("shrinks");
+    else if (this.#isForeign) return undefined;
+    const denial =
+      extension.authorizesItself === true ? undefined : this.#state.auth.authorizer.refusalUnlessRoot(from);
+    if (denial !== undefined) throw etcdError(denial);
+    return this.#extensions.stateOf(extension).apply(payload, from);
+  }
+
+  /**
+   * Returns whether a read-only cluster applies a request of its own log. An unknown kind passes, and stops the member: a newer
+   * release may have applied it.
+   */
+  #isAllowedWhenReadOnly(field: InternalRequestField, raw: Uint8Array): boolean {
+    if (field !== "extension") return allowedWhenReadOnly.has(field);
+    return this.#extensions.ofKind(ExtensionRequest.decode(raw).kind)?.scope !== "data";
+  }
+
+  #applyV2(request: Request, index: number): Outcome {
+    try {
+      return { error: undefined, response: this.#v2.apply(request, index) };
+    } catch (error) {
+      return refused(error);
+    }
+  }
+
+  /** Stages the changes to the v2 tree. Call it after every batch of entries, before the backend can commit their applied index. */
+  stage(): void {
+    this.#state.v2.stage();
+  }
+
+  /** Validates and applies a membership change. The outcome is the new member list, or the error for the proposer. */
+  applyChange({ change, witness, generation, legacy }: CommittedChange): Outcome {
+    if (generation !== undefined) this.#state.membership.applyGeneration(generation);
+    if (witness !== undefined) this.#state.membership.applyWitness(witness.change, witness.index);
+    if (change === undefined) return { error: undefined, response: undefined };
+    const { membership, log } = this.#state;
+    const refusal = membership.validate(change);
+    if (refusal !== undefined) {
+      log.warn("skipped a membership change that is no longer valid", { reason: refusal });
+      return { error: etcdError(refusalForClients[refusal]), response: undefined };
+    }
+    membership.apply(change);
+    this.#v2.recordChange(change, { legacy });
+    return { error: undefined, response: membership.members };
+  }
+
+  /** Creates the appliers of requests for keys and leases. */
+  #createKeyAppliers(): Pick<Appliers, KeyField> {
+    const { store, lessor, auth, quotas } = this.#state;
+    const { authorizer } = auth;
+    const leases = { leases: lessor };
+    return {
+      put: (raw, by) => {
+        const request = PutRequest.decode(raw);
+        this.#mustBeAllowed("grows", authorizer.refusalOfPut(by, request));
+        if (quotas.prefixes.size > 0) reject(quotas.prefixes.refusalOfPut(request, this.#mayRead(by)));
+        return this.#written(applyPut(store, request, leases));
+      },
+      compaction: (raw) => {
+        const { revision } = CompactionRequest.decode(raw);
+        this.#mustBeAllowed("shrinks");
+        const compaction = store.compact(revision);
+        if (isFailure(compaction)) throw etcdError(compaction.error);
+        return { revision: store.currentRevision, done: compaction.done };
+      },
+      leaseGrant: (raw) => {
+        const { id, ttl } = LeaseGrantRequest.decode(raw);
+        this.#mustBeAllowed("grows");
+        const granted = lessor.grant(id, ttl);
+        if (granted.outcome !== "granted") throw etcdError(grantErrors[granted.outcome]);
+        return { header: this.#header(), id, ttl: granted.ttl, error: "" };
+      },
+      leaseCheckpoint: (raw) => {
+        const { checkpoints } = LeaseCheckpointRequest.decode(raw);
+        for (const { id, remainingTtl } of checkpoints) lessor.checkpoint(id, remainingTtl);
+        return { header: this.#header() };
+      },
+    };
+  }
+
+  /** Creates the appliers of cluster requests: alarms, the cluster version, member attributes and downgrades. */
+  #createClusterAppliers(): Pick<Appliers, ClusterField> {
+    const { alarms, membership, log } = this.#state;
+    return {
+      alarm: (raw) => {
+        const { action, memberId, alarm } = AlarmRequest.decode(raw);
+        if (action === AlarmAction.GET) return { header: undefined, alarms: [...alarms.get(alarm)] };
+        const isRaised = action === AlarmAction.ACTIVATE;
+        const changed = isRaised ? alarms.activate(memberId, alarm) : alarms.deactivate(memberId, alarm);
+        if (changed !== undefined)
+          log.warn(`alarm ${isRaised ? "raised" : "disarmed"}`, { alarm: alarmName(alarm), from: formatId(memberId) });
+        return { header: undefined, alarms: changed === undefined ? [] : [changed] };
+      },
+      clusterVersionSet: (raw) => {
+        const { ver } = membershippb.ClusterVersionSetRequest.decode(raw);
+        this.#v2.setVersion(ver);
+        return undefined;
+      },
+      clusterMemberAttrSet: (raw) => {
+        const { memberId, memberAttributes } = membershippb.ClusterMemberAttrSetRequest.decode(raw);
+        this.#v2.setAttributes(memberId, memberAttributes ?? { name: "", clientUrls: [] });
+        return undefined;
+      },
+      downgradeInfoSet: (raw) => {
+        const { enabled, ver } = membershippb.DowngradeInfoSetRequest.decode(raw);
+        membership.setDowngrade({ enabled, targetVersion: enabled ? ver : "" });
+        return undefined;
+      },
+    };
+  }
+
+  /** Notifies watchers of a write's events and returns its response. Throws if the write failed. */
+  #written<Response>(outcome: Applied<Response> | Failure): Response {
+    if (isFailure(outcome)) throw etcdError(outcome.error);
+    const { changes } = outcome;
+    if (changes !== undefined) this.#state.watchHub.notify(changes.revision, changes.events, changes.span);
+    return outcome.response;
+  }
+
+  /** Throws if an active alarm forbids the request, or if `refusal` reports that authorization failed. */
+  #mustBeAllowed(growth: Growth, refusal?: AuthRefusal): void {
+    reject(refusalByAlarm(this.#state.alarms, growth));
+    if (refusal !== undefined) throw etcdError(refusal);
+  }
+
+  #header(): ResponseHeader {
+    return { clusterId: 0n, memberId: 0n, revision: this.#state.store.currentRevision, raftTerm: 0 };
+  }
+}
+
+/** Runs the remaining slices of a request. Nothing can reject it any more, so every error is fatal. */
+function* rest(slices: Slices<unknown>, { id, field }: { id: bigint; field: SlicedField }): Slices<AppliedRequest> {
+  return [id, { error: undefined, response: yield* slices }, field];
+}
+
+function reject(error: EtcdError | undefined): void {
+  if (error !== undefined) throw error;
+}
+
+function readOrRefuse(data: Uint8Array, known: KnownRequests | undefined): LogRequest {
+  try {
+    return readLogRequest(data, known);
+  } catch (error) {
+    if (error instanceof DecodeError) throw new UnknownRequestError(data);
+    throw error;
+  }
+}
+
+/** Converts a protocol error into an outcome. Rethrows anything else: it is a bug, and continuing could make this member diverge. */
+function refused(error: unknown): Outcome {
+  if (error instanceof EtcdError || error instanceof DecodeError) return { error, response: undefined };
+  throw error;
+}
+
+const grantErrors = {
+  leaseExists: "leaseExist",
+  leaseTtlTooLarge: "leaseTtlTooLarge",
+  leaseNotFound: "leaseNotFound",
+} as const satisfies Record<string, EtcdErrorCode>;

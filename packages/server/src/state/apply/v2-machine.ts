@@ -1,0 +1,125 @@
+/**
+ * Applies v2 requests to the v2 tree, and records cluster metadata in it: the members, their attributes and the cluster version.
+ * etcd makes the same writes at the same entries, so v2 indexes match in a mixed cluster.
+ */
+import { type EtcdError, etcdError, Request } from "@etcd-ts/proto";
+import { compareMinor } from "../../lib/compare-minor.ts";
+import type { MemberAttributes, Membership, MembershipChange } from "../membership/index.ts";
+import {
+  firstReleaseWithoutTree,
+  indexMarkerPath,
+  namespaces,
+  recordAddedMember,
+  recordAttributes,
+  recordClusterVersion,
+  recordRemovedMember,
+  recordUpdatedMember,
+  UnknownV2MethodError,
+  type V2Result,
+  type V2Store,
+  v2Methods,
+} from "../v2/index.ts";
+import { clusterRecordOf } from "./cluster-record.ts";
+
+const membersPath = `${namespaces.members}/members`;
+/** An entry causes at most two changes (a write and its expiry, or the removal of a member), so renumbering never lowers the index. */
+const changesPerEntryMax = 2;
+/** The v2 error `Root is read only`. */
+const readOnlyCode = 107;
+
+/** The state that v2 requests change. */
+export interface V2MachineParts {
+  readonly v2: V2Store;
+  readonly membership: Membership;
+  /** Returns an error while the cluster is a read-only replica. The tree is then the primary's, and records nothing of this cluster. */
+  readonly readOnlyRefusal?: () => EtcdError | undefined;
+}
+
+/** Applies v2 requests and maintains the cluster metadata in the v2 tree. */
+export class V2Machine {
+  readonly #v2: V2Store;
+  readonly #membership: Membership;
+  readonly #readOnlyRefusal: () => EtcdError | undefined;
+
+  constructor({ v2, membership, readOnlyRefusal = () => undefined }: V2MachineParts) {
+    this.#readOnlyRefusal = readOnlyRefusal;
+    this.#v2 = v2;
+    this.#membership = membership;
+  }
+
+  /** Applies the request of the log entry at `entryIndex`; throws `EtcdError` when no release knows its method. */
+  apply(request: Request, entryIndex: number): V2Result {
+    const record = clusterRecordOf(request);
+    if (record === undefined) {
+      const readOnly = this.#readOnlyRefusal();
+      if (readOnly !== undefined && request.method !== v2Methods.quorumGet)
+        return { failure: { code: readOnlyCode, cause: readOnly.message, index: this.#v2.index } };
+      if (!this.#v2.hasKeys) this.#renumberIfMarked(request, entryIndex);
+      try {
+        return this.#v2.apply(request);
+      } catch (error) {
+        if (error instanceof UnknownV2MethodError) throw etcdError("unknownMethod");
+        throw error;
+      }
+    }
+    // etcd 3.5 and earlier propose cluster metadata as v2 writes. No client waits for the response.
+    if (record.type === "version") this.setVersion(record.version);
+    else this.setAttributes(record.id, record.attributes);
+    return {};
+  }
+
+  /**
+   * Records a membership change in the v2 tree. A cluster bootstrapped in the pre-2.0 way stores no members there, so that its v2
+   * indexes are those its clients expect. `legacy` marks the bootstrap entry of such a cluster.
+   */
+  recordChange(change: MembershipChange, { legacy }: { readonly legacy: boolean }): void {
+    const isFirst = this.#v2.index === 0;
+    if (isFirst ? legacy : !this.#recordsMembers) return;
+    this.#record(requestsOf(change, this.#membership));
+  }
+
+  /** Sets a member's published attributes in the membership and records them in the v2 tree. */
+  setAttributes(id: bigint, attributes: MemberAttributes): void {
+    this.#membership.setAttributes(id, attributes);
+    if (this.#recordsMembers) this.#record([recordAttributes({ id, ...attributes })]);
+  }
+
+  /** Sets the cluster version in the membership and records it in the v2 tree. */
+  setVersion(version: string): void {
+    this.#membership.setClusterVersion(version);
+    if (this.#recordsMembers) this.#record([recordClusterVersion(version)]);
+  }
+
+  /** Gives all members the same index before the first client write: step 3 of `state/v2/index-marker.ts`. */
+  #renumberIfMarked({ method, path }: Request, entryIndex: number): void {
+    const isClientWrite = method !== v2Methods.sync && method !== v2Methods.quorumGet && path !== indexMarkerPath;
+    if (!isClientWrite || this.#v2.peek(indexMarkerPath) === undefined) return;
+    // After a downgrade, members of an etcd that keeps its tree would not follow.
+    if (compareMinor(this.#membership.clusterVersion ?? "", firstReleaseWithoutTree) < 0) return;
+    this.#record([Request.create({ method: v2Methods.delete, path: indexMarkerPath })]);
+    this.#v2.renumber(changesPerEntryMax * entryIndex);
+  }
+
+  get #recordsMembers(): boolean {
+    return this.#v2.peek(membersPath) !== undefined;
+  }
+
+  #record(requests: readonly Request[]): void {
+    if (this.#readOnlyRefusal() !== undefined) return;
+    for (const request of requests) this.#v2.apply(request);
+  }
+}
+
+function requestsOf(change: MembershipChange, membership: Membership): Request[] {
+  switch (change.type) {
+    case "add":
+      return [recordAddedMember(change.member)];
+    case "remove":
+      return recordRemovedMember(change.id);
+    case "promote":
+    case "update":
+      return [recordUpdatedMember(membership.member(change.id)!)];
+    default:
+      return change satisfies never;
+  }
+}

@@ -1,0 +1,258 @@
+/**
+ * Users, roles, and whether requests are authorized against them: replicated, changed by committed entries only, free of time and
+ * randomness. Kept as etcd keeps them: buckets `authUsers` and `authRoles` hold `authpb` messages by name, bucket `auth`
+ * holds `authEnabled` (one byte) and `authRevision` (eight bytes, big endian).
+ *
+ * Invariants: every change of a user or role, and turning the checks off, makes one auth revision; what is refused changes
+ * nothing. While the checks are on there is a user `root` with the role `root`. Source: etcd's server/auth.
+ */
+import { authpb, EMPTY_BYTES, type EtcdErrorCode } from "@etcd-ts/proto";
+import { compareBytes, equalBytes } from "../../lib/bytes.ts";
+import { type Backend, buckets } from "../../ports/index.ts";
+import { NamedRecords, nameBytesMax } from "./named-records.ts";
+import { UserPermissions } from "./user-permissions.ts";
+
+/** The user that cannot be deleted and the role that may do everything. */
+export const rootName = "root";
+
+const enabledKey = (): Uint8Array => bytesOf("authEnabled");
+const revisionKey = (): Uint8Array => bytesOf("authRevision");
+
+/** Why a change was not made; undefined when it was, or nothing had to be changed. */
+export type AuthRefusal = EtcdErrorCode | undefined;
+
+/** The hash of a password; undefined where a request carried something else. */
+export type StoredPassword = Uint8Array | undefined;
+
+export class AuthStore {
+  readonly #backend: Backend;
+  readonly #users: NamedRecords<authpb.User>;
+  readonly #roles: NamedRecords<authpb.Role>;
+  /** Permissions of users, worked out on first use after a change. */
+  readonly #permissions = new Map<string, UserPermissions>();
+  readonly #onEnabled: (() => void)[] = [];
+  #isEnabled = false;
+  #revision = 0;
+
+  /** Loads what the backend holds; throws the codec's `DecodeError` when it cannot be read. */
+  constructor({ backend }: { readonly backend: Backend }) {
+    this.#backend = backend;
+    this.#users = new NamedRecords(backend, { bucket: buckets.authUsers, codec: authpb.User });
+    this.#roles = new NamedRecords(backend, { bucket: buckets.authRoles, codec: authpb.Role });
+    this.reload();
+  }
+
+  /** Reads everything anew: after a snapshot has replaced the backend's content. */
+  reload(): void {
+    this.#users.reload();
+    this.#roles.reload();
+    this.#permissions.clear();
+    const wasEnabled = this.#isEnabled;
+    this.#isEnabled = this.#backend.get(buckets.auth, enabledKey())?.[0] === 1;
+    const revision = this.#backend.get(buckets.auth, revisionKey());
+    // A store that never saw a user is at 1, as etcd's are: members that count from elsewhere would disagree for ever.
+    if (revision === undefined) this.#setRevision(1);
+    else this.#revision = Number(new DataView(revision.buffer, revision.byteOffset).getBigUint64(0));
+    if (this.#isEnabled && !wasEnabled) this.#notifyEnabled();
+  }
+
+  /** Calls `run` whenever authentication becomes enabled, by an entry or a snapshot, before any later entry is applied. */
+  onEnabled(run: () => void): void {
+    this.#onEnabled.push(run);
+  }
+
+  /** Whether requests are authenticated and authorized. */
+  get isEnabled(): boolean {
+    return this.#isEnabled;
+  }
+
+  /** Counts the changes of users and roles. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  user(name: string): Readonly<authpb.User> | undefined {
+    return this.#users.get(name);
+  }
+
+  role(name: string): Readonly<authpb.Role> | undefined {
+    return this.#roles.get(name);
+  }
+
+  /** Names of all users, in the order of their bytes. */
+  userNames(): string[] {
+    return this.#users.names();
+  }
+
+  /** Names of all roles, in the order of their bytes. */
+  roleNames(): string[] {
+    return this.#roles.names();
+  }
+
+  /** Returns what a user may do; undefined for an unknown one. */
+  permissionsOf(name: string): UserPermissions | undefined {
+    const known = this.#permissions.get(name);
+    if (known !== undefined) return known;
+    const user = this.#users.get(name);
+    if (user === undefined) return undefined;
+    const permissions = new UserPermissions(user.roles, (role) => this.#roles.get(role)?.keyPermission ?? []);
+    this.#permissions.set(name, permissions);
+    return permissions;
+  }
+
+  enable(): AuthRefusal {
+    if (this.#isEnabled) return undefined;
+    const root = this.#users.get(rootName);
+    if (root === undefined) return "rootUserNotExist";
+    if (!root.roles.includes(rootName)) return "rootRoleNotExist";
+    this.#setEnabled(true);
+    this.#notifyEnabled();
+    return undefined;
+  }
+
+  disable(): void {
+    if (!this.#isEnabled) return;
+    this.#setEnabled(false);
+    this.#changed();
+  }
+
+  /** Adds a user with the hash of their password; without one nobody can log in as them, but a certificate can name them. */
+  addUser(name: string, { password, noPassword }: { password: StoredPassword; noPassword: boolean }): AuthRefusal {
+    if (name === "") return "userEmpty";
+    if (this.#users.get(name) !== undefined) return "userAlreadyExist";
+    if (password === undefined) return "noPasswordUser";
+    const bytes = bytesOf(name);
+    if (bytes.length > nameBytesMax) return "invalidAuthMgmt";
+    this.#users.put({ name: bytes, password, roles: [], options: { noPassword } });
+    return this.#changed();
+  }
+
+  deleteUser(name: string): AuthRefusal {
+    if (this.#isEnabled && name === rootName) return "invalidAuthMgmt";
+    if (this.#users.get(name) === undefined) return "userNotFound";
+    this.#users.delete(name);
+    return this.#changed();
+  }
+
+  /** Replaces a user's hash; one without password stays without. */
+  changePassword(name: string, password: StoredPassword): AuthRefusal {
+    const user = this.#users.get(name);
+    if (user === undefined) return "userNotFound";
+    const hash = user.options?.noPassword === true ? EMPTY_BYTES : password;
+    if (hash === undefined) return "noPasswordUser";
+    this.#users.put({ ...user, password: hash });
+    return this.#changed();
+  }
+
+  /** Puts the hash of a password where `place` stood for it, if nothing else has been put there since; no change of its own. */
+  settlePassword(name: string, place: Uint8Array, password: Uint8Array): void {
+    const user = this.#users.get(name);
+    if (user?.password === place) this.#users.put({ ...user, password });
+  }
+
+  /** Grants a role; the role `root` can be granted although nobody has added it. */
+  grantRole(name: string, role: string): AuthRefusal {
+    const user = this.#users.get(name);
+    if (user === undefined) return "userNotFound";
+    if (role !== rootName && this.#roles.get(role) === undefined) return "roleNotFound";
+    if (user.roles.includes(role)) return undefined;
+    const roles = [...user.roles, role].sort((a, b) => compareBytes(bytesOf(a), bytesOf(b)));
+    this.#users.put({ ...user, roles });
+    return this.#changed();
+  }
+
+  revokeRole(name: string, role: string): AuthRefusal {
+    if (this.#isEnabled && name === rootName && role === rootName) return "invalidAuthMgmt";
+    const user = this.#users.get(name);
+    if (user === undefined) return "userNotFound";
+    if (!user.roles.includes(role)) return "roleNotGranted";
+    this.#users.put(withoutRole(user, role));
+    return this.#changed();
+  }
+
+  addRole(name: string): AuthRefusal {
+    if (name === "") return "roleEmpty";
+    if (this.#roles.get(name) !== undefined) return "roleAlreadyExist";
+    const bytes = bytesOf(name);
+    if (bytes.length > nameBytesMax) return "invalidAuthMgmt";
+    this.#roles.put({ name: bytes, keyPermission: [] });
+    return this.#changed();
+  }
+
+  /** Deletes a role and takes it from everybody who has it. */
+  deleteRole(name: string): AuthRefusal {
+    if (this.#isEnabled && name === rootName) return "invalidAuthMgmt";
+    if (this.#roles.get(name) === undefined) return "roleNotFound";
+    this.#roles.delete(name);
+    for (const user of this.#users.all()) if (user.roles.includes(name)) this.#users.put(withoutRole(user, name));
+    return this.#changed();
+  }
+
+  /** Grants a permission. One for the same keys changes its type, if it is the first that begins with that key. */
+  grantPermission(name: string, permission: authpb.Permission | undefined): AuthRefusal {
+    if (permission === undefined) return "permissionNotGiven";
+    if (!isGrantable(permission)) return "invalidAuthMgmt";
+    const role = this.#roles.get(name);
+    if (role === undefined) return "roleNotFound";
+    const { permType } = permission;
+    // What was decoded lies in the memory of its whole entry.
+    const [key, rangeEnd] = [permission.key.slice(), permission.rangeEnd.slice()];
+    const keyPermission = [...role.keyPermission];
+    const first = keyPermission.findIndex((one) => compareBytes(one.key, key) >= 0);
+    const isKnown = first >= 0 && isFor(keyPermission[first]!, permission);
+    const behind = keyPermission.findIndex((one) => compareBytes(one.key, key) > 0);
+    const at = isKnown ? first : behind < 0 ? keyPermission.length : behind;
+    keyPermission.splice(at, isKnown ? 1 : 0, { permType, key, rangeEnd });
+    this.#roles.put({ name: role.name, keyPermission });
+    return this.#changed();
+  }
+
+  revokePermission(name: string, keys: Pick<authpb.Permission, "key" | "rangeEnd">): AuthRefusal {
+    const role = this.#roles.get(name);
+    if (role === undefined) return "roleNotFound";
+    const keyPermission = role.keyPermission.filter((one) => !isFor(one, keys));
+    if (keyPermission.length === role.keyPermission.length) return "permissionNotGranted";
+    this.#roles.put({ name: role.name, keyPermission });
+    return this.#changed();
+  }
+
+  #setEnabled(isEnabled: boolean): void {
+    this.#isEnabled = isEnabled;
+    this.#backend.put(buckets.auth, enabledKey(), Uint8Array.of(isEnabled ? 1 : 0));
+  }
+
+  #notifyEnabled(): void {
+    for (const run of this.#onEnabled) run();
+  }
+
+  #changed(): undefined {
+    this.#permissions.clear();
+    this.#setRevision(this.#revision + 1);
+  }
+
+  #setRevision(revision: number): void {
+    this.#revision = revision;
+    const bytes = new Uint8Array(8);
+    new DataView(bytes.buffer).setBigUint64(0, BigInt(revision));
+    this.#backend.put(buckets.auth, revisionKey(), bytes);
+  }
+}
+
+function bytesOf(text: string): Uint8Array {
+  return new TextEncoder().encode(text);
+}
+
+function withoutRole(user: authpb.User, role: string): authpb.User {
+  return { ...user, roles: user.roles.filter((one) => one !== role) };
+}
+
+function isFor(one: authpb.Permission, { key, rangeEnd }: Pick<authpb.Permission, "key" | "rangeEnd">): boolean {
+  return equalBytes(one.key, key) && equalBytes(one.rangeEnd, rangeEnd);
+}
+
+/** Permissions are for one key, for keys below an end behind the first, or for everything from a key on. */
+function isGrantable({ key, rangeEnd }: authpb.Permission): boolean {
+  if (key.length === 0) return false;
+  const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
+  return rangeEnd.length === 0 || isOpen || compareBytes(key, rangeEnd) < 0;
+}

@@ -1,0 +1,146 @@
+/**
+ * Decides who may do what, in one place: for entries of the log when they are applied, and for reads before they are served. It
+ * walks the whole request: both branches of a transaction and its compares, nested ones too, the previous value that is requested
+ * for, the keys on a lease. What it does not allow is refused.
+ *
+ * Members apply the same refusals to the same entries, so the rules are etcd's to the letter. Every method returns the code of
+ * the refusal, or undefined; while the checks are off, nothing is refused. Source: etcd's apply/auth.go and auth/store.go.
+ */
+import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
+import { EMPTY_BYTES } from "@etcd-ts/proto";
+import { successor } from "../../lib/bytes.ts";
+import { keyBytes } from "../../lib/key-string.ts";
+import type { AuthRefusal, AuthStore } from "./auth-store.ts";
+import type { Access } from "./user-permissions.ts";
+
+/** In whose name a request is made, and the auth revision they were known at. */
+export interface Requester {
+  readonly username: string;
+  /** 0 stands for nobody at all. */
+  readonly authRevision: number;
+}
+
+/** The requester without token and certificate. */
+export const nobody: Requester = { username: "", authRevision: 0 };
+
+/** Keys as requests name them. */
+export interface NamedKeys {
+  readonly key: Uint8Array;
+  readonly rangeEnd: Uint8Array;
+}
+
+/** Which keys hang on a lease, as `keyString`s, and bounds that enclose them; undefined if there are none. */
+export interface LeasedKeys {
+  held(id: bigint): { readonly keys: Iterable<string>; readonly first: string; readonly last: string } | undefined;
+}
+
+export class Authorizer {
+  readonly #store: AuthStore;
+  readonly #leases: LeasedKeys;
+
+  constructor({ store, leases }: { readonly store: AuthStore; readonly leases: LeasedKeys }) {
+    this.#store = store;
+    this.#leases = leases;
+  }
+
+  /** Whether anything is refused to anybody. */
+  get isEnabled(): boolean {
+    return this.#store.isEnabled;
+  }
+
+  /** Refuses everybody without the role `root`. */
+  refusalUnlessRoot({ username }: Requester): AuthRefusal {
+    if (!this.#store.isEnabled) return undefined;
+    if (username === "") return "userEmpty";
+    const permissions = this.#store.permissionsOf(username);
+    if (permissions === undefined) return "userNotFound";
+    return permissions.isRoot ? undefined : "permissionDenied";
+  }
+
+  /** Reads of a range: gets, compares, watches. */
+  refusalOfRead(by: Requester, keys: NamedKeys): AuthRefusal {
+    return this.#access("read", by, keys);
+  }
+
+  refusalOfPut(by: Requester, { key, lease, prevKv }: PutRequest): AuthRefusal {
+    if (!this.#store.isEnabled) return undefined;
+    const keys = { key, rangeEnd: EMPTY_BYTES };
+    // Who may not revoke a lease may not hang keys on it either: they would go with it.
+    const refusal = this.#access("write", by, keys) ?? (lease === 0n ? undefined : this.refusalOfLeaseUse(by, lease));
+    return refusal ?? (prevKv ? this.#access("read", by, keys) : undefined);
+  }
+
+  refusalOfDeleteRange(by: Requester, request: DeleteRangeRequest): AuthRefusal {
+    const refusal = this.#access("write", by, request);
+    return refusal ?? (request.prevKv ? this.#access("read", by, request) : undefined);
+  }
+
+  /** A transaction needs what all it names needs, in either branch; an empty one needs nothing. */
+  refusalOfTxn(by: Requester, { compare, success, failure }: TxnRequest): AuthRefusal {
+    if (!this.#store.isEnabled) return undefined;
+    for (const one of compare) {
+      const refusal = this.refusalOfRead(by, one);
+      if (refusal !== undefined) return refusal;
+    }
+    for (const operation of [...success, ...failure]) {
+      const refusal = this.#refusalOfOperation(by, operation);
+      if (refusal !== undefined) return refusal;
+    }
+    return undefined;
+  }
+
+  /** Revoking or renewing a lease, and hanging keys on it: who does that may write every key that hangs there. */
+  refusalOfLeaseUse(by: Requester, id: bigint): AuthRefusal {
+    return this.#leased("write", by, id);
+  }
+
+  /** Seeing which keys hang on a lease. */
+  refusalOfLeaseRead(by: Requester, id: bigint): AuthRefusal {
+    return this.#leased("read", by, id);
+  }
+
+  /** Looking at a user: oneself, or as root. */
+  refusalOfUserGet(by: Requester, name: string): AuthRefusal {
+    const refusal = this.refusalUnlessRoot(by);
+    return refusal !== undefined && name === by.username ? undefined : refusal;
+  }
+
+  /** Looking at a role: one's own, or as root. */
+  refusalOfRoleGet(by: Requester, name: string): AuthRefusal {
+    const refusal = this.refusalUnlessRoot(by);
+    const isOwn = refusal !== undefined && this.#store.user(by.username)?.roles.includes(name) === true;
+    return isOwn ? undefined : refusal;
+  }
+
+  #refusalOfOperation(
+    by: Requester,
+    { requestRange, requestPut, requestDeleteRange, requestTxn }: RequestOp,
+  ): AuthRefusal {
+    if (requestRange !== undefined) return this.refusalOfRead(by, requestRange);
+    if (requestPut !== undefined) return this.refusalOfPut(by, requestPut);
+    if (requestDeleteRange !== undefined) return this.refusalOfDeleteRange(by, requestDeleteRange);
+    return requestTxn === undefined ? undefined : this.refusalOfTxn(by, requestTxn);
+  }
+
+  #leased(access: Access, by: Requester, id: bigint): AuthRefusal {
+    if (this.refusalUnlessRoot(by) === undefined) return undefined;
+    const held = this.#leases.held(id);
+    if (held === undefined) return undefined;
+    // This runs for every renewal and every put with the lease. Usually one permission covers all keys, however many.
+    const span = { key: keyBytes(held.first), rangeEnd: successor(keyBytes(held.last)) };
+    if (this.#access(access, by, span) === undefined) return undefined;
+    for (const key of held.keys) {
+      const refusal = this.#access(access, by, { key: keyBytes(key), rangeEnd: EMPTY_BYTES });
+      if (refusal !== undefined) return refusal;
+    }
+    return undefined;
+  }
+
+  #access(access: Access, { username, authRevision }: Requester, keys: NamedKeys): AuthRefusal {
+    const store = this.#store;
+    if (!store.isEnabled) return undefined;
+    if (authRevision === 0) return "userEmpty";
+    if (authRevision < store.revision) return "authOldRevision";
+    return store.permissionsOf(username)?.allows(access, keys) === true ? undefined : "permissionDenied";
+  }
+}

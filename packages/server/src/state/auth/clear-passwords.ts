@@ -1,0 +1,49 @@
+/**
+ * Passwords that stand in the log themselves: members older than 3.5 write them so, and each member hashes them on its own. That
+ * takes longer than applying an entry may, so the user comes first and the hash a moment later. Nothing is committed to the store
+ * between the two: a member that dies there applies the entry again.
+ */
+import type { Backend, Logger } from "../../ports/index.ts";
+import type { AuthStore } from "./auth-store.ts";
+
+/** The parts that hash passwords and keep them. */
+export interface ClearPasswordsParts {
+  readonly backend: Backend;
+  readonly auth: AuthStore;
+  readonly log: Logger;
+  hash(password: string): Promise<string>;
+}
+
+/** See the top of this file. */
+export class ClearPasswords {
+  readonly #parts: ClearPasswordsParts;
+  readonly #pending = new Set<Promise<void>>();
+
+  constructor(parts: ClearPasswordsParts) {
+    this.#parts = parts;
+    // Returning false would make the commit poll for as long as the hash takes.
+    parts.backend.beforeCommit(() => this.settled()?.then(() => {}) ?? true);
+  }
+
+  /** Hashes a user's password; returns what stands in its place until then, and fits no password. */
+  take(name: string, password: string): Uint8Array {
+    const place = new Uint8Array(0);
+    const hashing = this.#hash(name, { password, place }).finally(() => this.#pending.delete(hashing));
+    this.#pending.add(hashing);
+    return place;
+  }
+
+  /** Resolves when no password waits for its hash; undefined: none does. */
+  settled(): Promise<unknown> | undefined {
+    return this.#pending.size === 0 ? undefined : Promise.all(this.#pending);
+  }
+
+  async #hash(name: string, { password, place }: { password: string; place: Uint8Array }): Promise<void> {
+    const { auth, hash, log } = this.#parts;
+    try {
+      auth.settlePassword(name, place, new TextEncoder().encode(await hash(password)));
+    } catch (error) {
+      log.error("failed to hash a password; set it again with `etcdctl user passwd`", { "user-name": name, error });
+    }
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * The records of one bucket, by the name that each of them carries. All are in memory, because every request is authorized against
+ * them; what changes is staged in the store.
+ *
+ * A record stands under its name, as in etcd. The live store has no room for the longest names that etcd's takes: such a
+ * record stands under the beginning of its name and a number, so that a reader of the bucket goes by the record's own name.
+ */
+import type { MessageType } from "@etcd-ts/proto";
+import { compareBytes } from "../../lib/bytes.ts";
+import { shortenedKey } from "../../lib/shortened-key.ts";
+import { type Backend, type Bucket, backendKeyBytesMax } from "../../ports/index.ts";
+
+/** The longest key that etcd's store takes. */
+export const nameBytesMax = 32_768;
+
+/** Names may begin with a byte order mark, which is part of them. */
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+const nameOf = ({ name }: { readonly name: Uint8Array }): string => decoder.decode(name);
+
+interface Stored<T> {
+  readonly key: Uint8Array;
+  readonly record: T;
+}
+
+/** See the top of this file. */
+export class NamedRecords<T extends { readonly name: Uint8Array }> {
+  readonly #backend: Backend;
+  readonly #bucket: Bucket;
+  readonly #codec: Pick<MessageType<T>, "encode" | "decode">;
+  readonly #stored = new Map<string, Stored<T>>();
+
+  constructor(
+    backend: Backend,
+    { bucket, codec }: { bucket: Bucket; codec: Pick<MessageType<T>, "encode" | "decode"> },
+  ) {
+    this.#backend = backend;
+    this.#bucket = bucket;
+    this.#codec = codec;
+  }
+
+  /** Reads everything anew; throws the codec's `DecodeError` for a record that cannot be read. */
+  reload(): void {
+    this.#stored.clear();
+    this.#backend.scan(this.#bucket, (key, value) => {
+      // Both are lent.
+      const record = this.#codec.decode(value.slice());
+      this.#stored.set(nameOf(record), { key: key.slice(), record });
+    });
+  }
+
+  get(name: string): T | undefined {
+    return this.#stored.get(name)?.record;
+  }
+
+  /** Names in the order of their bytes. */
+  names(): string[] {
+    return this.all().map(nameOf);
+  }
+
+  /** Records in the order of their names. */
+  all(): T[] {
+    return [...this.#stored.values()].map(({ record }) => record).sort((a, b) => compareBytes(a.name, b.name));
+  }
+
+  /** Adds or replaces the record of its name. */
+  put(record: T): void {
+    const name = nameOf(record);
+    const key = this.#stored.get(name)?.key ?? this.#freeKey(record.name);
+    this.#stored.set(name, { key, record });
+    this.#backend.put(this.#bucket, key.slice(), this.#codec.encode(record));
+  }
+
+  delete(name: string): void {
+    const stored = this.#stored.get(name);
+    if (stored === undefined) return;
+    this.#stored.delete(name);
+    this.#backend.delete(this.#bucket, stored.key.slice());
+  }
+
+  #freeKey(name: Uint8Array): Uint8Array {
+    const isTaken = (key: Uint8Array) => this.#backend.get(this.#bucket, key) !== undefined;
+    return shortenedKey(name, { bytesMax: backendKeyBytesMax, isTaken });
+  }
+}

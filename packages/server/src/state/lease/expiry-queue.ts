@@ -1,0 +1,109 @@
+/**
+ * The leader's clockwork over its leases: which have expired, and which need a checkpoint. Volatile; it starts empty
+ * with every new leader.
+ *
+ * Renewing touches no queue: a lease is looked at under its old time and moved then. So a renewal costs a few
+ * assignments, however many leases there are, and each lease is moved at most once per TTL. Work per call is bounded.
+ */
+import { PlacedHeap } from "../../lib/placed-heap.ts";
+import { type CheckpointItem, type DueItem, fullMs, type Lease } from "./lease.ts";
+
+/** A remaining time to live to be written into the log; 0 withdraws the last checkpoint. */
+export interface DueCheckpoint {
+  readonly id: bigint;
+  /** Time that is left, in seconds. */
+  readonly remainingTtl: number;
+}
+
+/** An expired lease whose revocation did not come through the log is offered again after this long. */
+const offerAgainMs = 3000;
+/** Most leases looked at in one call: bounds the time it takes, not what is revoked in the end. */
+const visitsMax = 20_000;
+
+/** Expiry and checkpoint queues of one leader. */
+export class ExpiryQueue {
+  readonly #expiries = new PlacedHeap<Lease>(isDueBefore);
+  readonly #checkpoints = new PlacedHeap<CheckpointItem>(isDueBefore);
+  /** Leases renewed while a checkpoint still shortens them elsewhere. */
+  readonly #withdrawals = new Set<bigint>();
+  readonly #checkpointIntervalMs: number;
+
+  /** Makes empty queues; with `checkpointIntervalMs` 0 there are no checkpoints. */
+  constructor(checkpointIntervalMs: number) {
+    this.#checkpointIntervalMs = checkpointIntervalMs;
+  }
+
+  /** Starts counting a lease down; its `expiryMs` is set. */
+  add(lease: Lease, nowMs: number): void {
+    schedule(this.#expiries, lease, lease.expiryMs);
+    if (this.#checkpointIntervalMs === 0 || lease.ttl * 1000 <= this.#checkpointIntervalMs) return;
+    lease.checkpoint = { dueMs: 0, heapPlace: -1, lease };
+    schedule(this.#checkpoints, lease.checkpoint, nowMs + this.#checkpointIntervalMs);
+  }
+
+  /** Stops counting a lease down. */
+  remove(lease: Lease): void {
+    this.#expiries.remove(lease);
+    if (lease.checkpoint !== undefined) this.#checkpoints.remove(lease.checkpoint);
+    lease.checkpoint = undefined;
+    this.#withdrawals.delete(lease.id);
+  }
+
+  /** Starts a live lease again at its full TTL. */
+  renew(lease: Lease, nowMs: number): void {
+    lease.expiryMs = nowMs + lease.ttl * 1000;
+    if (lease.remainingTtl > 0) this.#withdrawals.add(lease.id);
+  }
+
+  /** Returns ids of expired leases, soonest first; each comes again only after a pause. */
+  expired(nowMs: number, limit: number): bigint[] {
+    const ids: bigint[] = [];
+    for (let visits = 0; ids.length < limit && visits < visitsMax; visits++) {
+      const lease = this.#expiries.first();
+      if (lease === undefined || lease.dueMs > nowMs) break;
+      if (lease.expiryMs > nowMs) {
+        schedule(this.#expiries, lease, lease.expiryMs);
+        continue;
+      }
+      lease.offered = true;
+      ids.push(lease.id);
+      schedule(this.#expiries, lease, nowMs + offerAgainMs);
+    }
+    return ids;
+  }
+
+  /** Returns checkpoints to be written: first withdrawals, then leases that have run down since the last look. */
+  dueCheckpoints(nowMs: number, limit: number): DueCheckpoint[] {
+    const due: DueCheckpoint[] = [];
+    for (const id of this.#withdrawals) {
+      if (due.length >= limit) break;
+      this.#withdrawals.delete(id);
+      due.push({ id, remainingTtl: 0 });
+    }
+    for (let visits = 0; due.length < limit && visits < visitsMax; visits++) {
+      const item = this.#checkpoints.first();
+      if (item === undefined || item.dueMs > nowMs) break;
+      schedule(this.#checkpoints, item, nowMs + this.#checkpointIntervalMs);
+      const remainingMs = item.lease.expiryMs - nowMs;
+      if (remainingMs <= 0 || remainingMs >= fullMs(item.lease)) continue;
+      due.push({ id: item.lease.id, remainingTtl: Math.ceil(remainingMs / 1000) });
+    }
+    return due;
+  }
+
+  /** Forgets every lease, for the member leads no more. */
+  clear(): void {
+    this.#expiries.clear();
+    this.#checkpoints.clear();
+    this.#withdrawals.clear();
+  }
+}
+
+function isDueBefore(a: DueItem, b: DueItem): boolean {
+  return a.dueMs < b.dueMs;
+}
+
+function schedule<T extends DueItem>(queue: PlacedHeap<T>, item: T, dueMs: number): void {
+  item.dueMs = dueMs;
+  queue.update(item);
+}

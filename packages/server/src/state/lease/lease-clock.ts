@@ -1,0 +1,57 @@
+/**
+ * The time that counts against a TTL: monotonic time, less the time in which this member could not have renewed a lease. That is
+ * a pause of the process (garbage collection, SIGSTOP, a blocking system call) or a wait for the disk, the quorum or the journal.
+ *
+ * Invariants: it never goes back and never runs faster than real time. At most `graceMs` of each interruption counts, and that much
+ * does count, so leases still expire on a member that is merely slow.
+ */
+import type { Clock } from "../../ports/index.ts";
+
+/** The interval at which the leader must call `LeaseClock.tick`. */
+export const leaseTickMs = 100;
+const graceMs = 2 * leaseTickMs;
+const never = Number.POSITIVE_INFINITY;
+
+/** A clock that stands still while leases cannot be renewed. */
+export class LeaseClock {
+  readonly #clock: Pick<Clock, "nowMs" | "leaptMs">;
+  #excludedMs = 0;
+  #readMs: number;
+  #tickedMs = never;
+  #waitCount = 0;
+  /** The time since which operations have been waiting and none has ended. */
+  #waitingSinceMs = never;
+
+  constructor(clock: Pick<Clock, "nowMs" | "leaptMs">) {
+    this.#clock = clock;
+    this.#readMs = clock.nowMs() - (clock.leaptMs ?? 0);
+  }
+
+  /** Returns the lease time in milliseconds; the origin is arbitrary. */
+  nowMs(): number {
+    const { leaptMs = 0 } = this.#clock;
+    const realMs = this.#clock.nowMs() - leaptMs;
+    const stoppedMs = Math.max(this.#readMs, Math.min(this.#tickedMs, this.#waitingSinceMs) + graceMs);
+    if (realMs > stoppedMs) this.#excludedMs += realMs - stoppedMs;
+    this.#readMs = realMs;
+    return realMs + leaptMs - this.#excludedMs;
+  }
+
+  /** Records that the process is running. After the first call, a missing call counts as a pause. */
+  tick(): void {
+    this.nowMs();
+    this.#tickedMs = this.#readMs;
+  }
+
+  /** Returns the result of an operation that renewals depend on. The clock stops while such operations are pending and none ends. */
+  async during<Result>(operation: Promise<Result>): Promise<Result> {
+    this.nowMs();
+    if (this.#waitCount++ === 0) this.#waitingSinceMs = this.#readMs;
+    try {
+      return await operation;
+    } finally {
+      this.nowMs();
+      this.#waitingSinceMs = --this.#waitCount === 0 ? never : this.#readMs;
+    }
+  }
+}

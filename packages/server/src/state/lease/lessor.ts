@@ -1,0 +1,356 @@
+/**
+ * The leases of one member.
+ *
+ * Replicated, applied from log entries, free of time: grant, revoke, attach, detach, checkpoint. What they change is
+ * staged in the store together with everything else the entry changes. Volatile, on the leader only: when each lease
+ * runs out. Expiry never revokes by itself; it names leases, and their revocation goes through the log.
+ *
+ * Invariants: a TTL is a lower bound, under renewal, restart and change of leader; an expired lease is never renewed
+ * (etcd-io/etcd#14758, #20615), so no client holds a renewal for a lease whose revocation is in progress.
+ */
+import { assert } from "../../lib/assert.ts";
+import { keyBytes, keyString } from "../../lib/key-string.ts";
+import {
+  type Backend,
+  buckets,
+  type Clock,
+  type Counter,
+  type Histogram,
+  type Logger,
+  type Metrics,
+} from "../../ports/index.ts";
+import { type DueCheckpoint, ExpiryQueue } from "./expiry-queue.ts";
+import { HeldKeys, type KeysOfLease } from "./held-keys.ts";
+import { createLease, fullMs, type Lease } from "./lease.ts";
+import { LeaseClock } from "./lease-clock.ts";
+import { encodeLeaseRecord, leaseKey } from "./lease-record.ts";
+import { loadLeases } from "./load-leases.ts";
+import { leaseTtlMax } from "./min-ttl.ts";
+
+/** The outcome of a grant; `ttl` is the granted one, raised to the least if it was shorter. */
+export type GrantOutcome =
+  | { readonly outcome: "granted"; readonly ttl: number }
+  | { readonly outcome: "leaseExists" | "leaseTtlTooLarge" | "leaseNotFound" };
+
+/**
+ * The outcome of a renewal. With `withdrawCheckpoint`, other members still hold a shorter remaining time: respond to the
+ * client only when a checkpoint of 0 was applied, or the lease may end early if the leader changes.
+ */
+export type KeepAliveOutcome =
+  | { readonly outcome: "renewed"; readonly ttl: number; readonly withdrawCheckpoint: boolean }
+  | { readonly outcome: "leaseNotFound" | "notLeader" };
+
+/** The times of a lease in seconds, and its keys. */
+export interface LeaseTimeToLive {
+  /** Time that is left, rounded down. */
+  readonly ttl: number;
+  readonly grantedTtl: number;
+  /** Attached keys, sorted; empty unless requested. */
+  readonly keys: Uint8Array[];
+}
+
+/** Settings of a `Lessor`, those with a default optional. */
+export interface LessorOptions {
+  /** Least TTL in seconds, see `minLeaseTtl`. */
+  readonly minTtl: number;
+  /** Time between checkpoints of a lease; 0 turns them off. Default 5 minutes. */
+  readonly checkpointIntervalMs?: number;
+  /** Most leases that run out in one second after a change of leader. Default 750. */
+  readonly expiriesPerSecond?: number;
+}
+
+/** Collaborators and settings of a `Lessor`. */
+export interface LessorParts {
+  readonly backend: Backend;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly metrics: Metrics;
+  readonly options: LessorOptions;
+}
+
+const defaultCheckpointIntervalMs = 5 * 60_000;
+/** Three quarters of what the leader revokes in a second. */
+const defaultExpiriesPerSecond = 750;
+const revokesPerCall = 500;
+const checkpointsPerCall = 500;
+
+/** All leases of one member; see the top of this file. */
+export class Lessor {
+  /** The time that counts against TTLs; `expired` and `dueCheckpoints` take their `nowMs` from it. */
+  readonly clock: LeaseClock;
+  readonly #backend: Backend;
+  readonly #options: LessorOptions;
+  readonly #metrics: LeaseMetrics;
+  readonly #leases = new Map<bigint, Lease>();
+  /** The leases that hold a checkpoint. */
+  readonly #checkpointed = new Set<bigint>();
+  #held = new HeldKeys();
+  /** The leader's clockwork, empty on every other member. */
+  readonly #queue: ExpiryQueue;
+  #leading = false;
+
+  private constructor(parts: LessorParts) {
+    this.#backend = parts.backend;
+    this.clock = new LeaseClock(parts.clock);
+    this.#options = parts.options;
+    this.#metrics = declareLeaseMetrics(parts.metrics);
+    this.#queue = new ExpiryQueue(parts.options.checkpointIntervalMs ?? defaultCheckpointIntervalMs);
+  }
+
+  /**
+   * Loads the leases of a store. Attachments are not stored: `attach` must follow for every live key with a lease.
+   * Throws `LeaseCorruptError` for a record that cannot be read.
+   */
+  static open(parts: LessorParts): Lessor {
+    const lessor = new Lessor(parts);
+    lessor.#load();
+    parts.log.info("restored leases", { "lease-count": lessor.#leases.size });
+    return lessor;
+  }
+
+  /** Loads everything anew, after a snapshot has replaced the store; `attach` must follow as after `open`. */
+  reload(): void {
+    this.demote();
+    this.#leases.clear();
+    this.#checkpointed.clear();
+    this.#held = new HeldKeys();
+    this.#load();
+  }
+
+  #load(): void {
+    for (const { id, ttl, remainingTtl } of loadLeases(this.#backend)) {
+      this.#leases.set(id, createLease(id, { ttl: Math.max(ttl, this.#options.minTtl), remainingTtl }));
+      if (remainingTtl > 0) this.#checkpointed.add(id);
+    }
+  }
+
+  /** Number of leases that exist now. */
+  get size(): number {
+    return this.#leases.size;
+  }
+
+  /** Returns whether there is such a lease. */
+  exists(id: bigint): boolean {
+    return this.#leases.has(id);
+  }
+
+  /** Makes a lease. `id` was chosen before the entry was proposed; 0 is no lease. */
+  grant(id: bigint, ttl: number): GrantOutcome {
+    if (id === 0n) return { outcome: "leaseNotFound" };
+    if (ttl > leaseTtlMax) return { outcome: "leaseTtlTooLarge" };
+    if (this.#leases.has(id)) return { outcome: "leaseExists" };
+    assert(BigInt.asIntN(64, id) === id, "a lease id is a signed 64-bit integer");
+    const lease = createLease(id, { ttl: Math.max(ttl, this.#options.minTtl), remainingTtl: 0 });
+    this.#leases.set(id, lease);
+    this.#store(lease);
+    this.#metrics.granted.inc();
+    this.#metrics.ttl.observe(lease.ttl);
+    if (this.#leading) {
+      const nowMs = this.clock.nowMs();
+      lease.expiryMs = nowMs + fullMs(lease);
+      this.#queue.add(lease, nowMs);
+    }
+    return { outcome: "granted", ttl: lease.ttl };
+  }
+
+  /**
+   * Ends a lease and returns the keys that were attached to it, sorted; `undefined` when there is no such lease. The caller
+   * deletes the keys, all in one revision.
+   */
+  revoke(id: bigint): Uint8Array[] | undefined {
+    const keys = this.end(id)?.sort();
+    for (const key of keys ?? []) this.#held.detach(key);
+    return keys?.map(keyBytes);
+  }
+
+  /** Like `revoke`, but leaves the work for each key to the caller: they are unsorted `keyString`s, and attached until they are deleted. */
+  end(id: bigint): string[] | undefined {
+    const lease = this.#leases.get(id);
+    if (lease === undefined) return undefined;
+    this.#leases.delete(id);
+    this.#checkpointed.delete(id);
+    this.#queue.remove(lease);
+    this.#backend.delete(buckets.lease, leaseKey(id));
+    this.#metrics.revoked.inc();
+    if (lease.offered) this.#metrics.expired.inc();
+    return this.#held.release(id);
+  }
+
+  /** Attaches a key to a lease, taking it from another; returns false when there is no such lease. */
+  attach(id: bigint, key: Uint8Array): boolean {
+    if (!this.#leases.has(id)) return false;
+    this.#held.attach(id, keyString(key));
+    return true;
+  }
+
+  /** Takes a key from the lease it is attached to, if any: after its deletion, or a put without lease. */
+  detach(key: Uint8Array): void {
+    this.#held.detach(keyString(key));
+  }
+
+  /** Returns the lease that a key is attached to. */
+  leaseOf(key: Uint8Array): bigint | undefined {
+    return this.#held.leaseOf(keyString(key));
+  }
+
+  /** Returns every attached key with its lease, as `keyString`s and in no order. The leases must not change meanwhile. */
+  attached(): Iterable<readonly [key: string, id: bigint]> {
+    return this.#held.pairs();
+  }
+
+  /** Returns the keys of a lease, sorted; none for an unknown one. */
+  keys(id: bigint): Uint8Array[] {
+    return this.#held.sorted(id).map(keyBytes);
+  }
+
+  /** Like `keys`, but takes constant time: the keys are unsorted `keyString`s, and valid until the next write. */
+  held(id: bigint): KeysOfLease | undefined {
+    return this.#held.of(id);
+  }
+
+  /** Returns the ids of all leases, those that run out first in front; off the leader all count as equal. */
+  leases(): bigint[] {
+    const all = [...this.#leases.values()];
+    if (this.#leading) all.sort((a, b) => a.expiryMs - b.expiryMs);
+    return all.map((lease) => lease.id);
+  }
+
+  /** Notes what is left of a lease, for the next leader; 0 restores the full TTL. Returns false when there is no such lease. */
+  checkpoint(id: bigint, remainingTtl: number): boolean {
+    const lease = this.#leases.get(id);
+    if (lease === undefined) return false;
+    lease.remainingTtl = Math.min(Math.max(remainingTtl, 0), lease.ttl);
+    if (lease.remainingTtl > 0) this.#checkpointed.add(id);
+    else this.#checkpointed.delete(id);
+    this.#store(lease);
+    return true;
+  }
+
+  /** Returns what is left of a lease; `undefined` for an unknown or, on the leader, expired one. */
+  timeToLive(id: bigint, options: { keys?: boolean } = {}): LeaseTimeToLive | undefined {
+    const lease = this.#leases.get(id);
+    if (lease === undefined) return undefined;
+    const leftMs = this.#leading ? lease.expiryMs - this.clock.nowMs() : fullMs(lease);
+    if (leftMs <= 0) return undefined;
+    return { ttl: Math.floor(leftMs / 1000), grantedTtl: lease.ttl, keys: options.keys === true ? this.keys(id) : [] };
+  }
+
+  /**
+   * Starts to count every lease down, from its last checkpoint or its full TTL, plus `extendMs` for the time in which
+   * nobody could renew it. Called again while leading, it starts anew.
+   */
+  promote(extendMs: number): void {
+    const nowMs = this.clock.nowMs();
+    this.demote();
+    this.#leading = true;
+    for (const lease of this.#leases.values()) lease.expiryMs = nowMs + extendMs + fullMs(lease);
+    spreadExpiries(this.#leases.values(), this.#options.expiriesPerSecond ?? defaultExpiriesPerSecond);
+    for (const lease of this.#leases.values()) this.#queue.add(lease, nowMs);
+  }
+
+  /** Stops counting: leadership is gone, or in doubt. */
+  demote(): void {
+    this.#leading = false;
+    this.#queue.clear();
+    for (const lease of this.#leases.values()) {
+      lease.expiryMs = Number.POSITIVE_INFINITY;
+      lease.offered = false;
+      lease.checkpoint = undefined;
+    }
+  }
+
+  /** Returns whether a lease exists and is too short for checkpoints, so that its renewal does not depend on unapplied ones. */
+  isShort(id: bigint): boolean {
+    const lease = this.#leases.get(id);
+    return lease !== undefined && lease.checkpoint === undefined && lease.remainingTtl === 0;
+  }
+
+  /** Renews a lease for its full TTL. */
+  keepAlive(id: bigint): KeepAliveOutcome {
+    if (!this.#leading) return { outcome: "notLeader" };
+    const lease = this.#leases.get(id);
+    const nowMs = this.clock.nowMs();
+    if (lease === undefined || lease.offered || lease.expiryMs <= nowMs) return { outcome: "leaseNotFound" };
+    this.#queue.renew(lease, nowMs);
+    this.#metrics.renewed.inc();
+    return { outcome: "renewed", ttl: lease.ttl, withdrawCheckpoint: lease.remainingTtl > 0 };
+  }
+
+  /** Returns ids of leases to be revoked through the log, on the leader; one that stays is named again after a pause. */
+  expired(nowMs: number, limit: number = revokesPerCall): bigint[] {
+    return this.#leading ? this.#queue.expired(nowMs, limit) : [];
+  }
+
+  /** Returns checkpoints to be written through the log, on the leader. */
+  dueCheckpoints(nowMs: number, limit: number = checkpointsPerCall): DueCheckpoint[] {
+    return this.#leading ? this.#queue.dueCheckpoints(nowMs, limit) : [];
+  }
+
+  /** Returns checkpoints of 0 that withdraw those which leases hold now, at most `limit`. */
+  withdrawals(limit: number): DueCheckpoint[] {
+    const due: DueCheckpoint[] = [];
+    for (const id of this.#checkpointed) if (due.push({ id, remainingTtl: 0 }) === limit) break;
+    return due;
+  }
+
+  #store(lease: Lease): void {
+    this.#backend.put(buckets.lease, leaseKey(lease.id), encodeLeaseRecord(lease));
+  }
+}
+
+/** Time series of one member's leases. */
+interface LeaseMetrics {
+  readonly granted: Counter;
+  readonly revoked: Counter;
+  readonly renewed: Counter;
+  readonly expired: Counter;
+  readonly ttl: Histogram;
+}
+
+/** From one second to about three months. */
+const ttlBuckets = Array.from({ length: 24 }, (_, i) => 2 ** i);
+
+/** Declares the series of one member's leases. */
+function declareLeaseMetrics(metrics: Metrics): LeaseMetrics {
+  const counter = (name: string, help: string): Counter => metrics.counter({ name, help });
+  return {
+    granted: counter("etcd_debugging_lease_granted_total", "The total number of granted leases."),
+    revoked: counter("etcd_debugging_lease_revoked_total", "The total number of revoked leases."),
+    renewed: counter("etcd_debugging_lease_renewed_total", "The number of renewed leases seen by the leader."),
+    expired: counter("etcd_debugging_server_lease_expired_total", "The total number of expired leases."),
+    ttl: metrics.histogram({
+      name: "etcd_debugging_lease_ttl_total",
+      help: "Bucketed histogram of lease TTLs.",
+      buckets: ttlBuckets,
+    }),
+  };
+}
+
+/**
+ * Postpones expiries so that at most `perSecond` leases expire in any second. After a leader change every lease starts again, so leases of one
+ * TTL would expire together, and their revocations would crowd out other requests. A TTL is a lower bound. Linear in leases and seconds.
+ */
+function spreadExpiries(leases: Iterable<Lease>, perSecond: number): void {
+  const bySecond = groupBySecond(leases);
+  const seconds = [...bySecond.keys()].sort((a, b) => a - b);
+  const waiting: Lease[] = [];
+  let taken = 0;
+  let next = 0;
+  for (let second = seconds[0] ?? 0; next < seconds.length || taken < waiting.length; second++) {
+    if (taken === waiting.length) second = seconds[next]!;
+    if (second === seconds[next]) for (const lease of bySecond.get(seconds[next++]!)!) waiting.push(lease);
+    const until = Math.min(waiting.length, taken + perSecond);
+    for (; taken < until; taken++) waiting[taken]!.expiryMs = Math.max(waiting[taken]!.expiryMs, second * 1000);
+  }
+}
+
+function groupBySecond(leases: Iterable<Lease>): Map<number, Lease[]> {
+  const bySecond = new Map<number, Lease[]>();
+  for (const lease of leases) {
+    const second = Math.floor(lease.expiryMs / 1000);
+    const group = bySecond.get(second);
+    if (group === undefined) bySecond.set(second, [lease]);
+    else group.push(lease);
+  }
+  return bySecond;
+}

@@ -1,0 +1,329 @@
+/**
+ * The members of the cluster: a replicated, deterministic state machine, changed only by committed entries and kept in the buckets `members` (id
+ * in hexadecimal → JSON), `members_removed` (id → who removed it) and `cluster` (version, downgrade), as etcd keeps them. A removed id never comes
+ * back. The witness is part of the membership (`witness-setting.ts`). Before a change is applied, `validate` says whether it still holds: everybody then skips it alike.
+ */
+import type { EtcdErrorCode } from "@etcd-ts/proto";
+import { assert } from "../../lib/assert.ts";
+import { type Backend, type Bucket, buckets } from "../../ports/index.ts";
+import { formatGeneration, type Generation, parseGeneration } from "./generation.ts";
+import { compareIds, formatId, parseId } from "./ids.ts";
+import { decodeMember, encodeMember, type ReadonlyMember } from "./member-json.ts";
+import { decodeRemovalCause, encodeRemovalCause, type RemovalCause } from "./removal-cause.ts";
+import {
+  decodeStoredWitness,
+  encodeStoredWitness,
+  type StoredWitness,
+  type WitnessChange,
+  witnessKey,
+} from "./witness-setting.ts";
+
+/** A change as the log carries it. */
+export type MembershipChange =
+  | { readonly type: "add"; readonly member: ReadonlyMember }
+  | { readonly type: "promote"; readonly id: bigint }
+  | { readonly type: "remove"; readonly id: bigint; readonly cause?: RemovalCause }
+  | { readonly type: "update"; readonly id: bigint; readonly peerUrls: readonly string[] };
+
+/** Why a change no longer holds: keys of the error table. */
+export type MembershipRefusal =
+  | "membershipIdRemoved"
+  | "membershipIdExists"
+  | "membershipIdNotFound"
+  | "membershipPeerUrlExists"
+  | "membershipNotLearner"
+  | "membershipTooManyLearners";
+
+/** Errors that clients get for a refused change; members among themselves use the refusal's own text. */
+export const refusalForClients = {
+  membershipIdRemoved: "memberNotFound",
+  membershipIdExists: "memberExist",
+  membershipIdNotFound: "memberNotFound",
+  membershipPeerUrlExists: "peerUrlExist",
+  membershipNotLearner: "memberNotLearner",
+  membershipTooManyLearners: "tooManyLearners",
+} as const satisfies Record<MembershipRefusal, EtcdErrorCode>;
+
+/** A downgrade in progress; `enabled: false` when there is none. */
+export interface DowngradeInfo {
+  readonly targetVersion: string;
+  readonly enabled: boolean;
+}
+
+/** Name and client addresses, which a member publishes once it runs. */
+export interface MemberAttributes {
+  readonly name: string;
+  readonly clientUrls: readonly string[];
+}
+
+/** A stored member or version that cannot be read: the data is damaged. */
+export class MembershipCorruptionError extends Error {
+  override readonly name = "MembershipCorruptionError";
+  readonly bucket: Bucket;
+  readonly key: string;
+
+  constructor(options: { bucket: Bucket; key: string; reason: string }) {
+    super(`bucket ${options.bucket}, key ${JSON.stringify(options.key)}: ${options.reason}`);
+    this.bucket = options.bucket;
+    this.key = options.key;
+  }
+}
+
+/** Members read at once when loading. */
+const pageEntries = 1000;
+/** The value for the ID of a removed witness, among those of removed members. */
+const removedWitnessMark = "removed witness";
+const clusterVersionKey = encodeText("clusterVersion");
+const downgradeKey = encodeText("downgrade");
+
+type MembershipBackend = Pick<Backend, "get" | "put" | "delete" | "slice">;
+
+export class Membership {
+  readonly #backend: MembershipBackend;
+  readonly #maxLearners: number;
+  /** Sorted by id. Never changed in place, so it can be handed out. */
+  #members: readonly ReadonlyMember[] = [];
+  readonly #removed = new Map<bigint, RemovalCause | undefined>();
+  #clusterVersion: string | undefined;
+  #downgrade: DowngradeInfo = { targetVersion: "", enabled: false };
+  #witness: StoredWitness | undefined;
+  #hadWitness = false;
+  #generations: readonly Generation[] = [];
+
+  /** Loads what the backend holds; throws `MembershipCorruptionError` when it cannot be read. */
+  constructor({ backend, maxLearners }: { backend: MembershipBackend; maxLearners: number }) {
+    this.#backend = backend;
+    this.#maxLearners = maxLearners;
+    this.reload();
+  }
+
+  /** Reads everything anew: after a snapshot has replaced the backend's content. */
+  reload(): void {
+    this.#removed.clear();
+    const removed = this.#entries(buckets.membersRemoved);
+    for (const { id, value } of removed) this.#removed.set(id, decodeRemovalCause(value));
+    this.#witness = this.#readWitness();
+    this.#generations = removed
+      .flatMap(({ value }) => parseGeneration(decodeText(value)) ?? [])
+      .sort((left, right) => left.index - right.index);
+    for (const { id } of this.#generations) this.#removed.delete(id);
+    this.#hadWitness =
+      this.#witness !== undefined || removed.some(({ value }) => decodeText(value) === removedWitnessMark);
+    const members = this.#entries(buckets.members).map(({ id, key, value }) => {
+      const member = decodeMember(value, id);
+      if (!member.ok) throw new MembershipCorruptionError({ bucket: buckets.members, key, reason: member.error });
+      return member.value;
+    });
+    this.#members = members.sort((left, right) => compareIds(left.id, right.id));
+    const version = this.#backend.get(buckets.cluster, clusterVersionKey);
+    this.#clusterVersion = version && decodeText(version);
+    this.#downgrade = this.#readDowngrade();
+  }
+
+  /** All members, sorted by id. The list and its members never change; a later call gives a new one. */
+  get members(): readonly ReadonlyMember[] {
+    return this.#members;
+  }
+
+  /** Members that vote, sorted by id. */
+  get voters(): readonly ReadonlyMember[] {
+    return this.#members.filter((member) => !member.isLearner);
+  }
+
+  /** The member with this id, if there is one. */
+  member(id: bigint): ReadonlyMember | undefined {
+    return this.#members.find((member) => member.id === id);
+  }
+
+  /** Whether the id belonged to a member that was removed; it cannot come back. */
+  isRemoved(id: bigint): boolean {
+    return this.#removed.has(id);
+  }
+
+  /** Returns who removed a member; undefined if that is unknown, or if it was not removed. */
+  removalCause(id: bigint): RemovalCause | undefined {
+    return this.#removed.get(id);
+  }
+
+  /** `major.minor.0`, or `undefined` while the cluster has not agreed on one. */
+  get clusterVersion(): string | undefined {
+    return this.#clusterVersion;
+  }
+
+  /** The downgrade in progress, if any. */
+  get downgrade(): DowngradeInfo {
+    return this.#downgrade;
+  }
+
+  /** The witness, if one is set. */
+  get witness(): StoredWitness | undefined {
+    return this.#witness;
+  }
+
+  /** Whether a witness is set, or ever was. */
+  get hadWitness(): boolean {
+    return this.#hadWitness;
+  }
+
+  /** The generations that forced recoveries have begun, oldest first. */
+  get generations(): readonly Generation[] {
+    return this.#generations;
+  }
+
+  /** Applies the entry that begins a generation. A repeated one does nothing. */
+  applyGeneration(generation: Generation): void {
+    if (this.#generations.some(({ id }) => id === generation.id)) return;
+
+    this.#generations = [...this.#generations, generation];
+    const key = encodeText(formatId(generation.id));
+    this.#backend.put(buckets.membersRemoved, key, encodeText(formatGeneration(generation)));
+  }
+
+  /** Why the change must be skipped; `undefined` when it holds. Every member checks before applying. */
+  validate(change: MembershipChange): MembershipRefusal | undefined {
+    const id = change.type === "add" ? change.member.id : change.id;
+    if (this.#removed.has(id)) return "membershipIdRemoved";
+    const member = this.member(id);
+    switch (change.type) {
+      case "add":
+        if (member !== undefined) return "membershipIdExists";
+        if (this.#isTaken(change.member.peerUrls, id)) return "membershipPeerUrlExists";
+        return change.member.isLearner && this.#members.length - this.voters.length >= this.#maxLearners
+          ? "membershipTooManyLearners"
+          : undefined;
+      case "promote":
+        if (member === undefined) return "membershipIdNotFound";
+        return member.isLearner ? undefined : "membershipNotLearner";
+      case "remove":
+        return member === undefined ? "membershipIdNotFound" : undefined;
+      case "update":
+        if (member === undefined) return "membershipIdNotFound";
+        return this.#isTaken(change.peerUrls, id) ? "membershipPeerUrlExists" : undefined;
+      default:
+        return change satisfies never;
+    }
+  }
+
+  /** Applies a change that `validate` has let pass, at the same place of the log. */
+  apply(change: MembershipChange): void {
+    assert(this.validate(change) === undefined, () => `membership change ${change.type} does not hold`);
+    if (this.#witness !== undefined && this.#changesVoters(change)) this.#saveWitness({ ...this.#witness, epoch: 0 });
+    if (change.type === "add") return this.#save(change.member);
+    const { id } = change;
+    const member = this.member(id)!;
+    if (change.type === "promote") return this.#save({ ...member, isLearner: false });
+    if (change.type === "update") return this.#save({ ...member, peerUrls: [...change.peerUrls] });
+    this.#members = this.#members.filter((other) => other !== member);
+    this.#removed.set(id, change.cause);
+    this.#backend.delete(buckets.members, encodeText(formatId(id)));
+    this.#backend.put(buckets.membersRemoved, encodeText(formatId(id)), encodeRemovalCause(change.cause));
+  }
+
+  /** Applies the change of the witness at a log index. A change that is repeated or no longer holds does nothing. */
+  applyWitness(change: WitnessChange, index: number): void {
+    const current = this.#witness;
+    const epoch = this.voters.length % 2 === 0 ? index : 0;
+    if (change.type === "remove") this.#removeWitness();
+    else if (change.type !== "set") {
+      if (current?.epoch === 0) this.#saveWitness({ ...current, epoch });
+    } else if (change.id !== current?.id && !this.#removed.has(change.id) && !(change.onlyFirst && this.#hadWitness)) {
+      this.#removeWitness();
+      this.#saveWitness({ id: change.id, url: change.url, epoch });
+    }
+  }
+
+  /** A member's own announcement; one about a removed member is late and is dropped. */
+  setAttributes(id: bigint, { name, clientUrls }: MemberAttributes): void {
+    const member = this.member(id);
+    if (member !== undefined) this.#save({ ...member, name, clientUrls: [...clientUrls] });
+    else assert(this.#removed.has(id), () => `attributes of ${formatId(id)}, which was never a member`);
+  }
+
+  /** Agrees on a version, `major.minor.0`. */
+  setClusterVersion(version: string): void {
+    this.#clusterVersion = version;
+    this.#backend.put(buckets.cluster, clusterVersionKey.slice(), encodeText(version));
+  }
+
+  /** Starts or ends a downgrade. */
+  setDowngrade(downgrade: DowngradeInfo): void {
+    this.#downgrade = downgrade;
+    const value = JSON.stringify({ "target-version": downgrade.targetVersion, enabled: downgrade.enabled });
+    this.#backend.put(buckets.cluster, downgradeKey.slice(), encodeText(value));
+  }
+
+  #changesVoters(change: MembershipChange): boolean {
+    if (change.type === "add") return !change.member.isLearner;
+    return change.type === "promote" || (change.type === "remove" && !this.member(change.id)!.isLearner);
+  }
+
+  #saveWitness(witness: StoredWitness): void {
+    this.#witness = witness;
+    this.#hadWitness = true;
+    this.#backend.put(buckets.membersRemoved, encodeText(witnessKey), encodeStoredWitness(witness));
+  }
+
+  #removeWitness(): void {
+    if (this.#witness === undefined) return;
+    const { id } = this.#witness;
+    this.#witness = undefined;
+    this.#removed.set(id, undefined);
+    this.#backend.delete(buckets.membersRemoved, encodeText(witnessKey));
+    this.#backend.put(buckets.membersRemoved, encodeText(formatId(id)), encodeText(removedWitnessMark));
+  }
+
+  #readWitness(): StoredWitness | undefined {
+    const bucket = buckets.membersRemoved;
+    const value = this.#backend.get(bucket, encodeText(witnessKey));
+    const witness = value && decodeStoredWitness(value);
+    if (value === undefined || witness !== undefined) return witness;
+    throw new MembershipCorruptionError({ bucket, key: witnessKey, reason: "not a witness setting" });
+  }
+
+  #isTaken(peerUrls: readonly string[], byOtherThan: bigint): boolean {
+    const others = this.#members.filter((member) => member.id !== byOtherThan);
+    return others.some((member) => member.peerUrls.some((url) => peerUrls.includes(url)));
+  }
+
+  #save(member: ReadonlyMember): void {
+    const others = this.#members.filter((other) => other.id !== member.id);
+    this.#members = [...others, member].sort((left, right) => compareIds(left.id, right.id));
+    this.#backend.put(buckets.members, encodeText(formatId(member.id)), encodeMember(member));
+  }
+
+  #readDowngrade(): DowngradeInfo {
+    const value = this.#backend.get(buckets.cluster, downgradeKey);
+    if (value === undefined) return { targetVersion: "", enabled: false };
+    try {
+      const fields = JSON.parse(decodeText(value)) as Record<string, unknown>;
+      return { targetVersion: String(fields["target-version"] ?? ""), enabled: fields["enabled"] === true };
+    } catch {
+      throw new MembershipCorruptionError({ bucket: buckets.cluster, key: "downgrade", reason: "not a JSON object" });
+    }
+  }
+
+  #entries(bucket: Bucket): { id: bigint; key: string; value: Uint8Array }[] {
+    const found: { id: bigint; key: string; value: Uint8Array }[] = [];
+    let start: Uint8Array = new Uint8Array(0);
+    for (;;) {
+      const page = this.#backend.slice(bucket, { start, limit: pageEntries });
+      for (const { key: bytes, value } of page) {
+        const key = decodeText(bytes);
+        if (key === witnessKey) continue;
+        const id = parseId(key);
+        if (id === undefined) throw new MembershipCorruptionError({ bucket, key, reason: "not a member id" });
+        found.push({ id, key, value });
+      }
+      if (page.length < pageEntries) return found;
+      start = Uint8Array.of(...page.at(-1)!.key, 0);
+    }
+  }
+}
+
+function encodeText(text: string): Uint8Array {
+  return new TextEncoder().encode(text);
+}
+
+function decodeText(bytes: Uint8Array): string {
+  return new TextDecoder().decode(bytes);
+}

@@ -1,0 +1,65 @@
+/** Events of the past, read from the records in the order they were made, for watchers that catch up. */
+import { KeyValue } from "@etcd-ts/proto";
+import { type Backend, buckets, isCutSlice } from "../../ports/index.ts";
+import type { Records } from "./records/records.ts";
+import { decodeRevisionKey, encodeRevisionKey, type RevisionKey } from "./records/revision-key.ts";
+import { eventTypes, type RevisionEvents, type StoredEvent } from "./stored-event.ts";
+
+/** The parts of a store that history is read from. */
+export interface HistorySource {
+  readonly backend: Backend;
+  readonly records: Records;
+}
+
+/** A stretch of history, both ends included. */
+export interface HistoryRange {
+  readonly fromRevision: number;
+  readonly toRevision: number;
+  /** Roughly how many events to read. */
+  readonly limit: number;
+}
+
+/** Bytes of large values that are read at once; below it the number of events decides. */
+const sliceBytesMax = 256 * 1024;
+/** A revision that goes on beyond this is not read at once. */
+const revisionMax = { events: 2048, bytes: 1024 * 1024 } as const;
+
+/**
+ * Returns whole revisions, oldest first and without a gap: about `limit` events, fewer large ones, but at least one revision if there
+ * is one. A very large revision is returned alone and without its events. The arrays may be kept and never change.
+ */
+export function readHistory({ backend, records }: HistorySource, range: HistoryRange): RevisionEvents[] {
+  const end = encodeRevisionKey({ main: range.toRevision + 1, sub: 0, tombstone: false });
+  const found: { revision: number; events: StoredEvent[] }[] = [];
+  let next: RevisionKey = { main: range.fromRevision, sub: 0, tombstone: false };
+  let bytes = 0;
+  for (let limit = Math.max(1, range.limit); ; limit *= 2) {
+    const slice = { start: encodeRevisionKey(next), end, limit, bytesMax: sliceBytesMax };
+    const entries = backend.slice(buckets.key, slice);
+    for (const { key, value } of entries) {
+      const { main, sub, tombstone } = decodeRevisionKey(key);
+      if (found.at(-1)?.revision !== main) found.push({ revision: main, events: [] });
+      found.at(-1)!.events.push(tombstone ? deletionOf(value, main, records) : putOf(value));
+      next = { main, sub: sub + 1, tombstone: false };
+      bytes += value.length;
+    }
+    if (!isCutSlice(entries, slice)) return found;
+    // The last revision may go on behind the slice: leave it for the next time, unless it is the only one.
+    if (found.length > 1) {
+      found.pop();
+      return found;
+    }
+    if (next.sub >= revisionMax.events || bytes >= revisionMax.bytes) return [{ revision: next.main, events: [] }];
+  }
+}
+
+function putOf(record: Uint8Array): StoredEvent {
+  const { key, modRevision, createRevision, version } = KeyValue.decode(record);
+  return { type: eventTypes.put, key, kvRaw: record, modRevision, createRevision, version };
+}
+
+function deletionOf(tombstone: Uint8Array, modRevision: number, records: Records): StoredEvent {
+  const { key } = KeyValue.decode(tombstone);
+  const kvRaw = records.deletionOf(key, modRevision);
+  return { type: eventTypes.delete, key, kvRaw, modRevision, createRevision: 0, version: 0 };
+}

@@ -1,0 +1,213 @@
+/**
+ * The older revisions of keys that have been written more than once, in slabs of numbers outside the JavaScript heap:
+ * 16 bytes a revision and no object per key. A block holds the revisions of one key in ascending order, as pairs
+ * (main, mark), with room for a power of two of them: a queue that grows at its end and loses its beginning to
+ * compaction. It moves to another size when it is full or mostly empty, so each change costs O(1) on the whole.
+ *
+ * The mark takes 31 bits of its number, and the size of the version the 22 above: in bytes below 2 MiB, and from there on in KiB.
+ *
+ * A handle names a block: `class + 32 * index`, the class being the power of two. 0 is the empty history.
+ */
+import { assert } from "../../../lib/assert.ts";
+
+const chunkPairs = 4096;
+const classBits = 5;
+const classMask = (1 << classBits) - 1;
+const indexMax = 2 ** (32 - classBits) - 1;
+const markScale = 2 ** 31;
+const exactBytesMax = 2 ** 21;
+
+/** Returns the number that `append` takes for a mark and the size of its version. */
+export function withSize(mark: number, bytes: number): number {
+  const size = bytes < exactBytesMax ? bytes : exactBytesMax + Math.min(Math.ceil(bytes / 1024), exactBytesMax - 1);
+  return mark + size * markScale;
+}
+
+function sizeIn(sizedMark: number): number {
+  const size = Math.floor(sizedMark / markScale);
+  return size < exactBytesMax ? size : (size - exactBytesMax) * 1024;
+}
+
+/** A block begins with three numbers: the position of its first pair in use, how many are, and the total size of its versions. */
+const [startField, countField, bytesField, headerLength] = [0, 1, 2, 3];
+
+/**
+ * Blocks of one size. Index 0 is never handed out, so that no handle is 0. All is kept in chunks: an array with an entry per
+ * block would stall the member each time that it grows.
+ */
+class SizeClass {
+  readonly capacity: number;
+  readonly #blockLength: number;
+  readonly #blocksPerChunk: number;
+  readonly #chunks: (Float64Array | undefined)[] = [];
+  readonly #free: number[] = [];
+  #next = 1;
+
+  constructor(sizeClass: number) {
+    this.capacity = 2 ** sizeClass;
+    this.#blockLength = headerLength + this.capacity * 2;
+    this.#blocksPerChunk = Math.max(1, chunkPairs / this.capacity);
+  }
+
+  allocate(): number {
+    const index = this.#free.pop() ?? this.#next++;
+    assert(index <= indexMax, "the history of keys is full: compact more often");
+    const at = Math.floor(index / this.#blocksPerChunk);
+    this.#chunks[at] ??= new Float64Array(this.#blocksPerChunk * this.#blockLength);
+    const [chunk, header] = [this.chunkOf(index), this.headerOf(index)];
+    chunk[header + startField] = chunk[header + countField] = chunk[header + bytesField] = 0;
+    return index;
+  }
+
+  release(index: number): void {
+    this.#free.push(index);
+    // A block that fills its chunk gives the memory back at once.
+    if (this.#blocksPerChunk === 1) this.#chunks[index] = undefined;
+  }
+
+  chunkOf(index: number): Float64Array {
+    return this.#chunks[Math.floor(index / this.#blocksPerChunk)]!;
+  }
+
+  /** Where the block begins in its chunk. */
+  headerOf(index: number): number {
+    return (index % this.#blocksPerChunk) * this.#blockLength;
+  }
+
+  get(index: number, field: number): number {
+    return this.chunkOf(index)[this.headerOf(index) + field]!;
+  }
+
+  add(index: number, field: number, amount: number): void {
+    this.chunkOf(index)[this.headerOf(index) + field]! += amount;
+  }
+
+  countOf(index: number): number {
+    return this.get(index, countField) | 0;
+  }
+
+  /** Where the first pair in use stands in the chunk. */
+  firstOf(index: number): number {
+    return this.headerOf(index) + headerLength + (this.get(index, startField) | 0) * 2;
+  }
+
+  /** Moves the pairs in use to the beginning of their block. */
+  pack(index: number): void {
+    const [chunk, header, first] = [this.chunkOf(index), this.headerOf(index), this.firstOf(index)];
+    chunk.copyWithin(header + headerLength, first, first + this.countOf(index) * 2);
+    chunk[header + startField] = 0;
+  }
+}
+
+/** Histories by handle. A handle is dead once `append` or `dropFirst` returned another one. */
+export class HistoryPool {
+  readonly #classes: SizeClass[] = [];
+
+  count(handle: number): number {
+    return handle === 0 ? 0 : this.#class(handle).countOf(handle >>> classBits);
+  }
+
+  /** The total size of the versions. */
+  bytes(handle: number): number {
+    return handle === 0 ? 0 : this.#class(handle).get(handle >>> classBits, bytesField);
+  }
+
+  mainAt(handle: number, position: number): number {
+    const blocks = this.#class(handle);
+    const index = handle >>> classBits;
+    return blocks.chunkOf(index)[blocks.firstOf(index) + position * 2]!;
+  }
+
+  markAt(handle: number, position: number): number {
+    const blocks = this.#class(handle);
+    const index = handle >>> classBits;
+    return blocks.chunkOf(index)[blocks.firstOf(index) + position * 2 + 1]! & (markScale - 1);
+  }
+
+  /** The position of the newest revision whose main part is at most `main`, or -1. */
+  find(handle: number, main: number): number {
+    if (handle === 0) return -1;
+    const blocks = this.#class(handle);
+    const index = handle >>> classBits;
+    const pairs = blocks.chunkOf(index);
+    const first = blocks.firstOf(index);
+    let low = 0;
+    let high = blocks.countOf(index);
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (pairs[first + middle * 2]! <= main) low = middle + 1;
+      else high = middle;
+    }
+    return low - 1;
+  }
+
+  /** Adds the newest revision, whose mark may come from `withSize`, and returns the handle to use from now on. */
+  append(handle: number, main: number, mark: number): number {
+    const target = this.#withRoom(handle);
+    const blocks = this.#class(target);
+    const index = target >>> classBits;
+    const count = blocks.countOf(index);
+    const at = blocks.firstOf(index) + count * 2;
+    const pairs = blocks.chunkOf(index);
+    pairs[at] = main;
+    pairs[at + 1] = mark;
+    blocks.add(index, countField, 1);
+    blocks.add(index, bytesField, sizeIn(mark));
+    return target;
+  }
+
+  /** Forgets the `dropped` oldest revisions and returns the handle to use from now on. */
+  dropFirst(handle: number, dropped: number): number {
+    if (dropped === 0) return handle;
+    const blocks = this.#class(handle);
+    const index = handle >>> classBits;
+    const count = blocks.countOf(index) - dropped;
+    assert(count >= 0, "a history is shorter than what shall be dropped of it");
+    if (count === 0) {
+      blocks.release(index);
+      return 0;
+    }
+    const [pairs, first] = [blocks.chunkOf(index), blocks.firstOf(index)];
+    for (let i = 0; i < dropped; i++) blocks.add(index, bytesField, -sizeIn(pairs[first + i * 2 + 1]!));
+    blocks.add(index, startField, dropped);
+    blocks.add(index, countField, -dropped);
+    return count <= blocks.capacity / 4 ? this.#move(handle, count) : handle;
+  }
+
+  #withRoom(handle: number): number {
+    if (handle === 0) return this.#allocate(0);
+    const blocks = this.#class(handle);
+    const index = handle >>> classBits;
+    const count = blocks.countOf(index);
+    if (blocks.get(index, startField) + count < blocks.capacity) return handle;
+    // With much room at the beginning packing pays for itself, with little the next size is due.
+    if (count > blocks.capacity / 2) return this.#move(handle, count * 2);
+    blocks.pack(index);
+    return handle;
+  }
+
+  /** Copies a block into the smallest one with room for so many pairs. */
+  #move(handle: number, room: number): number {
+    const source = this.#class(handle);
+    const sourceIndex = handle >>> classBits;
+    const count = source.countOf(sourceIndex);
+    const target = this.#allocate(Math.ceil(Math.log2(room)));
+    const blocks = this.#class(target);
+    const index = target >>> classBits;
+    const first = source.firstOf(sourceIndex);
+    blocks.chunkOf(index).set(source.chunkOf(sourceIndex).subarray(first, first + count * 2), blocks.firstOf(index));
+    blocks.add(index, countField, count);
+    blocks.add(index, bytesField, source.get(sourceIndex, bytesField));
+    source.release(sourceIndex);
+    return target;
+  }
+
+  #allocate(sizeClass: number): number {
+    while (this.#classes.length <= sizeClass) this.#classes.push(new SizeClass(this.#classes.length));
+    return this.#classes[sizeClass]!.allocate() * (classMask + 1) + sizeClass;
+  }
+
+  #class(handle: number): SizeClass {
+    return this.#classes[handle & classMask]!;
+  }
+}

@@ -1,0 +1,242 @@
+/**
+ * Compaction: removing old versions, in the background and in slices. What a compaction at revision R drops is decided
+ * by the index alone: of each key every change at or before R but the newest, and that one too if it is a tombstone from
+ * before R. A tombstone at exactly R stays for those who watch from R on (etcd-io/etcd#18089, #19179).
+ *
+ *   compact(R): scheduled = R (staged with the log entry) → hash → index → records, oldest first → finished = R → commit → done
+ *
+ * After a restart between the two marks the index holds again what is still stored, and the compaction runs again. The hash is of all
+ * records since the last compaction, so a repeated one computes none: some of them may be gone.
+ */
+import { etcdError } from "@etcd-ts/proto";
+import { assert } from "../../../lib/assert.ts";
+import type { Backend, Clock, Logger, Timer } from "../../../ports/index.ts";
+import type { KeyIndex } from "../key-index/key-index.ts";
+import type { StoreMetrics } from "../metrics.ts";
+import type { MetaBucket } from "../records/meta-bucket.ts";
+import type { CompactionHashes } from "./compaction-hashes.ts";
+import { DroppedRevisions } from "./dropped-revisions.ts";
+import { type HashKv, hashInSlices } from "./hash-kv.ts";
+import type { Pins } from "./pins.ts";
+
+/** Collaborators of the compactor: the store's parts that it changes, and those that it waits for. */
+export interface CompactorParts {
+  readonly backend: Backend;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly index: KeyIndex;
+  readonly meta: MetaBucket;
+  readonly pins: Pins;
+  readonly metrics: StoreMetrics;
+  /** Gets a hash from every compaction that is not cut short. */
+  readonly hashes: CompactionHashes;
+}
+
+/** Settings for sharing the machine with requests. */
+export interface CompactionThrottle {
+  /** Pause between two batches, for requests. */
+  readonly pauseMs: number;
+  /** Number of records that one batch deletes. */
+  readonly batchMax: number;
+  /** Whether compactions are only scheduled, and wait for `runScheduled`. */
+  readonly isDeferred?: boolean | undefined;
+}
+
+/** Keys looked at and changes dropped per slice: well below two milliseconds. */
+const sliceWork = 500;
+/** Longest wait before the first batch, and for readers or the disk: the configured pause, which may be hours, is between batches. */
+const waitMsMax = 10;
+/** With more than this waiting for the disk, compaction lets it drain first. */
+const stagedBytesMax = 64 * 1024 * 1024;
+/** After so many deletions, compaction commits them and waits: a commit holds the event loop for a few microseconds for each. */
+const commitRecords = 4096;
+/** With more compactions than this in the queue, none takes a hash: each hash reads the whole store, so the backlog would only grow. */
+const hashedBacklogMax = 3;
+
+interface Job {
+  readonly revision: number;
+  /** Revision of the compaction before; undefined when a restart has cut this one short. */
+  readonly previous: number | undefined;
+  readonly startedMs: number;
+  /** The key from which the index is still to be compacted; undefined once only the records are left to delete. */
+  from: Uint8Array | undefined;
+  readonly dropped: DroppedRevisions;
+  /** Of all records up to `revision` as they were before; undefined until it is made. */
+  hash: HashKv | undefined;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Carries out the compactions of one store, one after the other. */
+export class Compactor {
+  readonly #parts: CompactorParts;
+  readonly #throttle: CompactionThrottle;
+  /** Queued compactions; the first is in progress. */
+  readonly #jobs: Job[] = [];
+  /** Remaining work of the current batch. */
+  #batchLeft = 0;
+  /** Deletions that are staged since the last commit that this compactor waited for. */
+  #uncommitted = 0;
+  /** The hash that the first compaction takes before it drops anything. */
+  #hashing: Generator<void, HashKv> | undefined;
+  #timer: Timer | undefined;
+  #compactRevision: number;
+  #committingCount = 0;
+  #isStopped = false;
+
+  constructor(parts: CompactorParts, throttle: CompactionThrottle) {
+    this.#parts = parts;
+    this.#throttle = throttle;
+    this.#compactRevision = Math.max(parts.meta.scheduledCompaction, parts.meta.finishedCompaction);
+  }
+
+  get compactRevision(): number {
+    return this.#compactRevision;
+  }
+
+  /** Whether a compaction is waiting, running, or being committed. */
+  get isBusy(): boolean {
+    return this.#jobs.length + this.#committingCount > 0;
+  }
+
+  /** Goes on with a compaction that a restart cut short. */
+  resume(): void {
+    const { meta, log } = this.#parts;
+    if (meta.scheduledCompaction <= meta.finishedCompaction || this.#throttle.isDeferred === true) return;
+    log.info("resume scheduled compaction", { "scheduled-compact-revision": meta.scheduledCompaction });
+    log.info("previous compaction was interrupted, skip storing compaction hash value");
+    void this.runScheduled();
+  }
+
+  /** Carries out the scheduled compaction, if it is unfinished, without taking a hash. No other may be running. */
+  runScheduled(): Promise<void> {
+    const { scheduledCompaction, finishedCompaction } = this.#parts.meta;
+    return scheduledCompaction > finishedCompaction ? this.#enqueue(scheduledCompaction, undefined) : Promise.resolve();
+  }
+
+  /** Begins a compaction; resolves when everything dropped is durably gone, rejects when it is stopped before. */
+  compact(revision: number): Promise<void> {
+    assert(revision > this.#compactRevision, "a compaction does not go forward");
+    const previous = this.#compactRevision;
+    this.#compactRevision = revision;
+    this.#parts.meta.scheduledCompaction = revision;
+    return this.#throttle.isDeferred === true ? Promise.resolve() : this.#enqueue(revision, previous);
+  }
+
+  /** Stops where it is; the next start of the store goes on. Rejects every compaction that is not done. */
+  stop(): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    this.#timer?.cancel();
+    this.#hashing?.return(undefined as never);
+    for (const job of this.#jobs) job.reject(etcdError("stopped"));
+  }
+
+  #enqueue(revision: number, previous: number | undefined): Promise<void> {
+    const done = new Promise<void>((resolve, reject) => {
+      const startedMs = this.#parts.clock.nowMs();
+      this.#jobs.push({
+        revision,
+        previous,
+        startedMs,
+        from: new Uint8Array(0),
+        dropped: new DroppedRevisions(),
+        hash: undefined,
+        resolve,
+        reject,
+      });
+    });
+    // A failed commit is reported to all users of the backend, so this one need not be awaited.
+    done.catch(() => {});
+    if (this.#jobs.length === 1) this.#begin(this.#jobs[0]!);
+    return done;
+  }
+
+  #begin({ revision, previous }: Job): void {
+    if (previous === undefined || this.#jobs.length > hashedBacklogMax) return this.#beginBatch();
+    this.#hashing = hashInSlices(this.#parts, { revision, current: revision, compacted: previous });
+    this.#timer = this.#parts.clock.setTimer(0, () => this.#hash());
+  }
+
+  /** Does one slice of the hash, at the first chance: it changes nothing, and the space to be had waits for it. */
+  #hash(): void {
+    const { done, value } = this.#hashing!.next();
+    if (done !== true) {
+      this.#timer = this.#parts.clock.setTimer(0, () => this.#hash());
+      return;
+    }
+    this.#hashing = undefined;
+    this.#jobs[0]!.hash = value;
+    this.#beginBatch();
+  }
+
+  /** Yields to requests, then does as much work as the throttle allows between two pauses. */
+  #beginBatch(pauseMs = Math.min(this.#throttle.pauseMs, waitMsMax)): void {
+    this.#batchLeft = this.#throttle.batchMax;
+    this.#timer = this.#parts.clock.setTimer(pauseMs, () => this.#slice());
+  }
+
+  #slice(): void {
+    const { backend, pins } = this.#parts;
+    const job = this.#jobs[0]!;
+    if (pins.anyBelow(job.revision)) return this.#beginBatch();
+    if (job.from !== undefined) return this.#compactIndex(job, job.from);
+    if (backend.defersDeletes === true || backend.stagedBytes > stagedBytesMax) return this.#beginBatch(waitMsMax);
+    this.#deleteRecords(job);
+  }
+
+  #compactIndex(job: Job, from: Uint8Array): void {
+    const { clock, index, metrics } = this.#parts;
+    const startMs = clock.nowMs();
+    job.from = index.compact(from, {
+      revision: job.revision,
+      workMax: sliceWork,
+      drop: (main, sub, tombstone) => job.dropped.add(main, sub, tombstone),
+    });
+    metrics.indexCompactionPauseMs.observe(clock.nowMs() - startMs);
+    this.#timer = clock.setTimer(0, () => this.#slice());
+  }
+
+  #deleteRecords(job: Job): void {
+    const { backend, clock, metrics } = this.#parts;
+    const startMs = clock.nowMs();
+    const count = Math.min(sliceWork, this.#batchLeft);
+    const isDone = job.dropped.deleteRecords(backend, count);
+    metrics.compactionPauseMs.observe(clock.nowMs() - startMs);
+    if (isDone) return this.#finish(job);
+
+    this.#batchLeft -= count;
+    this.#uncommitted += count;
+    const goOn = () => {
+      if (this.#isStopped) return;
+      if (this.#batchLeft > 0) this.#timer = clock.setTimer(0, () => this.#slice());
+      else this.#beginBatch(this.#throttle.pauseMs);
+    };
+    if (this.#uncommitted < commitRecords) return goOn();
+    this.#uncommitted = 0;
+    backend.commit().then(goOn, job.reject);
+  }
+
+  #finish(job: Job): void {
+    const { backend, clock, log, meta, metrics, hashes } = this.#parts;
+    meta.finishedCompaction = job.revision;
+    const tookMs = clock.nowMs() - job.startedMs;
+    metrics.compactionKeys.inc(job.dropped.count);
+    metrics.compactionTotalMs.observe(tookMs);
+    metrics.compactionLast.set(Math.floor(clock.wallMs() / 1000));
+    log.info("finished scheduled compaction", {
+      "compact-revision": job.revision,
+      took: `${tookMs.toFixed(1)}ms`,
+      "number-of-keys-compacted": job.dropped.count,
+      ...(job.hash && { hash: job.hash.hash }),
+    });
+    if (job.hash !== undefined) hashes.keep(job.hash);
+    this.#uncommitted = 0;
+    this.#committingCount++;
+    const committed = backend.commit();
+    committed.then(job.resolve, job.reject);
+    committed.then(() => this.#committingCount--, job.reject);
+    this.#jobs.shift();
+    if (this.#jobs.length > 0) this.#begin(this.#jobs[0]!);
+  }
+}

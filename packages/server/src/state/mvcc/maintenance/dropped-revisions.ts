@@ -1,0 +1,54 @@
+/**
+ * The changes that a compaction has dropped from the index, in key order, to be deleted from the backend in revision order. Records are
+ * stored by revision, so each page is then rewritten once, and not once for every record in it. A change takes eight bytes here.
+ */
+
+import { assert } from "../../../lib/assert.ts";
+import { type Backend, buckets } from "../../../ports/index.ts";
+import { encodeRevisionKey, type RevisionKey } from "../records/revision-key.ts";
+
+/** Main revisions of one group, which is sorted on its own. */
+const groupRevisions = 4096;
+/** A change is one number: its main revision within the group, above `sub * 2 + tombstone`. */
+const markScale = 2 ** 33;
+
+/** Collects changes in any order. */
+export class DroppedRevisions {
+  readonly #groups = new Map<number, number[]>();
+  #undeleted: Generator<RevisionKey, undefined> | undefined;
+  count = 0;
+
+  add(main: number, sub: number, tombstone: boolean): void {
+    assert(this.#undeleted === undefined, "a revision was dropped after the deletion of records had begun");
+    const group = Math.floor(main / groupRevisions);
+    const change = (main - group * groupRevisions) * markScale + sub * 2 + (tombstone ? 1 : 0);
+    const changes = this.#groups.get(group);
+    if (changes === undefined) this.#groups.set(group, [change]);
+    else changes.push(change);
+    this.count++;
+  }
+
+  /** Stages the deletion of the next records, oldest first. Returns true if fewer than `countMax` were left. */
+  deleteRecords(backend: Backend, countMax: number): boolean {
+    this.#undeleted ??= this.#drain();
+    for (let deleted = 0; deleted < countMax; deleted++) {
+      const { value: change } = this.#undeleted.next();
+      if (change === undefined) return true;
+      backend.delete(buckets.key, encodeRevisionKey(change));
+    }
+    return false;
+  }
+
+  /** Yields the changes, oldest first, and releases their memory on the way. */
+  *#drain(): Generator<RevisionKey, undefined> {
+    for (const group of Float64Array.from(this.#groups.keys()).sort()) {
+      const changes = new Float64Array(this.#groups.get(group)!).sort();
+      this.#groups.delete(group);
+      for (const change of changes) {
+        const main = Math.floor(change / markScale);
+        const mark = change - main * markScale;
+        yield { main: group * groupRevisions + main, sub: Math.floor(mark / 2), tombstone: mark % 2 === 1 };
+      }
+    }
+  }
+}

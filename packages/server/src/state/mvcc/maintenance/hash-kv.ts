@@ -1,0 +1,122 @@
+/**
+ * HashKV: a CRC32C over the name of bucket "key" and every record up to a revision, by which members compare their stores.
+ * Equal to etcd's for the same changes and the same compacted revision, however far the background compaction has come:
+ * of the records up to the compacted revision those count that a reader at the hashed revision sees, tombstones never. When such
+ * a reader sees no key at all, etcd hashes what the compaction leaves, which is what a reader at the compacted revision sees.
+ */
+import { KeyValue } from "@etcd-ts/proto";
+import { endOfTurn } from "../../../lib/wait.ts";
+import { type Backend, buckets, type Clock, isCutSlice, type VisitEntry } from "../../../ports/index.ts";
+import { type Failure, failure } from "../failure.ts";
+import type { KeyIndex } from "../key-index/key-index.ts";
+import type { StoreMetrics } from "../metrics.ts";
+import { decodeRevisionKey, encodeRevisionKey, type RevisionKey } from "../records/revision-key.ts";
+import { GatheredCrc } from "./gathered-crc.ts";
+import type { Pins } from "./pins.ts";
+
+/** The parts of a store that its hash depends on. */
+export interface HashParts {
+  readonly backend: Backend;
+  readonly clock: Clock;
+  readonly index: KeyIndex;
+  readonly pins: Pins;
+  readonly metrics: StoreMetrics;
+}
+
+/** The hash and the revisions it belongs to. */
+export interface HashKv {
+  readonly hash: number;
+  readonly hashRevision: number;
+  /** The store's revision when the hash was begun. */
+  readonly currentRevision: number;
+  /** The revision of the last compaction, -1 before the first: so etcd sends it. */
+  readonly compactRevision: number;
+}
+
+const sliceEntries = 500;
+const sliceBytes = 256 * 1024;
+const sliceKeys = 5_000;
+
+/** The revisions that a hash is about: the hashed one, the store's, and that of the last compaction. */
+export interface HashedRevisions {
+  readonly revision: number;
+  readonly current: number;
+  readonly compacted: number;
+}
+
+/** Hashes the records up to a revision, 0 for the current one, and lets requests go first between two slices. */
+export async function hashKv(parts: HashParts, revisions: HashedRevisions): Promise<HashKv | Failure> {
+  const { clock, metrics } = parts;
+  const { revision, current, compacted } = revisions;
+  if (revision > 0 && revision < compacted) return failure("compacted");
+  if (revision > current) return failure("futureRevision");
+  const startMs = clock.nowMs();
+  const slices = hashInSlices(parts, { ...revisions, revision: revision > 0 ? revision : current });
+  for (;;) {
+    const { done, value } = slices.next();
+    if (done === true) {
+      metrics.hashRevSeconds.observe((clock.nowMs() - startMs) / 1000);
+      return value;
+    }
+    await endOfTurn(clock);
+  }
+}
+
+/** Hashes the records up to a revision; yields after every slice, and returns the hash. No compaction goes on until it has ended. */
+export function* hashInSlices(
+  { backend, index, pins }: HashParts,
+  { revision, current, compacted }: HashedRevisions,
+): Generator<void, HashKv> {
+  // Any later compaction waits, of an earlier revision than the hashed one too: it would take records out of the hash.
+  const unpin = pins.pin(compacted);
+  const view = backend.view();
+  try {
+    const seenAt = (yield* findVisibleKey(index, revision)) ? revision : compacted;
+    const slice = {
+      end: encodeRevisionKey({ main: revision + 1, sub: 0, tombstone: false }),
+      limit: sliceEntries,
+      bytesMax: sliceBytes,
+    };
+    const hash = new GatheredCrc(buckets.key);
+    let last: RevisionKey = { main: 0, sub: 0, tombstone: false };
+    const add: VisitEntry = (key, value) => {
+      last = decodeRevisionKey(key);
+      const { main, sub, tombstone } = last;
+      // A compaction may or may not have come by here: what it may have dropped does not count.
+      const visible = main > compacted || tombstone ? undefined : index.get(KeyValue.decode(value).key, seenAt);
+      if (main <= compacted && (visible?.main !== main || visible.sub !== sub)) return;
+      hash.add(key);
+      hash.add(value);
+    };
+    // What is on disk is lent without a copy of each. Records are only ever added behind it: the rest is what was written since.
+    for (let start: Uint8Array = new Uint8Array(0); ; yield) {
+      const next = view.scan(buckets.key, { start, ...slice }, add);
+      if (next === undefined) break;
+      start = next;
+    }
+    for (; ; yield) {
+      const start = encodeRevisionKey({ main: last.main, sub: last.sub + 1, tombstone: false });
+      const entries = backend.slice(buckets.key, { start, ...slice });
+      for (const { key, value } of entries) add(key, value);
+      if (!isCutSlice(entries, { start, ...slice })) break;
+    }
+    const compactRevision = compacted === 0 ? -1 : compacted;
+    return { hash: hash.finish(), hashRevision: revision, currentRevision: current, compactRevision };
+  } finally {
+    view.close();
+    unpin();
+  }
+}
+
+/** Returns whether any key exists at a revision; looks through the dead ones in slices. */
+function* findVisibleKey(index: KeyIndex, revision: number): Generator<void, boolean> {
+  for (let start: Uint8Array = new Uint8Array(0); ; yield) {
+    let isFound = false;
+    const next = index.scan({ start }, { revision, keysMax: sliceKeys }, () => {
+      isFound = true;
+      return false;
+    });
+    if (isFound || next === undefined) return isFound;
+    start = next;
+  }
+}

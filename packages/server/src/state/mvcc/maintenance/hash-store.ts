@@ -1,0 +1,44 @@
+/**
+ * Hash: a CRC32C over the whole live store as of one commit: the name of every bucket in the order of the names, and behind it
+ * its keys and values in order, but for the place in the log, which moves with every entry. As in etcd it depends on how far
+ * compaction has come, and what the store keeps besides keys is part of it: leases, users and roles, members, alarms, the v2 tree.
+ */
+
+import { equalBytes } from "../../../lib/bytes.ts";
+import { endOfTurn } from "../../../lib/wait.ts";
+import { type Backend, buckets, type Clock, type VisitEntry } from "../../../ports/index.ts";
+import { importedSizeKey } from "../../../storage/bolt/index.ts";
+import { placeInLog } from "../records/meta-bucket.ts";
+import { GatheredCrc } from "./gathered-crc.ts";
+
+const encoder = new TextEncoder();
+/** Records of bucket "meta" that differ between members with equal data. */
+const unhashed = [...placeInLog, importedSizeKey];
+/** Together below a millisecond of work. */
+const sliceEntries = 500;
+const sliceBytes = 256 * 1024;
+
+/** Commits what is staged and hashes what the store holds then, in slices; what is written meanwhile is no part of it. */
+export async function hashStore({ backend, clock }: { backend: Backend; clock: Clock }): Promise<number> {
+  await backend.commit();
+  const view = backend.view();
+  try {
+    const hash = new GatheredCrc("");
+    for (const bucket of Object.values(buckets).sort()) {
+      hash.add(encoder.encode(bucket));
+      const add: VisitEntry = (key, value) => {
+        if (bucket === buckets.meta && unhashed.some((name) => equalBytes(name, key))) return;
+        hash.add(key);
+        hash.add(value);
+      };
+      for (let start: Uint8Array = new Uint8Array(0); ; await endOfTurn(clock)) {
+        const next = view.scan(bucket, { start, limit: sliceEntries, bytesMax: sliceBytes }, add);
+        if (next === undefined) break;
+        start = next;
+      }
+    }
+    return hash.finish();
+  } finally {
+    view.close();
+  }
+}

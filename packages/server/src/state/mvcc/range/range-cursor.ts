@@ -1,0 +1,190 @@
+/**
+ * A range read in slices at one revision: `next` does a bounded amount of work and returns the key-values it has by then;
+ * `visit` does the same without copies. While a cursor is open, compaction keeps what its revision needs, so read it to its end
+ * or close it. The order of the key-values is the business of `version-sources.ts`; here versions become records, as far as filter
+ * and limit let them.
+ */
+import { KeyValue, withoutValue } from "@etcd-ts/proto";
+import type { Clock, LocatedRecord, SharedStore } from "../../../ports/index.ts";
+import type { KeyIndex, Revision } from "../key-index/key-index.ts";
+import type { Records } from "../records/records.ts";
+import { KeyScan } from "./key-scan.ts";
+import type { RangePlan } from "./range-plan.ts";
+import { type SliceBudget, SliceWork } from "./slice-work.ts";
+import {
+  ascendingVersions,
+  descendingVersions,
+  sortedVersions,
+  type VersionSource,
+  type Versions,
+} from "./version-sources.ts";
+
+/** The parts of a store that a range is read from. */
+export interface RangeSource {
+  readonly index: KeyIndex;
+  readonly records: Records;
+  /** Limits the duration of a slice. */
+  readonly clock?: Clock;
+}
+
+export type { SliceBudget };
+
+/** A slice without bounds, which reads the whole range at once. */
+export const wholeRange: SliceBudget = { bytesMax: Number.POSITIVE_INFINITY, keysMax: Number.POSITIVE_INFINITY };
+
+/** An open range; see the top of this file. */
+export class RangeCursor {
+  readonly #records: Records;
+  readonly #plan: RangePlan;
+  readonly #onClose: () => void;
+  readonly #scan: KeyScan;
+  readonly #work: SliceWork;
+  #source: VersionSource;
+  /** Versions the source gave last; those from `#at` on are still to be read. */
+  #versions: Versions = [];
+  #at = 0;
+  /** Whether the source has nothing behind `#versions`. */
+  #isLast: boolean;
+  #answered = 0;
+  #isClosed = false;
+  /** Whether the limit left something out; final when `done`. */
+  more: boolean;
+
+  /** `onClose` is called once, when the cursor is closed or `next` has reached the end. */
+  constructor({ index, records, clock }: RangeSource, plan: RangePlan, onClose: () => void) {
+    this.#records = records;
+    this.#work = new SliceWork(clock);
+    this.#plan = plan;
+    this.#onClose = onClose;
+    this.#scan = new KeyScan(index, plan);
+    this.#source = this.#openSource();
+    this.#isLast = this.#scan.done;
+    this.more = this.#scan.skipsKeys;
+  }
+
+  /** The store's revision when the range was opened, which the header of the response carries. */
+  get headerRevision(): number {
+    return this.#plan.current;
+  }
+
+  /** True when every key-value was given; `count` and `more` are final then. */
+  get done(): boolean {
+    return this.#isLast && this.#at === this.#versions.length;
+  }
+
+  /** Keys in the interval, whatever filters and limit say. */
+  get count(): number {
+    return this.#scan.count;
+  }
+
+  /** The keys that are known to be in the interval, up to the limit. At an earlier revision, more may turn up. */
+  get expectedCount(): number {
+    return Math.min(this.#scan.count, this.#plan.limit);
+  }
+
+  /** Returns the encoded key-values that follow, which may be none before the end. The end closes the cursor. */
+  next(budget: SliceBudget): Uint8Array[] {
+    const found: Uint8Array[] = [];
+    const read = (revision: Revision) => this.#records.oneOfMany(revision);
+    if (this.#plan.keysOnly) this.visit(budget, (kv) => found.push(kv));
+    else this.#read(budget, { read, emit: (record) => found.push(record) });
+    if (this.done) this.close();
+    return found;
+  }
+
+  /** Hands over the key-values that follow one by one; each is valid during the call only. The end does not close the cursor. */
+  visit(budget: SliceBudget, visit: (kv: Uint8Array) => void): void {
+    const emit = this.#plan.keysOnly ? (record: Uint8Array) => visit(keyPart(record)) : visit;
+    this.#read(budget, { read: (revision) => this.#records.peek(revision), emit });
+  }
+
+  /** Whether `locate` may be used: the store has a file, and the key-values are its records as they are, in the order of the keys. */
+  get isLocatable(): boolean {
+    const { keep, order, keysOnly } = this.#plan;
+    return this.#records.sharing !== undefined && keep === undefined && order === undefined && !keysOnly;
+  }
+
+  /** Like `next`, but only names the records that are not in memory. The end does not close the cursor. */
+  locate(budget: SliceBudget): LocatedRecord[] {
+    const found: LocatedRecord[] = [];
+    this.#read(budget, { read: (revision) => this.#records.locate(revision), emit: (one) => found.push(one) });
+    return found;
+  }
+
+  /** Opens the file in which the records that `locate` has named can be read. */
+  share(): SharedStore {
+    return this.#records.sharing!.open();
+  }
+
+  /** Goes back to the beginning: the same key-values follow again. What was put in order stays so. */
+  rewind(): void {
+    this.#at = 0;
+    this.#answered = 0;
+    this.more = this.#scan.skipsKeys;
+    const { descending, order } = this.#plan;
+    if (this.#isLast && (descending || order !== undefined)) return;
+    this.#scan.restart();
+    this.#source = this.#openSource();
+    this.#versions = [];
+    this.#isLast = this.#scan.done;
+  }
+
+  /** Lets compaction go on and forgets what was not read; nothing is read afterwards. */
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    if (!this.done) {
+      this.#source.return([]);
+      this.#versions = [];
+      this.#at = 0;
+    }
+    this.#onClose();
+  }
+
+  #openSource(): VersionSource {
+    const { descending, order, keep } = this.#plan;
+    if (order !== undefined) return sortedVersions(this.#scan, this.#work, { records: this.#records, order, keep });
+    return descending ? descendingVersions(this.#scan, this.#work) : ascendingVersions(this.#scan, this.#work);
+  }
+
+  #read<Found extends LocatedRecord>(
+    budget: SliceBudget,
+    { read, emit }: { read: (revision: Revision) => Found; emit: (record: Found) => void },
+  ): void {
+    if (this.#isClosed) return;
+    const work = this.#work;
+    work.begin(budget);
+    if (this.#at === this.#versions.length && !this.#isLast) {
+      const { value, done } = this.#source.next();
+      this.#versions = value ?? [];
+      this.#at = 0;
+      this.#isLast = done === true;
+    }
+    const { limit, order } = this.#plan;
+    // What is sorted was filtered before.
+    const keep = order === undefined ? this.#plan.keep : undefined;
+    while (this.#at < this.#versions.length && !work.isSpent) {
+      if (this.#answered === limit && keep === undefined) return this.#cutOff();
+      const record = read(this.#versions.at(this.#at++)!);
+      work.spend("storedAt" in record ? 0 : record.length);
+      if (keep !== undefined && !keep(KeyValue.decode(record as Uint8Array))) continue;
+      if (this.#answered === limit) return this.#cutOff();
+      this.#answered++;
+      emit(record);
+    }
+  }
+
+  /** There is more than the limit allows: what is left only counts, if that. */
+  #cutOff(): void {
+    this.more = true;
+    this.#at = this.#versions.length;
+    this.#scan.stop();
+    this.#isLast ||= this.#scan.done;
+  }
+}
+
+/** Returns the record without its value, as an array of its own. */
+function keyPart(record: Uint8Array): Uint8Array {
+  const part = withoutValue(record);
+  return part === record ? record.slice() : part;
+}

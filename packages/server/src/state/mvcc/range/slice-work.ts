@@ -1,0 +1,49 @@
+/**
+ * The work that is left of one slice of a range. Bytes and keys bound it while the records are in the page cache. Time bounds it when they
+ * are not: each record then blocks the event loop for a disk read.
+ */
+import type { Clock } from "../../../ports/index.ts";
+
+const sliceMsMax = 5;
+const recordsPerClockRead = 4;
+
+/** The bounds of one slice of work. */
+export interface SliceBudget {
+  /** Stop when records of this many bytes were read; the last one may exceed it. */
+  readonly bytesMax: number;
+  /** Look at about this many keys at most. */
+  readonly keysMax: number;
+}
+
+/** Counts down the budget of the current slice; sources read it again after each yield. */
+export class SliceWork {
+  /** Keys to look at, and items to sort, about. */
+  keysMax = 0;
+  readonly #clock: Clock | undefined;
+  #bytesLeft = 0;
+  #records = 0;
+  #endMs = 0;
+
+  /** Without a clock, slices have no time limit. */
+  constructor(clock: Clock | undefined) {
+    this.#clock = clock;
+  }
+
+  get isSpent(): boolean {
+    return this.#bytesLeft <= 0;
+  }
+
+  /** Begins the next slice. One without a byte limit has no time limit either. */
+  begin({ bytesMax, keysMax }: SliceBudget): void {
+    this.keysMax = keysMax;
+    this.#bytesLeft = bytesMax;
+    this.#records = 0;
+    this.#endMs = Number.isFinite(bytesMax) ? (this.#clock?.nowMs() ?? 0) + sliceMsMax : Number.POSITIVE_INFINITY;
+  }
+
+  /** Counts a record that was read. */
+  spend(bytes: number): void {
+    this.#bytesLeft -= bytes;
+    if (++this.#records % recordsPerClockRead === 0 && (this.#clock?.nowMs() ?? 0) > this.#endMs) this.#bytesLeft = 0;
+  }
+}

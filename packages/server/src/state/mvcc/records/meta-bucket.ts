@@ -1,0 +1,107 @@
+/**
+ * Bucket "meta", under etcd's names: the raft index and term of the last applied entry, and the compactions that were begun
+ * and finished. They are staged with the changes they belong to, so that a crash never separates them (etcd-io/etcd#13766).
+ */
+import { type Backend, type BackendPair, buckets } from "../../../ports/index.ts";
+import { decodeRevisionKey, decodeUint64, encodeRevisionKey, encodeUint64 } from "./revision-key.ts";
+
+const nameOf = (text: string) => Uint8Array.from(text, (letter) => letter.charCodeAt(0));
+const consistentIndexName = nameOf("consistent_index");
+const termName = nameOf("term");
+const scheduledCompactionName = nameOf("scheduledCompactRev");
+const finishedCompactionName = nameOf("finishedCompactRev");
+
+/** Keys that say how far the log is applied, which differs between members that hold the same. */
+export const placeInLog: readonly Uint8Array[] = [consistentIndexName, termName];
+
+/** Returns the raft index of the last entry that a store, or a view of one, holds; 0 for none. */
+export function readAppliedIndex(backend: Pick<Backend, "get">): number {
+  const stored = backend.get(buckets.meta, consistentIndexName.slice());
+  return stored === undefined ? 0 : decodeUint64(stored);
+}
+
+/** Returns the term of the last entry that a store, or a view of one, holds; 0 for none. */
+export function readAppliedTerm(backend: Pick<Backend, "get">): number {
+  const stored = backend.get(buckets.meta, termName.slice());
+  return stored === undefined ? 0 : decodeUint64(stored);
+}
+
+/** Returns the revision of the last compaction of a store, or of a view of one, finished or not; 0 for none. */
+export function readCompactRevision(backend: Pick<Backend, "get">): number {
+  const stored = [scheduledCompactionName, finishedCompactionName].map((name) => backend.get(buckets.meta, name));
+  return Math.max(...stored.map((bytes) => (bytes === undefined ? 0 : decodeRevisionKey(bytes).main)));
+}
+
+/** Stages the position of the last applied entry, for code that fills a store. */
+export function writeApplied(
+  backend: Backend,
+  { index, term }: { readonly index: number; readonly term: number },
+): void {
+  new MetaBucket(backend).setApplied(index, term);
+}
+
+/** Returns the same as store entries, for code that replaces a store. */
+export function appliedPairs({ index, term }: { readonly index: number; readonly term: number }): BackendPair[] {
+  return [
+    { bucket: buckets.meta, key: consistentIndexName.slice(), value: encodeUint64(index) },
+    { bucket: buckets.meta, key: termName.slice(), value: encodeUint64(term) },
+  ];
+}
+
+/** Stages a compaction for code that fills a store: it is carried out when the store is opened, and writes go on behind its revision. */
+export function writeScheduledCompaction(backend: Backend, revision: number): void {
+  new MetaBucket(backend).scheduledCompaction = revision;
+}
+
+/** Reads and stages the numbers of the bucket; one that is not there is 0. */
+export class MetaBucket {
+  readonly #backend: Backend;
+  #appliedIndex: number;
+  #appliedTerm: number;
+
+  constructor(backend: Backend) {
+    this.#backend = backend;
+    this.#appliedIndex = readAppliedIndex(backend);
+    this.#appliedTerm = readAppliedTerm(backend);
+  }
+
+  get appliedIndex(): number {
+    return this.#appliedIndex;
+  }
+
+  get appliedTerm(): number {
+    return this.#appliedTerm;
+  }
+
+  setApplied(index: number, term: number): void {
+    this.#backend.put(buckets.meta, consistentIndexName, encodeUint64(index));
+    if (term !== this.#appliedTerm) this.#backend.put(buckets.meta, termName, encodeUint64(term));
+    this.#appliedIndex = index;
+    this.#appliedTerm = term;
+  }
+
+  get scheduledCompaction(): number {
+    return this.#revision(scheduledCompactionName);
+  }
+
+  set scheduledCompaction(revision: number) {
+    this.#setRevision(scheduledCompactionName, revision);
+  }
+
+  get finishedCompaction(): number {
+    return this.#revision(finishedCompactionName);
+  }
+
+  set finishedCompaction(revision: number) {
+    this.#setRevision(finishedCompactionName, revision);
+  }
+
+  #revision(name: Uint8Array): number {
+    const stored = this.#backend.get(buckets.meta, name);
+    return stored === undefined ? 0 : decodeRevisionKey(stored).main;
+  }
+
+  #setRevision(name: Uint8Array, main: number): void {
+    this.#backend.put(buckets.meta, name, encodeRevisionKey({ main, sub: 0, tombstone: false }));
+  }
+}

@@ -1,0 +1,144 @@
+/**
+ * The stored versions of keys: bucket "key", revision → encoded mvccpb.KeyValue, with a cache in front. Records are handed
+ * out as they are stored and must not be changed; they may be kept.
+ */
+import { etcdError, KeyValue } from "@etcd-ts/proto";
+import { type Backend, buckets, type LocatedRecord } from "../../../ports/index.ts";
+import type { Revision } from "../key-index/key-index.ts";
+import { RecordCache } from "./record-cache.ts";
+import { encodeRevisionKey, writeRevision } from "./revision-key.ts";
+
+/** The size that the cache assumes for a record which another thread reads. */
+const unreadRecordBytes = 4 * 1024;
+const slabBytes = 64 * 1024;
+const slabRecordBytesMax = 4 * 1024;
+
+/**
+ * Encodes small records one behind the other into shared slabs: one allocation for hundreds of records, and one memory address for
+ * LMDB to look up. Large records get memory of their own, so that keeping a small record never keeps a large one.
+ */
+class RecordSlab {
+  #slab = new Uint8Array(0);
+  #used = 0;
+
+  /** Returns the encoded KeyValue, which copies what it is given. */
+  encode(kv: KeyValue): Uint8Array {
+    const size = KeyValue.sizeOf(kv);
+    if (size > slabRecordBytesMax) return KeyValue.encode(kv);
+    const record = this.take(size);
+    KeyValue.encodeInto(kv, record, 0);
+    return record;
+  }
+
+  /** Returns zeroed memory of at most `slabRecordBytesMax` bytes. */
+  take(size: number): Uint8Array {
+    if (this.#used + size > this.#slab.length) {
+      this.#slab = new Uint8Array(slabBytes);
+      this.#used = 0;
+    }
+    this.#used += size;
+    return this.#slab.subarray(this.#used - size, this.#used);
+  }
+}
+
+/** Reads and stages the records of a store. */
+export class Records {
+  readonly #backend: Backend;
+  readonly #cache: RecordCache;
+  readonly #slab = new RecordSlab();
+  /** Apart from the records, which would keep these short-lived keys alive. */
+  readonly #keySlab = new RecordSlab();
+  /** The key of the last read; each read overwrites it. */
+  readonly #lookup = new Uint8Array(17);
+  #isRetired = false;
+
+  constructor(backend: Backend, cacheBytesMax: number) {
+    this.#backend = backend;
+    this.#cache = new RecordCache(cacheBytesMax);
+  }
+
+  /**
+   * Says that the backend's content was replaced by that of a later time. Reads begun before may go on, since a version is the same in
+   * every store that has it; one that is compacted there throws `compacted`.
+   */
+  retire(): void {
+    this.#isRetired = true;
+  }
+
+  /** Returns the record of a version the index knows, which is likely to be requested again. */
+  at(revision: Revision): Uint8Array {
+    const cached = this.#cache.get(revision.main, revision.sub);
+    if (cached !== undefined) return cached;
+    const record = this.#read(revision);
+    this.#cache.set(revision.main, revision.sub, record);
+    return record;
+  }
+
+  /** Does the same for one of many: a large range would wash everything else out of the cache. */
+  oneOfMany(revision: Revision): Uint8Array {
+    return this.#cache.get(revision.main, revision.sub) ?? this.#read(revision);
+  }
+
+  /** Does the same where a record is only looked at: it is valid until the next reading. */
+  peek(revision: Revision): Uint8Array {
+    const cached = this.#cache.get(revision.main, revision.sub);
+    if (cached !== undefined) return cached;
+    const record = this.#read(revision, { isLent: true });
+    this.#cache.offer(revision.main, revision.sub, record);
+    return record;
+  }
+
+  /** The backend's means for other threads to read its records, if it has any. */
+  get sharing(): Backend["sharing"] {
+    return this.#backend.sharing;
+  }
+
+  /**
+   * Returns the record of a version if it is in memory, and otherwise its key, for another thread to read. Only a record that scans
+   * keep requesting is read here, and cached. Needs `sharing`.
+   */
+  locate(revision: Revision): LocatedRecord {
+    const { main, sub } = revision;
+    const cached = this.#cache.get(main, sub);
+    if (cached !== undefined) return cached;
+    if (this.#cache.isScannedAgain(main, sub, unreadRecordBytes)) return this.peek(revision).slice();
+    const key = this.#keySlab.take(this.#lookup.length);
+    writeRevision(key, main, sub);
+    return this.sharing!.staged(buckets.key, key) ?? { storedAt: key };
+  }
+
+  /** Stages a version and returns its record. */
+  put({ main, sub }: Revision, kv: KeyValue): Uint8Array {
+    const record = this.#slab.encode(kv);
+    this.#backend.put(buckets.key, encodeRevisionKey({ main, sub, tombstone: false }), record);
+    this.#cache.set(main, sub, record);
+    return record;
+  }
+
+  /** Stages a tombstone, which holds the key alone. */
+  bury({ main, sub }: Revision, key: Uint8Array): void {
+    const tombstone = this.#slab.encode(tombstoneOf(key, 0));
+    this.#backend.put(buckets.key, encodeRevisionKey({ main, sub, tombstone: true }), tombstone);
+  }
+
+  /** Returns the encoded KeyValue of a delete event: key and mod revision. */
+  deletionOf(key: Uint8Array, modRevision: number): Uint8Array {
+    return this.#slab.encode(tombstoneOf(key, modRevision));
+  }
+
+  #read({ main, sub }: Revision, { isLent = false } = {}): Uint8Array {
+    writeRevision(this.#lookup, main, sub);
+    const backend = this.#backend;
+    const record = isLent ? backend.peek(buckets.key, this.#lookup) : backend.get(buckets.key, this.#lookup);
+    if (record !== undefined) return record;
+    if (this.#isRetired) throw etcdError("compacted");
+    const reason = `revision ${main}.${sub} is in the index, but not in the live store`;
+    throw backend.reportCorruption?.(reason) ?? new Error(reason);
+  }
+}
+
+const noBytes = new Uint8Array(0);
+
+function tombstoneOf(key: Uint8Array, modRevision: number): KeyValue {
+  return { key, createRevision: 0, modRevision, version: 0, value: noBytes, lease: 0n };
+}

@@ -1,0 +1,170 @@
+/**
+ * Txn: compares decide the branch, then its operations are done in order at one revision. Everything that could fail
+ * (missing leases and keys, compacted and future revisions of reads) is checked along the branches taken before the first
+ * write, so that a transaction is done whole or not at all, on every member alike (etcd-io/etcd#18667, #21432).
+ */
+import { type RangeRequest, type RequestOp, ResponseHeader, raw, type TxnRequest } from "@etcd-ts/proto";
+import { assert } from "../../../lib/assert.ts";
+import { atOnce, type Slices } from "../../../lib/slices.ts";
+import { type Failure, isFailure } from "../failure.ts";
+import { isSingleKey } from "../key-interval.ts";
+import type { MvccStore } from "../store.ts";
+import type { WriteTxn } from "../write-txn.ts";
+import { type Applied, type ApplyContext, revisionHeader } from "./applied.ts";
+import { writeDeleteRange } from "./apply-delete-range.ts";
+import { refusedPut, writePut } from "./apply-put.ts";
+import { rangeResponse } from "./range-response.ts";
+import { type AppliedTxn, RangeDeferral, type TxnParts } from "./txn-parts.ts";
+import { findOnPath, operationsOn, refusedRange, type TxnPath, takePath } from "./txn-path.ts";
+import { responseBytesMax } from "./txn-reading.ts";
+
+type Part = TxnParts["parts"][number];
+
+const inlineBytesMax = 256 * 1024;
+
+/** The context of a transaction. */
+export interface TxnContext extends ApplyContext {
+  /** Whether ranges may be left unread in the response: see `txn-parts.ts`. */
+  readonly defersRanges?: boolean;
+  /** Called before a valid transaction changes anything, with the operations that it will run, in order. Throws to reject it. */
+  readonly checkOperations?: ((operations: readonly RequestOp[]) => void) | undefined;
+}
+
+/** Applies a transaction, or returns why it cannot be done. */
+export function applyTxn(store: MvccStore, request: TxnRequest, ctx: TxnContext): Applied<AppliedTxn> | Failure {
+  return atOnce(applyTxnInSlices(store, request, ctx));
+}
+
+/** Like `applyTxn`, with the contract of `MvccStore.writeInSlices`. Only deletions yield. */
+export function* applyTxnInSlices(
+  store: MvccStore,
+  request: TxnRequest,
+  ctx: TxnContext,
+): Slices<Applied<AppliedTxn> | Failure> {
+  const tally = store.tally();
+  const path = takePath(store, request, tally);
+  const refused =
+    findOnPath(path, ({ requestPut }) => {
+      if (requestPut?.ignoreValue || requestPut?.ignoreLease) tally.range();
+      return requestPut && refusedPut(store, requestPut, ctx.leases);
+    }) ?? findOnPath(path, ({ requestRange }) => requestRange && refusedRange(store, requestRange));
+  tally.end();
+  if (refused !== undefined) return refused;
+  ctx.checkOperations?.(operationsOn(path));
+  const reply = new TxnReply(
+    store,
+    ctx.responseBytesMax ?? responseBytesMax,
+    ctx.defersRanges === true ? path : undefined,
+  );
+  const parts: Part[] = [];
+  const changes = yield* store.writeInSlices(ctx.leases, (txn) => reply.run(txn, path, parts));
+  const header = revisionHeader(store.currentRevision);
+  const { succeeded } = path;
+  const response: AppliedTxn = isEncoded(parts)
+    ? { header, succeeded, responses: parts }
+    : { header, succeeded, responses: [], deferred: { succeeded, parts } };
+  if (reply.isTooLarge) response.isTooLarge = true;
+  return { response, changes };
+}
+
+/** Returns whether a transaction only reads, whichever branch it takes: such a one needs no log entry. */
+export function isReadOnly({ success, failure: otherwise }: TxnRequest): boolean {
+  return success.every(isRead) && otherwise.every(isRead);
+}
+
+function isEncoded(parts: TxnParts["parts"]): parts is Uint8Array[] {
+  return parts.every((part) => part instanceof Uint8Array);
+}
+
+function isRead({ requestRange, requestTxn }: RequestOp): boolean {
+  return requestRange !== undefined || (requestTxn !== undefined && isReadOnly(requestTxn));
+}
+
+/**
+ * Does the operations of a branch and collects their encoded ResponseOps. Every member does that for every transaction, at its
+ * start too: one whose response found no memory would end them all, again and again. So from `responseBytesMax` on no more key-values
+ * are read or kept. The remaining writes still run, and the client gets an error that the response is too large, as from etcd.
+ */
+class TxnReply {
+  readonly #store: MvccStore;
+  readonly #bytesMax: number;
+  readonly #deferredPath: TxnPath | undefined;
+  #deferral: RangeDeferral | undefined;
+  #bytes = 0;
+
+  /** `deferredPath` is the transaction's path if its ranges may be deferred. */
+  constructor(store: MvccStore, bytesMax: number, deferredPath: TxnPath | undefined) {
+    this.#deferredPath = deferredPath;
+    this.#store = store;
+    this.#bytesMax = bytesMax;
+  }
+
+  get isTooLarge(): boolean {
+    return this.#bytes > this.#bytesMax;
+  }
+
+  /** Does the operations along a path and adds their responses to `responses`. */
+  *run(txn: WriteTxn, path: TxnPath, responses: Part[]): Slices<void> {
+    const store = this.#store;
+    let depth = 0;
+    for (const { requestRange, requestPut, requestDeleteRange, requestTxn } of path.operations) {
+      const response = raw.ResponseOpRaw.create();
+      if (requestTxn !== undefined) {
+        const nested = path.nested[depth++]!;
+        // etcd leaves the header of a nested transaction empty.
+        const header = ResponseHeader.create();
+        const ran: Part[] = [];
+        yield* this.run(txn, nested, ran);
+        if (!isEncoded(ran)) {
+          responses.push({ succeeded: nested.succeeded, parts: ran });
+          continue;
+        }
+        response.responseTxn = raw.TxnResponseRaw.encode({ header, succeeded: nested.succeeded, responses: ran });
+      } else if (requestRange !== undefined) {
+        txn.tally.range();
+        const later = this.isTooLarge ? undefined : this.#deferred(requestRange);
+        if (later !== undefined) {
+          responses.push({ request: later, headerRevision: txn.revision });
+          continue;
+        }
+        response.responseRange = this.#read(txn, requestRange);
+      } else if (requestPut !== undefined) {
+        const previous = writePut(store, txn, requestPut);
+        const prevKv = this.isTooLarge ? undefined : previous;
+        response.responsePut = raw.PutResponseRaw.encode({ header: revisionHeader(txn.revision), prevKv });
+      } else if (requestDeleteRange !== undefined) {
+        const deleted = yield* writeDeleteRange(store, txn, requestDeleteRange);
+        if (this.#isBeyond(deleted.prevKvs)) deleted.prevKvs = [];
+        response.responseDeleteRange = raw.DeleteRangeResponseRaw.encode(deleted);
+      }
+      const encoded = raw.ResponseOpRaw.encode(response);
+      if (requestTxn === undefined) this.#bytes += encoded.length;
+      responses.push(encoded);
+    }
+  }
+
+  /** Returns the encoded response of a range; undefined once the transaction's response is too large. */
+  #read(txn: WriteTxn, request: RangeRequest): Uint8Array | undefined {
+    if (this.isTooLarge) return undefined;
+    const result = this.#store.rangeAt(txn.revision, request);
+    assert(!isFailure(result), "a read of a transaction fails after it was checked");
+    return this.#isBeyond(result.kvs) ? undefined : raw.RangeResponseRaw.encode(rangeResponse(result));
+  }
+
+  /** Returns the request to read after the transaction, or undefined to read now. Single keys are deferred only once they add up. */
+  #deferred(request: RangeRequest): RangeRequest | undefined {
+    if (this.#deferredPath === undefined) return undefined;
+    if (isSingleKey(request.rangeEnd) && this.#bytes < inlineBytesMax) return undefined;
+    // The store's revision advances only when the transaction ends.
+    this.#deferral ??= new RangeDeferral(this.#deferredPath, this.#store.currentRevision);
+    return this.#deferral.equivalentOf(request);
+  }
+
+  /** Returns whether these make the response too large, and notes it if so. */
+  #isBeyond(kvs: readonly Uint8Array[]): boolean {
+    let bytes = this.#bytes;
+    for (const kv of kvs) bytes += kv.length;
+    if (bytes > this.#bytesMax) this.#bytes = bytes;
+    return this.isTooLarge;
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * Compares of a transaction. A missing key compares as if all its numbers were 0, but a value compare of it is false
+ * whatever the operator. Over an interval every key must hold; an empty one is treated as a missing key. The union member
+ * of another target counts as unset, an unknown operator as true.
+ */
+import { type Compare, CompareResult, CompareTarget, KeyValue } from "@etcd-ts/proto";
+import { compareBytes } from "../../../lib/bytes.ts";
+import { intervalOf, isSingleKey } from "../key-interval.ts";
+import type { MvccStore } from "../store.ts";
+
+/** A version of a key; without value and lease where no compare needs them. */
+type Compared = Pick<KeyValue, "createRevision" | "modRevision" | "version"> & Partial<KeyValue>;
+
+const missing = KeyValue.create();
+
+/** Returns whether the compare holds now. */
+export function holds(store: MvccStore, compare: Compare): boolean {
+  const { key, rangeEnd, target } = compare;
+  if (!isSingleKey(rangeEnd)) {
+    const found = store.every(intervalOf(key, rangeEnd), (record) => holdsFor(KeyValue.decode(record), compare));
+    return found.count === 0 ? holdsFor(undefined, compare) : found.holds;
+  }
+  // The numbers are in the index: no record is read for the compares that locks and leases are made of.
+  if (target !== CompareTarget.VALUE && target !== CompareTarget.LEASE) return holdsFor(store.newest(key), compare);
+  const record = store.get(key);
+  return holdsFor(record && KeyValue.decode(record), compare);
+}
+
+/** Returns whether the compare holds for a version of a key, `undefined` for a missing one. */
+function holdsFor(kv: Compared | undefined, compare: Compare): boolean {
+  if (kv === undefined && compare.target === CompareTarget.VALUE) return false;
+  const difference = differenceOf(kv ?? missing, compare);
+  switch (compare.result) {
+    case CompareResult.EQUAL:
+      return difference === 0;
+    case CompareResult.NOT_EQUAL:
+      return difference !== 0;
+    case CompareResult.GREATER:
+      return difference > 0;
+    case CompareResult.LESS:
+      return difference < 0;
+    default:
+      return true;
+  }
+}
+
+/** Returns a negative number, zero or a positive one as the version is below, at or above what the compare names. */
+function differenceOf(kv: Compared, compare: Compare): number {
+  switch (compare.target) {
+    case CompareTarget.VALUE:
+      return compareBytes(kv.value ?? missing.value, compare.value ?? missing.value);
+    case CompareTarget.LEASE:
+      return Number((kv.lease ?? 0n) - (compare.lease ?? 0n));
+    case CompareTarget.VERSION:
+      return kv.version - (compare.version ?? 0);
+    case CompareTarget.CREATE:
+      return kv.createRevision - (compare.createRevision ?? 0);
+    case CompareTarget.MOD:
+      return kv.modRevision - (compare.modRevision ?? 0);
+    default:
+      return 0;
+  }
+}

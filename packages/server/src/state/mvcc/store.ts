@@ -1,0 +1,500 @@
+/**
+ * The multi-version store: every change of every key by revision, until it is compacted. Revisions are numbered main.sub:
+ * one main revision per write transaction, one sub revision per change in it; an empty store is at revision 1.
+ *
+ * Parts: the key index (what changed when), the records (what it became), write transactions, ranges, history for
+ * watchers, compaction and hashes. Everything is synchronous and single-threaded: a write transaction is atomic because
+ * nothing can run in between or, if it runs in slices, because reads stay at the revision before it and the backend does not commit.
+ * Other long work (large ranges, compaction, hashes) proceeds in slices too.
+ */
+import { etcdError, KeyValue, type RangeRequest } from "@etcd-ts/proto";
+import { assert } from "../../lib/assert.ts";
+import { compareBytes } from "../../lib/bytes.ts";
+import { SampledTimer } from "../../lib/sampled-timer.ts";
+import { Semaphore } from "../../lib/semaphore.ts";
+import type { Slices } from "../../lib/slices.ts";
+import type { Backend, BackendView, Clock, Histogram, Logger, Metrics } from "../../ports/index.ts";
+import { type Failure, failure, isFailure } from "./failure.ts";
+import { readHistory } from "./history.ts";
+import type { KeyIndex } from "./key-index/key-index.ts";
+import { liveBytesIn, scanSizes, type VisitSizes } from "./key-index/key-sizes.ts";
+import type { KeyState } from "./key-index/leaf.ts";
+import { isSingleKey, type KeyInterval } from "./key-interval.ts";
+import { CompactionHashes } from "./maintenance/compaction-hashes.ts";
+import { Compactor } from "./maintenance/compactor.ts";
+import { type HashKv, hashKv } from "./maintenance/hash-kv.ts";
+import { hashStore } from "./maintenance/hash-store.ts";
+import { Pins } from "./maintenance/pins.ts";
+import { declareStoreMetrics, type StoreMetrics } from "./metrics.ts";
+import { OperationTally } from "./operation-tally.ts";
+import { RangeCursor, wholeRange } from "./range/range-cursor.ts";
+import { planRange } from "./range/range-plan.ts";
+import { MetaBucket } from "./records/meta-bucket.ts";
+import { Records } from "./records/records.ts";
+import { type RestoredIndex, restoreIndex, restoreIndexInSlices } from "./restore.ts";
+import { eventsOfRevision } from "./revision-events.ts";
+import type { AppliedEvents, PlacedEvent, RevisionEvents } from "./stored-event.ts";
+import { type LeaseAttachments, type ResizeListener, WriteTxn } from "./write-txn.ts";
+
+/** Each running hash holds one of the backend's read transactions, of which LMDB has 126; without a free one every read fails. */
+const hashLimits = { runningMax: 4, waitingMax: 256, tooMany: () => etcdError("requestTooManyRequests") };
+
+/** Maximum revision after a bump. Revisions are exact up to 2^53 - 1, so 7 * 10^12 remain: 22 years at 10,000 writes a second. */
+export const bumpedRevisionMax = 9e15;
+
+/** Collaborators of the store; the backend belongs to the caller. */
+export interface StoreParts {
+  readonly backend: Backend;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly metrics: Metrics;
+}
+
+/** Settings of the store, each with a default. */
+export interface StoreOptions {
+  /** Memory for records read or written lately. Default 16 MiB. */
+  readonly cacheBytesMax?: number;
+  /** Pause between two batches of a compaction. Default 2 ms. */
+  readonly compactionPauseMs?: number;
+  /** Changes a compaction looks at between two pauses. Default 1000. */
+  readonly compactionBatchMax?: number;
+  /** Whether compactions are only recorded, until `runDeferredCompaction` or the next start. For stores that serve no requests. */
+  readonly defersCompaction?: boolean;
+  /** Keys that a write transaction reads or deletes between two pauses. Default 2048. */
+  readonly sliceKeys?: number | undefined;
+  /** The index of the backend's records, if the caller has built it. Default: the records are scanned. */
+  readonly restored?: RestoredIndex;
+}
+
+/** The key-values of a range, encoded as they are stored. */
+export interface RangeResult {
+  /** The store's revision, also when an older one was read: the header of the response carries it. */
+  readonly revision: number;
+  readonly kvs: Uint8Array[];
+  readonly more: boolean;
+  readonly count: number;
+}
+
+/** The keys of one member in all their versions; see the top of this file. */
+export class MvccStore {
+  readonly #parts: StoreParts;
+  readonly #hashing = new Semaphore(hashLimits);
+  readonly #options: StoreOptions;
+  readonly #metrics: StoreMetrics;
+  /** Of ranges that are read at once. */
+  readonly #rangeTimer: SampledTimer;
+  readonly #pins = new Pins();
+  /** Hashes that compactions have taken. */
+  readonly #hashes: CompactionHashes;
+  #index!: KeyIndex;
+  #records!: Records;
+  #meta!: MetaBucket;
+  #compactor!: Compactor;
+  #revision!: number;
+  #isWriting = false;
+  /** Set between two slices of a write transaction. Settles when that ends. */
+  #suspension: Promise<void> | undefined;
+  /** The reads of `betweenWrites` that wait for it. */
+  readonly #waitingReads: (() => void)[] = [];
+  /** Keys that a write transaction handles between two pauses. */
+  readonly sliceKeys: number;
+  /** The index that `prepareReload` has built for the next `reload`. */
+  #prepared: RestoredIndex | undefined;
+  readonly #eventsOf = (revision: number) => this.eventsFrom(revision, 0);
+  /** Notified of every change of a key, but not of `reload`. Quotas set it while there are any. */
+  onResize: ResizeListener | undefined = undefined;
+
+  /** Reads what the backend holds and returns the store when it is complete; a compaction that was cut short goes on. */
+  static open(parts: StoreParts, options: StoreOptions = {}): MvccStore {
+    return new MvccStore(parts, options);
+  }
+
+  private constructor(parts: StoreParts, options: StoreOptions) {
+    const { backend } = parts;
+    this.#parts = parts;
+    const { restored, ...settings } = options;
+    this.#options = settings;
+    this.sliceKeys = options.sliceKeys ?? 2048;
+    backend.beforeCommit(() => this.#suspension ?? true);
+    this.#prepared = restored;
+    this.#rangeTimer = new SampledTimer(() => parts.clock.nowMs());
+    this.#hashes = new CompactionHashes(parts.log);
+    this.#metrics = declareStoreMetrics(parts.metrics, {
+      keys: () => this.keyCount,
+      currentRevision: () => this.#revision,
+      compactRevision: () => this.compactRevision,
+      sizeBytes: () => backend.sizeBytes,
+      sizeInUseBytes: () => backend.sizeInUseBytes,
+      openReads: () => this.#pins.size,
+    });
+    this.#load();
+  }
+
+  /** Builds the index of the content that is about to replace the backend's, in slices, so that `reload` returns at once. */
+  async prepareReload(view: BackendView): Promise<void> {
+    this.#prepared = await restoreIndexInSlices(view, this.#parts.clock);
+  }
+
+  /** Reads everything anew: after a snapshot has replaced the backend's content. Ranges being read in slices go on. */
+  reload(): void {
+    assert(!this.#isWriting, "the store is replaced inside a write transaction");
+    this.#compactor.stop();
+    this.#records.retire();
+    this.#hashes.clear();
+    this.#load();
+  }
+
+  #load(): void {
+    const { backend } = this.#parts;
+    const { cacheBytesMax = 16 * 1024 * 1024, compactionPauseMs = 2, compactionBatchMax = 1000 } = this.#options;
+    const restored = this.#prepared ?? restoreIndex(backend);
+    this.#prepared = undefined;
+    this.#index = restored.index;
+    this.#records = new Records(backend, cacheBytesMax);
+    this.#meta = new MetaBucket(backend);
+    const [index, meta] = [this.#index, this.#meta];
+    this.#compactor = new Compactor(
+      { ...this.#parts, index, meta, pins: this.#pins, metrics: this.#metrics, hashes: this.#hashes },
+      { pauseMs: compactionPauseMs, batchMax: compactionBatchMax, isDeferred: this.#options.defersCompaction },
+    );
+    this.#revision = Math.max(1, restored.revision, this.compactRevision);
+    this.#compactor.resume();
+  }
+
+  /** The revision of the last write transaction. */
+  get currentRevision(): number {
+    return this.#revision;
+  }
+
+  /** Revision of the last compaction, below which nothing can be read; 0 before the first. */
+  get compactRevision(): number {
+    return this.#compactor.compactRevision;
+  }
+
+  /** Whether a write transaction is between two slices. Key and byte counts then include its changes so far; reads do not. */
+  get isWriteSuspended(): boolean {
+    return this.#suspension !== undefined;
+  }
+
+  /** Reads what writes change in place, such as a lease's keys: now, or as the suspended write ends and before the next begins. */
+  betweenWrites<Result>(read: () => Result): Promise<Result> {
+    const suspension = this.#suspension;
+    if (suspension === undefined) return Promise.resolve(read());
+    return new Promise((resolve, reject) => {
+      this.#waitingReads.push(() => resolve(read()));
+      suspension.catch(reject);
+    });
+  }
+
+  /** Number of keys that exist now. */
+  get keyCount(): number {
+    return this.#index.liveCount;
+  }
+
+  /** Raft index of the last applied entry, staged with the changes it made. */
+  get appliedIndex(): number {
+    return this.#meta.appliedIndex;
+  }
+
+  /** Raft term of the last applied entry. */
+  get appliedTerm(): number {
+    return this.#meta.appliedTerm;
+  }
+
+  /**
+   * Notes the last applied entry. To be called in the same turn of the event loop as the changes of the entry, so that both are in one
+   * commit.
+   */
+  setApplied(index: number, term: number): void {
+    this.#meta.setApplied(index, term);
+  }
+
+  /** Reads a range at once: for few keys. */
+  range(request: RangeRequest): RangeResult | Failure {
+    const { ranges, rangeSeconds, failedRangeSeconds } = this.#metrics;
+    ranges.inc();
+    const begunMs = this.#rangeTimer.begin();
+    const result = this.rangeAt(this.#revision, request);
+    (isFailure(result) ? failedRangeSeconds : rangeSeconds).observe(this.#rangeTimer.end(begunMs));
+    return result;
+  }
+
+  /** Reads a range as part of a transaction, which sees `current` as the present revision and counts the range itself. */
+  rangeAt(current: number, request: RangeRequest): RangeResult | Failure {
+    const plan = planRange(request, { current, compacted: this.compactRevision, isIndexAhead: this.isWriteSuspended });
+    if (isFailure(plan)) return plan;
+    if (isSingleKey(request.rangeEnd) && !plan.countOnly && !plan.keysOnly && plan.keep === undefined) {
+      const found = this.#index.get(request.key, plan.revision);
+      const kvs = found === undefined ? [] : [this.#records.at(found)];
+      return { revision: current, kvs, more: false, count: kvs.length };
+    }
+    const cursor = new RangeCursor({ index: this.#index, records: this.#records }, plan, () => {});
+    const kvs: Uint8Array[] = [];
+    while (!cursor.done) for (const kv of cursor.next(wholeRange)) kvs.push(kv);
+    return { revision: current, kvs, more: cursor.more, count: cursor.count };
+  }
+
+  /** Returns the records of an interval as a write transaction at `revision` sees them. */
+  *recordsInSlices({ start, end }: KeyInterval, revision: number): Slices<Uint8Array[]> {
+    const records: Uint8Array[] = [];
+    const add = (main: number, sub: number) => records.push(this.#records.oneOfMany({ main, sub })) > 0;
+    for (let from: Uint8Array | undefined = start; ; yield) {
+      from = this.#index.scan({ start: from, end }, { revision, keysMax: this.sliceKeys }, add);
+      if (from === undefined) return records;
+    }
+  }
+
+  /** Opens a range that is read in slices; the caller reads it to its end or closes it. */
+  openRange(request: RangeRequest): RangeCursor | Failure {
+    const { ranges, rangeSeconds, failedRangeSeconds } = this.#metrics;
+    const { clock } = this.#parts;
+    ranges.inc();
+    const begunMs = clock.nowMs();
+    const observe = (seconds: Histogram) => seconds.observe((clock.nowMs() - begunMs) / 1000);
+    const cursor = this.#openCursor(request, () => observe(rangeSeconds));
+    if (isFailure(cursor)) observe(failedRangeSeconds);
+    return cursor;
+  }
+
+  /** Opens a range as part of a transaction, which counts the range itself. */
+  openRangeUncounted(request: RangeRequest): RangeCursor | Failure {
+    return this.#openCursor(request, () => {});
+  }
+
+  #openCursor(request: RangeRequest, onClose: () => void): RangeCursor | Failure {
+    const plan = planRange(request, {
+      current: this.#revision,
+      compacted: this.compactRevision,
+      isIndexAhead: this.isWriteSuspended,
+    });
+    if (isFailure(plan)) return plan;
+    const unpin = this.#pins.pin(plan.revision);
+    return new RangeCursor({ index: this.#index, records: this.#records, clock: this.#parts.clock }, plan, () => {
+      unpin();
+      onClose();
+    });
+  }
+
+  /** Returns the key's record at a revision, by default the current one; `undefined` where the key does not exist. */
+  get(key: Uint8Array, revision = this.#revision): Uint8Array | undefined {
+    const found = this.#index.get(key, revision);
+    return found === undefined ? undefined : this.#records.at(found);
+  }
+
+  /** Returns the newest state of a key, `undefined` when it does not exist. */
+  newest(key: Uint8Array): KeyState | undefined {
+    const state = this.#index.newest(key);
+    if (this.isWriteSuspended && state !== undefined && state.modRevision > this.#revision)
+      return this.#storedState(key);
+    return state?.dead === false ? state : undefined;
+  }
+
+  /** Returns the state of a key at the current revision from its record, when the index is ahead. */
+  #storedState(key: Uint8Array): KeyState | undefined {
+    const found = this.#index.get(key, this.#revision);
+    if (found === undefined) return undefined;
+    const { createRevision, modRevision, version, value, lease } = KeyValue.decode(this.#records.at(found));
+    const bytes = key.length + value.length;
+    return { createRevision, modRevision, version, sub: found.sub, dead: false, leased: lease !== 0n, bytes };
+  }
+
+  /** Returns how many keys an interval has now, without looking at them. */
+  countKeys(interval: KeyInterval): number {
+    return this.#index.count(interval);
+  }
+
+  /** Whether a compaction has yet to free its space. */
+  get isCompacting(): boolean {
+    return this.#compactor.isBusy;
+  }
+
+  /** Returns the total length of the keys and values that an interval has now, without reading them. */
+  countBytes(interval: KeyInterval): number {
+    return liveBytesIn(this.#index, interval);
+  }
+
+  /** Visits the sizes of about `keysMax` keys of an interval, deleted ones too. Returns the key to resume from, if any. */
+  scanSizes(slice: { interval: KeyInterval; keysMax: number }, visit: VisitSizes): Uint8Array | undefined {
+    return scanSizes(this.#index, slice, visit);
+  }
+
+  /** Returns the key that has `n` others of the interval before it now; undefined when there are not so many. Costs the same for any `n`. */
+  keyAt({ start, end }: KeyInterval, n: number): Uint8Array | undefined {
+    const key = this.#index.keyOfRank(this.#index.rank(start) + n);
+    return key !== undefined && (end === undefined || compareBytes(key, end) < 0) ? key : undefined;
+  }
+
+  /**
+   * Tests the records of the keys in an interval one after the other, until one fails. Returns whether all hold, and how many were
+   * tested.
+   */
+  every(interval: KeyInterval, test: (record: Uint8Array) => boolean): { holds: boolean; count: number } {
+    let holds = true;
+    let count = 0;
+    this.#index.scan(interval, { revision: this.#revision }, (main, sub) => {
+      count++;
+      holds = test(this.#records.oneOfMany({ main, sub }));
+      return holds;
+    });
+    return { holds, count };
+  }
+
+  /** Runs a write transaction and returns its revision and events, `undefined` when it changed nothing. */
+  write(leases: LeaseAttachments, change: (txn: WriteTxn) => void): AppliedEvents | undefined {
+    const txn = this.#begin(leases);
+    change(txn);
+    return this.#end(txn);
+  }
+
+  /**
+   * Like `write`, but yields when `change` does. Run it to its end: until then no other write may begin, and backend commits wait. If it
+   * throws after a pause, they fail.
+   */
+  *writeInSlices(leases: LeaseAttachments, change: (txn: WriteTxn) => Slices<void>): Slices<AppliedEvents | undefined> {
+    const txn = this.#begin(leases);
+    const slices = change(txn);
+    if (slices.next().done === true) return this.#end(txn);
+    let settle!: { resolve(): void; reject(error: unknown): void };
+    const suspension = new Promise<void>((resolve, reject) => {
+      settle = { resolve, reject };
+    });
+    suspension.catch(() => {});
+    try {
+      do {
+        this.#suspension = suspension;
+        yield;
+        this.#suspension = undefined;
+      } while (slices.next().done !== true);
+    } catch (error) {
+      this.#suspension = suspension;
+      settle.reject(error);
+      throw error;
+    }
+    settle.resolve();
+    const applied = this.#end(txn);
+    for (const read of this.#waitingReads.splice(0)) read();
+    return applied;
+  }
+
+  #begin(leases: LeaseAttachments): WriteTxn {
+    assert(!this.#isWriting, "a write transaction is begun inside another");
+    this.#isWriting = true;
+    return new WriteTxn({
+      index: this.#index,
+      records: this.#records,
+      leases,
+      revision: this.#revision,
+      tally: this.tally(),
+      sliceKeys: this.sliceKeys,
+      onResize: this.onResize,
+      eventsOf: this.#eventsOf,
+    });
+  }
+
+  #end(txn: WriteTxn): AppliedEvents | undefined {
+    this.#isWriting = false;
+    txn.tally.end();
+    const applied = txn.end();
+    if (applied !== undefined) this.#revision = applied.revision;
+    return applied;
+  }
+
+  /** Begins to count the operations of a transaction; the caller ends the tally. */
+  tally(): OperationTally {
+    return new OperationTally(this.#metrics);
+  }
+
+  /** Returns why a compaction at this revision would be refused, `undefined` when it would not. */
+  checkCompact(revision: number): Failure | undefined {
+    if (revision <= this.compactRevision || revision <= 0) return failure("compacted");
+    return revision > this.#revision ? failure("futureRevision") : undefined;
+  }
+
+  /**
+   * Forgets what no read at or above the revision needs. Takes effect at once; the space comes back in the background, and
+   * `done` resolves when that is durable.
+   */
+  compact(revision: number): { readonly done: Promise<void> } | Failure {
+    return this.checkCompact(revision) ?? { done: this.#compactor.compact(revision) };
+  }
+
+  /** Advances the revision without a change, and compacts up to it. Watchers must be resynchronized afterwards. */
+  bumpRevision(by: number): void {
+    this.#revision += by;
+    void this.#compactor.compact(this.#revision);
+  }
+
+  /** Carries out the newest of the compactions that `defersCompaction` has held back. Resolves when that is durable. */
+  runDeferredCompaction(): Promise<void> {
+    return this.#compactor.runScheduled();
+  }
+
+  /** Returns the hashes that the last compactions have taken, newest first: see `CompactionHashes`. */
+  get compactionHashes(): readonly HashKv[] {
+    return this.#hashes.newestFirst;
+  }
+
+  /**
+   * Returns etcd's HashKV at a revision, 0 for the current one. Of a compacted revision it is the one taken before the compaction, as
+   * long as that is kept. Hashes run a few at a time; rejects when too many wait, or when `isWanted` is false at its turn.
+   */
+  hashKv(revision: number, isWanted?: () => boolean): Promise<HashKv | Failure> {
+    return this.#inTurn(() => this.#hashKv(revision), isWanted);
+  }
+
+  #inTurn<Result>(hash: () => Promise<Result>, isWanted = () => true): Promise<Result> {
+    return this.#hashing.run(() => (isWanted() ? hash() : Promise.reject(etcdError("canceled"))));
+  }
+
+  async #hashKv(revision: number): Promise<HashKv | Failure> {
+    const taken = this.#hashes.at(revision);
+    if (taken !== undefined) return { ...taken, currentRevision: this.#revision };
+    const { backend, clock } = this.#parts;
+    const index = this.#index;
+    const parts = { backend, clock, index, pins: this.#pins, metrics: this.#metrics };
+    const outcome = await hashKv(parts, { revision, current: this.#revision, compacted: this.compactRevision });
+    // When a snapshot has replaced the content meanwhile, the hash is of neither the old nor the new one.
+    return index === this.#index ? outcome : this.#hashKv(revision);
+  }
+
+  /** Computes etcd's Hash: of all that the live store holds, keys and everything else. Waits and rejects as `hashKv` does. */
+  async hash(isWanted?: () => boolean): Promise<number> {
+    const startMs = this.#parts.clock.nowMs();
+    const hash = await this.#inTurn(() => hashStore(this.#parts), isWanted);
+    this.#metrics.hashSeconds.observe((this.#parts.clock.nowMs() - startMs) / 1000);
+    return hash;
+  }
+
+  /** Returns events of the past, as watchers need them: see `WatchHistory`. */
+  history(fromRevision: number, toRevision: number, limit: number): readonly RevisionEvents[] {
+    const range = { fromRevision, toRevision: Math.min(toRevision, this.#revision), limit };
+    return readHistory({ backend: this.#parts.backend, records: this.#records }, range);
+  }
+
+  /** Returns the events of one revision from a position on, read while they are iterated. */
+  eventsFrom(revision: number, sub: number): Iterable<PlacedEvent> {
+    return eventsOfRevision({ backend: this.#parts.backend, records: this.#records }, revision, sub);
+  }
+
+  /** Keeps a revision and all later ones readable until the returned function is called: see `WatchHistory`. */
+  pin(revision: number): () => void {
+    return this.#pins.pin(revision);
+  }
+
+  /** Returns the key's record as it was before a change; `undefined` when there was none, or it is below `floor`. */
+  prevKv(key: Uint8Array, modRevision: number, floor = this.compactRevision): Uint8Array | undefined {
+    if (modRevision - 1 < Math.max(1, floor)) return undefined;
+    this.#metrics.ranges.inc();
+    return this.get(key, modRevision - 1);
+  }
+
+  /** Visits every live key that is attached to a lease: how leases find their keys after a restart. */
+  forEachLeased(visit: (record: Uint8Array) => void): void {
+    this.#index.scanLeased((revision) => visit(this.#records.oneOfMany(revision)));
+  }
+
+  /** Stops background work. The backend belongs to the caller. */
+  close(): void {
+    this.#compactor.stop();
+  }
+}

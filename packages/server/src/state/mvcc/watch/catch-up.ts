@@ -1,0 +1,264 @@
+/**
+ * Brings watchers that are behind up to date from the history, in bounded slices between other work.
+ *
+ * A slice is read where one watcher stands and serves every watcher that stands inside it, so that a thousand watchers
+ * that resume together cost one reading. Turns go round the streams, and round the watchers of each; a stream that was sent
+ * more than its share in slices of others waits for its turn to come again (deficit round robin), so that no stream and
+ * no watcher starves another (etcd-io/etcd#15402, #17529). A watcher whose place was compacted is ended, never skipped.
+ *
+ * A replay of revisions from before a watch was created is a long read, and gives way to writes as those do. Watchers that fell behind
+ * later never give way, so that they catch up.
+ *
+ * A large revision takes many turns: one scan measures it for all watchers that stand at it, then each is sent its share.
+ */
+import { keyString } from "../../../lib/key-string.ts";
+import type { Clock, Timer } from "../../../ports/index.ts";
+import type { RevisionEvents } from "../stored-event.ts";
+import { HistoryPins } from "./history-pins.ts";
+import { RevisionScan } from "./revision-scan.ts";
+import type { EventChunks } from "./revision-sender.ts";
+import { SharedEvent } from "./shared-event.ts";
+import { costOfEvent, eventBytes, sliceEvents } from "./slice-cost.ts";
+import type { WatchHistory } from "./watch-history.ts";
+import type { PendingScan } from "./watcher.ts";
+import { type Watcher, type WatcherStream, watcherStates } from "./watcher.ts";
+import { WatcherIndex } from "./watcher-index.ts";
+
+/** Events read before other work gets a turn. */
+const runEvents = 4096;
+/** Bytes that a stream may be sent in one round. */
+const quantumBytes = 256 * 1024;
+/** Bytes that one slice may be sent as, over all streams. The streams beyond that read it again in their own turn. */
+const fanOutBytes = 1024 * 1024;
+
+/** Collaborators of the catch-up: history and clock, and the hub it belongs to. */
+export interface CatchUpParts {
+  readonly clock: Clock;
+  readonly history: WatchHistory;
+  readonly chunks: EventChunks;
+  /** Size from which on a response is cut into fragments. */
+  readonly fragmentBytes: number;
+  /** Size of a revision's events above which they are streamed. */
+  readonly largeBytes: number;
+  /** Last revision whose events were announced. */
+  revision(): number;
+  /** Takes a watcher that has caught up. */
+  synced(watcher: Watcher): void;
+}
+
+/** Holds the watchers that are behind; see the top of this file. */
+export class CatchUp {
+  readonly #parts: CatchUpParts;
+  readonly #index = new WatcherIndex();
+  /** Streams with watchers that are behind and a sink that takes events, in the order of their turns. */
+  readonly #turns = new Set<WatcherStream>();
+  /** Streams that wait for a turn among the long reads instead. */
+  readonly #replays = new Set<WatcherStream>();
+  readonly #pins: HistoryPins;
+  #timer: Timer | undefined;
+
+  constructor(parts: CatchUpParts) {
+    this.#parts = parts;
+    this.#pins = new HistoryPins(parts, (watcher) => this.#unpinned(watcher));
+  }
+
+  /** Number of watchers that are behind. */
+  get size(): number {
+    return this.#index.size;
+  }
+
+  /** Takes a watcher whose position is not in the future. */
+  add(watcher: Watcher): void {
+    watcher.state = watcherStates.lagging;
+    this.#index.add(watcher);
+    watcher.stream.lagging.add(watcher);
+    this.wake(watcher.stream);
+  }
+
+  /** Forgets a watcher that is cancelled. */
+  remove(watcher: Watcher): void {
+    this.#index.remove(watcher);
+    watcher.stream.lagging.delete(watcher);
+    this.#leaveLarge(watcher);
+    this.#pins.release(watcher);
+    if (this.#pins.size === 0) this.#parts.chunks.clear();
+  }
+
+  /** Delays compactions of what a watcher has yet to read, for a limited time. */
+  protect(watcher: Watcher): void {
+    this.#pins.add(watcher);
+  }
+
+  /** Says that a snapshot has replaced the store. */
+  restored(): void {
+    this.#pins.dropCompacted();
+  }
+
+  /** Gives a stream turns again that takes events again, or has another watcher behind. */
+  wake(stream: WatcherStream): void {
+    if (stream.lagging.size === 0 || !stream.hasRoom || this.#replays.has(stream)) return;
+    if (stream.queueReplay === undefined || nextWatcherOf(stream)?.isReplaying !== true) {
+      this.#turns.add(stream);
+      return this.#schedule();
+    }
+    this.#turns.delete(stream);
+    this.#replays.add(stream);
+    stream.queueReplay(() => this.#replays.delete(stream) && this.#serveStream(stream));
+  }
+
+  /** Stops; nothing is delivered any more. */
+  close(): void {
+    this.#timer?.cancel();
+    this.#turns.clear();
+    this.#replays.clear();
+  }
+
+  #schedule(): void {
+    this.#timer ??= this.#parts.clock.setTimer(0, () => {
+      for (let read = 0; read < runEvents && this.#turns.size > 0; )
+        read += this.#serveStream(this.#turns.values().next().value!);
+      this.#timer = undefined;
+      if (this.#turns.size > 0) this.#schedule();
+    });
+  }
+
+  /** Gives a stream its turn, which goes to its next watcher; returns the cost in events. */
+  #serveStream(stream: WatcherStream): number {
+    this.#turns.delete(stream);
+    const watcher = nextWatcherOf(stream);
+    if (watcher === undefined || !stream.hasRoom) return 1;
+    stream.deficitBytes = Math.min(stream.deficitBytes + quantumBytes, quantumBytes);
+    let cost = 1;
+    if (stream.deficitBytes > 0) {
+      stream.lagging.delete(watcher);
+      stream.lagging.add(watcher);
+      cost = this.#serve(watcher);
+    }
+    this.wake(stream);
+    return cost;
+  }
+
+  /** Does one slice of work for a watcher; returns the cost in events. */
+  #serve(watcher: Watcher): number {
+    const { history, revision } = this.#parts;
+    const { stream, large, position } = watcher;
+    if (large !== undefined && "measure" in large) return this.#scan(large);
+    if (large !== undefined) return stream.sendShare(watcher, large, () => this.#advance(watcher, position + 1));
+    if (position >= this.#pins.floorOf(watcher))
+      return this.#deliver(watcher, history.history(position, revision(), sliceEvents));
+    this.remove(watcher);
+    stream.endCompacted(watcher);
+    stream.sendRequestedProgress();
+    return 1;
+  }
+
+  /** Sends a slice of history to every watcher that it brings forward without a gap; returns the cost in events. */
+  #deliver(first: Watcher, batches: readonly RevisionEvents[]): number {
+    const [from, floor] = [first.position, this.#pins.floorOf(first)];
+    // Whether an event has its previous value must not depend on whose turn it is.
+    const joins = (watcher: Watcher) =>
+      watcher.large === undefined &&
+      (watcher.position > from ||
+        (watcher.position === from && Math.sign(from - this.#pins.floorOf(watcher)) === Math.sign(from - floor)));
+    const { through, cost } = this.#enqueue(batches, floor, (watcher) => watcher.stream.ready && joins(watcher));
+    const cohort: Watcher[] = [];
+    for (const watcher of this.#index.all()) {
+      if (watcher.position <= Math.max(from, through) && watcher.stream.hasRoom && joins(watcher)) cohort.push(watcher);
+    }
+    if (through >= from) return Math.max(cost, this.#send(first, cohort, through) / eventBytes);
+    const scan = new RevisionScan({ ...this.#parts, revision: from, floor }, cohort);
+    for (const watcher of cohort) {
+      watcher.large = scan;
+      this.protect(watcher);
+    }
+    return cost;
+  }
+
+  /** Queues whole revisions for the watchers that `takes` accepts, up to a size and before a large one. Returns the last revision. */
+  #enqueue(
+    batches: readonly RevisionEvents[],
+    floor: number,
+    takes: (watcher: Watcher) => boolean,
+  ): { through: number; cost: number } {
+    const { history, largeBytes } = this.#parts;
+    let cost = 1;
+    for (const { revision, events } of batches) {
+      if (events.length === 0) return { through: revision - 1, cost: runEvents };
+      if (cost >= runEvents) return { through: revision - 1, cost };
+      let bytes = 0;
+      for (const event of events) {
+        let shared: SharedEvent | undefined;
+        this.#index.forEachOf(keyString(event.key), (watcher) => {
+          if (!watcher.wants(revision, event.type) || !takes(watcher)) return;
+          shared ??= new SharedEvent(revision, event);
+          if (watcher.prevKv) shared.loadPrev(event, history, floor);
+          watcher.stream.enqueue(watcher, shared);
+        });
+        cost += costOfEvent(shared?.sizeBytes ?? event.kvRaw.length);
+        bytes += shared?.sizeBytes ?? 0;
+        if (bytes <= largeBytes) continue;
+        for (const watcher of this.#index.all()) watcher.stream.withdraw(watcher, revision);
+        return { through: revision - 1, cost };
+      }
+    }
+    return { through: batches.at(-1)?.revision ?? this.#parts.revision(), cost };
+  }
+
+  /** Sends what `#enqueue` has queued, and moves the watchers on; returns the bytes sent. */
+  #send(first: Watcher, cohort: readonly Watcher[], through: number): number {
+    const served = cohort.filter(({ stream }) => stream.ready);
+    let sentBytes = 0;
+    for (const stream of new Set([first.stream, ...served.map((watcher) => watcher.stream)])) {
+      if (sentBytes >= fanOutBytes) break;
+      stream.takeSentBytes();
+      stream.drain();
+      const bytes = stream.takeSentBytes();
+      stream.deficitBytes -= bytes;
+      sentBytes += bytes;
+    }
+    for (const watcher of served) {
+      if (watcher.state !== watcherStates.lagging) continue;
+      // It got as far as the slice, or to the first event that was not sent.
+      this.#advance(watcher, watcher.stream.dropPending(watcher) ?? through + 1);
+    }
+    for (const watcher of served) watcher.stream.sendRequestedProgress();
+    return sentBytes;
+  }
+
+  /** Measures the next slice of a large revision. After the last, each watcher has its share to send, or moves on. */
+  #scan(scan: PendingScan): number {
+    const cost = scan.measure();
+    if (!scan.isDone) return cost;
+    const watchers = scan.watchers();
+    for (const watcher of watchers) {
+      watcher.large = scan.shareOf(watcher);
+      if (watcher.large === undefined) this.#advance(watcher, watcher.position + 1);
+    }
+    for (const watcher of watchers) watcher.stream.sendRequestedProgress();
+    return cost;
+  }
+
+  #advance(watcher: Watcher, position: number): void {
+    watcher.position = position;
+    watcher.large = undefined;
+    if (position <= this.#parts.revision()) return this.#pins.advance(watcher);
+    this.remove(watcher);
+    this.#parts.synced(watcher);
+  }
+
+  #leaveLarge(watcher: Watcher): void {
+    if (watcher.large instanceof RevisionScan) watcher.large.remove(watcher);
+    watcher.large = undefined;
+  }
+
+  /** Handles the loss of a watcher's pin. Its next turn shows whether it can go on. */
+  #unpinned(watcher: Watcher): void {
+    if (watcher.stream.sendingTo === watcher) watcher.stream.abortShare();
+    else this.#leaveLarge(watcher);
+    this.wake(watcher.stream);
+  }
+}
+
+function nextWatcherOf(stream: WatcherStream): Watcher | undefined {
+  return stream.sendingTo ?? stream.lagging.values().next().value;
+}

@@ -1,0 +1,343 @@
+/**
+ * One watch stream of a client: its watchers by id, the responses to its requests, and the queue of watchers that have
+ * events to send.
+ *
+ * Responses leave in an order that keeps every promise: created before the first event, events of a watcher by revision,
+ * progress only when every event up to its revision has left (etcd-io/etcd#15220). While the sink pauses, events wait with
+ * their watchers, each for at most so many; a watcher that would need more falls behind and reads the history later.
+ */
+import { assert } from "../../../lib/assert.ts";
+import type { SampledTimer } from "../../../lib/sampled-timer.ts";
+import type { Clock, Timer } from "../../../ports/index.ts";
+import { deliver } from "./delivery.ts";
+import type { HeaderCache } from "./header-cache.ts";
+import { Outbox, type WatchSink } from "./outbox.ts";
+import type { ResponseWriter } from "./response-writer.ts";
+import { headBytesMax } from "./revision-scan.ts";
+import { type EventChunks, RevisionSender } from "./revision-sender.ts";
+import type { SharedEvent } from "./shared-event.ts";
+import type { WatchHistory } from "./watch-history.ts";
+import type { WatchMetrics } from "./watch-metrics.ts";
+import { type WatchRequest, type WatchStream, watchRefusals } from "./watch-stream.ts";
+import { watchedRangeOf } from "./watched-range.ts";
+import type { RevisionShare } from "./watcher.ts";
+import { Watcher, type WatcherStream, watcherStates } from "./watcher.ts";
+
+/** The hub as its streams see it. */
+export interface StreamParts {
+  readonly clock: Clock;
+  readonly history: WatchHistory;
+  readonly headers: HeaderCache;
+  /** Shared by all streams; empty between two calls into a stream. */
+  readonly writer: ResponseWriter;
+  readonly chunks: EventChunks;
+  readonly metrics: WatchMetrics;
+  /** Of sending events, for all streams. */
+  readonly sendTimer: SampledTimer;
+  /** Of sending responses to requests. */
+  readonly controlTimer: SampledTimer;
+  /** Number of events that wait, over all streams. */
+  readonly pending: { count: number };
+  readonly fragmentBytes: number;
+  readonly answerBytes: number;
+  readonly progressIntervalMs: number;
+  readonly watchersPerStreamMax: number;
+  readonly pendingPerWatcherMax: number;
+  readonly pendingPerStreamMax: number;
+  /** Last revision whose events were announced. */
+  revision(): number;
+  /** Takes a new watcher in, as its position demands. */
+  admit(watcher: Watcher): void;
+  /** Forgets a watcher that is not ended. */
+  remove(watcher: Watcher): void;
+  /** Moves a watcher to the history: the events that waited for it are gone. */
+  fallBehind(watcher: Watcher): void;
+  /** Says that the stream takes events again. */
+  wake(stream: WatcherStream): void;
+  /** Says that the stream is closed. */
+  closed(stream: HubStream): void;
+}
+
+/** Watch id of responses that belong to no watcher. */
+const noWatch = -1;
+/** Largest message that gRPC clients can receive. */
+const messageBytesMax = 2 ** 31 - 1;
+const filterNoPut = 0;
+const filterNoDelete = 1;
+
+/** A stream of watches, for the client's side and for the hub's. */
+export class HubStream implements WatchStream, WatcherStream {
+  readonly #parts: StreamParts;
+  readonly #outbox: Outbox;
+  readonly #watchers = new Map<number, Watcher>();
+  /** Watchers with pending events, each once, in the order they will be served. */
+  #queue: Watcher[] = [];
+  #nextId = 0;
+  #progressWanted = false;
+  #progressTimer: Timer | undefined;
+  #closed = false;
+  #sender: RevisionSender | undefined;
+  /** Whether the client has cancelled the sender's watcher, which takes effect after the revision. */
+  #isCancelDue = false;
+  resumeCount = 0;
+  readonly lagging = new Set<Watcher>();
+  deficitBytes = 0;
+  readonly queueReplay: WatchSink["queueReplay"];
+  /** Number of events that wait for this stream. */
+  pendingEvents = 0;
+
+  constructor(sink: WatchSink, parts: StreamParts) {
+    this.#parts = parts;
+    this.#outbox = new Outbox(sink, parts.writer);
+    this.queueReplay = sink.queueReplay;
+  }
+
+  get ready(): boolean {
+    return !this.#outbox.paused && !this.#closed && this.#sender === undefined;
+  }
+
+  get hasRoom(): boolean {
+    return !this.#outbox.paused && !this.#closed;
+  }
+
+  get sendingTo(): Watcher | undefined {
+    return this.#sender?.watcher;
+  }
+
+  get paused(): boolean {
+    return this.#outbox.paused || this.#outbox.isHolding || this.#isCancelDue;
+  }
+
+  get size(): number {
+    return this.#watchers.size;
+  }
+
+  takeSentBytes(): number {
+    const bytes = this.#outbox.sentBytes;
+    this.#outbox.sentBytes = 0;
+    return bytes;
+  }
+
+  create(request: WatchRequest): void {
+    if (this.#closed) return;
+    const { startRevision, watchId, filters, progressNotify } = request;
+    const range = watchedRangeOf(request.key, request.rangeEnd);
+    if (startRevision < 0) return this.refuse(watchRefusals.negativeStart);
+    if (this.#watchers.size >= this.#parts.watchersPerStreamMax) return this.refuse(watchRefusals.tooManyWatchers);
+    if (watchId !== 0 && this.#watchers.has(watchId)) return this.refuse(watchRefusals.duplicateId);
+    if (range === undefined) return this.refuse(watchRefusals.emptyRange);
+    while (watchId === 0 && this.#watchers.has(this.#nextId)) this.#nextId++;
+    const watcher = new Watcher({
+      stream: this,
+      id: watchId === 0 ? this.#nextId++ : watchId,
+      range,
+      position: startRevision === 0 ? this.#parts.revision() + 1 : startRevision,
+      createdAt: this.#parts.revision(),
+      noPut: filters.includes(filterNoPut),
+      noDelete: filters.includes(filterNoDelete),
+      prevKv: request.prevKv,
+      fragment: request.fragment,
+      progressNotify,
+    });
+    this.#control({ header: this.#header(), watchId: watcher.id, created: true });
+    if (this.#closed) return;
+    this.#watchers.set(watcher.id, watcher);
+    this.#parts.admit(watcher);
+    if (progressNotify) this.#startProgressTimer();
+  }
+
+  refuse(cancelReason: string): void {
+    if (this.#closed) return;
+    this.#control({ header: this.#header(), watchId: noWatch, created: true, canceled: true, cancelReason });
+  }
+
+  cancel(watchId: number): void {
+    const watcher = this.#watchers.get(watchId);
+    if (watcher === undefined) return;
+    if (watcher === this.sendingTo) this.#isCancelDue = true;
+    else this.#cancel(watcher, "");
+  }
+
+  #cancel(watcher: Watcher, cancelReason: string): void {
+    this.#watchers.delete(watcher.id);
+    this.#drop(watcher);
+    this.#control({ header: this.#header(), watchId: watcher.id, canceled: true, cancelReason });
+    this.sendRequestedProgress();
+  }
+
+  progress(): void {
+    if (this.#closed) return;
+    this.#progressWanted = true;
+    this.sendRequestedProgress();
+  }
+
+  writable(): void {
+    if (this.#closed) return;
+    this.#outbox.paused = false;
+    this.resumeCount++;
+    this.drain();
+    this.#parts.wake(this);
+  }
+
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#progressTimer?.cancel();
+    for (const watcher of this.#watchers.values()) this.#drop(watcher);
+    this.#watchers.clear();
+    this.#queue = [];
+    this.#parts.closed(this);
+  }
+
+  endCompacted(watcher: Watcher): void {
+    watcher.state = watcherStates.ended;
+    const { compactRevision } = this.#parts.history;
+    this.#control({ header: this.#parts.headers.at(0), watchId: watcher.id, canceled: true, compactRevision });
+  }
+
+  hasRoomFor(watcher: Watcher): boolean {
+    const { pendingPerWatcherMax, pendingPerStreamMax } = this.#parts;
+    return this.ready || (watcher.pending.length < pendingPerWatcherMax && this.pendingEvents < pendingPerStreamMax);
+  }
+
+  enqueue(watcher: Watcher, event: SharedEvent): void {
+    // A push onto an empty array makes room for seventeen, and unless the client is slow no second one comes.
+    if (watcher.pending.length === 0) watcher.pending = [event];
+    else watcher.pending.push(event);
+    this.pendingEvents++;
+    this.#parts.pending.count++;
+    if (watcher.queued) return;
+    watcher.queued = true;
+    this.#queue.push(watcher);
+  }
+
+  dropPending(watcher: Watcher): number | undefined {
+    const oldest = watcher.pending[0]?.revision;
+    this.#settle(watcher.pending.length);
+    watcher.pending = [];
+    return oldest;
+  }
+
+  withdraw(watcher: Watcher, revision: number): void {
+    const kept = watcher.pending.findLastIndex((event) => event.revision < revision) + 1;
+    this.#settle(watcher.pending.length - kept);
+    watcher.pending.length = kept;
+  }
+
+  sendShare(watcher: Watcher, share: RevisionShare, onSent: () => void): number {
+    if (this.#sender === undefined) {
+      if (share.responseBytes[0]! > messageBytesMax - headBytesMax) {
+        this.#cancel(watcher, watchRefusals.revisionTooLarge);
+        return 1;
+      }
+      this.#outbox.reserve();
+      this.#sender = new RevisionSender(watcher, share, this.#parts);
+    }
+    const cost = this.#sender.send(this.#outbox);
+    if (this.#closed || !this.#sender.isDone) return cost;
+    watcher.busy = true;
+    this.#parts.metrics.sentEvents.inc(share.eventCount);
+    onSent();
+    this.#endShare(watcher);
+    return cost;
+  }
+
+  abortShare(): void {
+    const { watcher } = this.#sender!;
+    this.#outbox.pieces.abort();
+    if (this.#closed) return;
+    this.#parts.remove(watcher);
+    this.endCompacted(watcher);
+    this.#endShare(watcher);
+  }
+
+  /** Sends what has waited for a large revision. */
+  #endShare(watcher: Watcher): void {
+    this.#sender = undefined;
+    this.#outbox.release();
+    if (this.#isCancelDue) this.cancel(watcher.id);
+    this.#isCancelDue = false;
+    this.drain();
+    this.#outbox.pieces.done();
+  }
+
+  drain(): void {
+    const { metrics, sendTimer } = this.#parts;
+    const begunMs = sendTimer.begin();
+    let sent = 0;
+    let at = 0;
+    for (; at < this.#queue.length && this.ready; at++) {
+      const watcher = this.#queue[at]!;
+      if (watcher.pending[0]?.evicted) this.#parts.fallBehind(watcher);
+      else if (watcher.pending.length > 0) {
+        const count = deliver(watcher, this.#outbox, this.#parts);
+        watcher.busy = true;
+        this.#settle(count);
+        sent += count;
+      }
+      if (watcher.pending.length > 0) this.#queue.push(watcher);
+      else watcher.queued = false;
+    }
+    this.#outbox.emit();
+    this.#queue = at === this.#queue.length ? [] : this.#queue.slice(at);
+    const tookSeconds = sendTimer.end(begunMs);
+    if (sent > 0) {
+      metrics.sentEvents.inc(sent);
+      metrics.sendSeconds.observe(tookSeconds);
+      metrics.sendSecondsPerEvent.observe(tookSeconds / sent);
+    }
+    this.sendRequestedProgress();
+  }
+
+  sendRequestedProgress(): void {
+    if (!this.#progressWanted || this.pendingEvents > 0 || this.lagging.size > 0) return;
+    this.#progressWanted = false;
+    this.#control({ header: this.#header(), watchId: noWatch });
+  }
+
+  /** Forgets a watcher that is cancelled, with the events that wait for it. */
+  #drop(watcher: Watcher): void {
+    this.dropPending(watcher);
+    if (watcher.state !== watcherStates.ended) this.#parts.remove(watcher);
+    watcher.state = watcherStates.ended;
+  }
+
+  /** Takes events off the counts of those that wait. */
+  #settle(count: number): void {
+    this.pendingEvents -= count;
+    this.#parts.pending.count -= count;
+    assert(this.pendingEvents >= 0, "more events left than waited");
+  }
+
+  /** Sends the response to a request. */
+  #control(response: Parameters<Outbox["control"]>[0]): void {
+    const { controlTimer, metrics } = this.#parts;
+    const begunMs = controlTimer.begin();
+    this.#outbox.control(response);
+    metrics.controlSeconds.observe(controlTimer.end(begunMs));
+  }
+
+  #header(): ReturnType<StreamParts["headers"]["at"]> {
+    return this.#parts.headers.at(this.#parts.revision());
+  }
+
+  /** Sends progress now and then to watchers that requested it and got no events meanwhile. */
+  #startProgressTimer(): void {
+    const { clock, progressIntervalMs, revision, metrics } = this.#parts;
+    this.#progressTimer ??= clock.setTimer(progressIntervalMs, () => {
+      const begunMs = clock.nowMs();
+      this.#progressTimer = undefined;
+      let isWanted = false;
+      for (const watcher of this.#watchers.values()) {
+        if (!watcher.progressNotify) continue;
+        isWanted = true;
+        const isSynced = watcher.state === watcherStates.synced && watcher.pending.length === 0;
+        const isIdle = isSynced && this.ready && !watcher.busy && watcher.position <= revision() + 1;
+        if (isIdle) this.#outbox.control({ header: this.#header(), watchId: watcher.id });
+        watcher.busy = false;
+      }
+      metrics.progressSeconds.observe((clock.nowMs() - begunMs) / 1000);
+      if (isWanted) this.#startProgressTimer();
+    });
+  }
+}

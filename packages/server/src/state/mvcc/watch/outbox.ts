@@ -1,0 +1,129 @@
+/**
+ * The way out of one stream: events go by way of the shared writer, all other responses whole. It knows whether the sink asked
+ * for a pause, and writes no events then; the few responses to requests go out all the same, in order,
+ * except that they wait for the end of a large revision.
+ */
+import { WatchResponse } from "@etcd-ts/proto";
+import { joined } from "../../../lib/bytes.ts";
+import { messagesOf, type ResponseParts, type ResponseWriter, sizeOfResponse } from "./response-writer.ts";
+
+/**
+ * Takes the responses of a stream. `false`: taken, but pause until `writable()` of the stream is called, which must not happen inside the
+ * call. After it come only responses that were encoded already, and those to further requests. Bytes handed over
+ * are the sink's and never change. A sink may close any stream inside the call, to free memory.
+ */
+export interface WatchSink {
+  /** Takes one encoded WatchResponse, without a frame. */
+  send(message: Uint8Array): boolean;
+  /** Takes several at once, each behind gRPC's 5-byte prefix. A sink without it gets them one by one. */
+  sendFramed?(frames: Uint8Array, count: number): boolean;
+  /** Takes the responses of large revisions. A sink without it gets each response whole. */
+  readonly pieces?: PieceSink;
+  /** Runs a slice of a replay later, in its turn among long reads. Without it, a replay is served like any watcher that is behind. */
+  readonly queueReplay?: (slice: () => void) => void;
+}
+
+/** Takes a response in pieces. */
+export interface PieceSink {
+  /** Starts a response of this size. */
+  begin(sizeBytes: number): void;
+  /** Takes its next bytes, which never change; returns what `send` would. */
+  write(bytes: Uint8Array): boolean;
+  /** Reports that a large revision is complete, so the stream may no longer be paused. */
+  done(): void;
+  /** Ends the stream and closes it, because a response cannot be completed. */
+  abort(): void;
+}
+
+/** Returns a `PieceSink` that gathers each response and sends it whole. */
+function gathering(sink: WatchSink): PieceSink {
+  let pieces: Uint8Array[] = [];
+  let missingBytes = 0;
+  return {
+    begin(sizeBytes) {
+      missingBytes = sizeBytes;
+    },
+    write(bytes) {
+      pieces.push(bytes);
+      missingBytes -= bytes.length;
+      return missingBytes > 0 || sink.send(joined(pieces.splice(0)));
+    },
+    done() {},
+    abort() {
+      pieces = [];
+    },
+  };
+}
+
+/** So many bytes go to the sink at once: it may request a pause behind each of them, and what waits then leaves in fewer responses. */
+const handoverBytes = 8 * 1024;
+
+/** Sends the responses of one stream in order. */
+export class Outbox {
+  readonly #sink: WatchSink;
+  readonly #writer: ResponseWriter;
+  #pieces: PieceSink | undefined;
+  /** Responses to requests that wait for the end of a large revision; undefined outside of one. */
+  #held: Uint8Array[] | undefined;
+  /** Whether the sink asked for a pause. */
+  paused = false;
+  /** Bytes written since the caller last set it to 0. */
+  sentBytes = 0;
+
+  constructor(sink: WatchSink, writer: ResponseWriter) {
+    this.#sink = sink;
+    this.#writer = writer;
+  }
+
+  /** Sends a response without events, behind the events written so far. */
+  control(response: Partial<WatchResponse>): void {
+    this.emit();
+    const message = WatchResponse.encode(WatchResponse.create(response));
+    if (this.#held !== undefined) this.#held.push(message);
+    else if (!this.#sink.send(message)) this.paused = true;
+  }
+
+  /** Whether responses wait for the end of a large revision. */
+  get isHolding(): boolean {
+    return this.#held !== undefined && this.#held.length > 0;
+  }
+
+  /** The receiver of the responses of large revisions. */
+  get pieces(): PieceSink {
+    this.#pieces ??= this.#sink.pieces ?? gathering(this.#sink);
+    return this.#pieces;
+  }
+
+  /** Holds other responses back until `release`. Also between fragments: etcd's client drops fragments that are interrupted. */
+  reserve(): void {
+    this.#held = [];
+  }
+
+  /** Sends the responses that were held back. */
+  release(): void {
+    const held = this.#held ?? [];
+    this.#held = undefined;
+    for (const message of held) if (!this.#sink.send(message)) this.paused = true;
+  }
+
+  /** Writes a response with events; it goes out with `emit`, or with enough others. */
+  events(parts: ResponseParts): void {
+    const size = sizeOfResponse(parts);
+    if (!this.#writer.fits(size)) this.emit();
+    this.#writer.write(parts, size);
+    if (this.#writer.sizeBytes >= handoverBytes) this.emit();
+    this.sentBytes += size;
+  }
+
+  /** Hands everything written to the sink; afterwards the writer is free for another stream. */
+  emit(): void {
+    const count = this.#writer.count;
+    if (count === 0) return;
+    const frames = this.#writer.take();
+    if (this.#sink.sendFramed !== undefined) {
+      if (!this.#sink.sendFramed(frames, count)) this.paused = true;
+      return;
+    }
+    for (const message of messagesOf(frames)) if (!this.#sink.send(message)) this.paused = true;
+  }
+}

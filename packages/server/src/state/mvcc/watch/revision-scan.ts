@@ -1,0 +1,93 @@
+/**
+ * The first pass over a large revision. A gRPC message starts with its length, so the events are measured before they are sent.
+ * One scan serves all watchers that stand at the revision, and finds the part that each has to read again.
+ */
+import { keyString } from "../../../lib/key-string.ts";
+import type { PlacedEvent } from "../stored-event.ts";
+import { SharedEvent } from "./shared-event.ts";
+import { costOfEvent, prevCost, sliceEvents } from "./slice-cost.ts";
+import type { WatchHistory } from "./watch-history.ts";
+import type { PendingScan, RevisionShare, Watcher } from "./watcher.ts";
+import { WatcherIndex } from "./watcher-index.ts";
+
+/** Upper bound for the fields of a response that precede its events. */
+export const headBytesMax = 80;
+/** Measuring an event for this many watchers costs as much as reading it. */
+const visitsPerEvent = 16;
+
+/** The revision to scan, and how. */
+export interface ScanOptions {
+  readonly history: WatchHistory;
+  readonly revision: number;
+  /** The oldest revision that can be read. */
+  readonly floor: number;
+  readonly fragmentBytes: number;
+}
+
+/** Measures a revision in slices. Its watchers must have pinned it. */
+export class RevisionScan implements PendingScan {
+  readonly #options: ScanOptions;
+  readonly #index = new WatcherIndex();
+  readonly #shares = new Map<Watcher, RevisionShare>();
+  #nextSub = 0;
+  isDone = false;
+
+  constructor(options: ScanOptions, watchers: Iterable<Watcher>) {
+    this.#options = options;
+    for (const watcher of watchers) this.#index.add(watcher);
+  }
+
+  /** Returns the watchers that wait for the result. */
+  watchers(): Watcher[] {
+    return [...this.#index.all()];
+  }
+
+  remove(watcher: Watcher): void {
+    this.#index.remove(watcher);
+  }
+
+  /** Returns a watcher's share once the scan is done; undefined if it gets no event. */
+  shareOf(watcher: Watcher): RevisionShare | undefined {
+    return this.#shares.get(watcher);
+  }
+
+  /** Measures the next slice; returns the cost in events. */
+  measure(): number {
+    let cost = 1;
+    for (const event of this.#options.history.eventsFrom(this.#options.revision, this.#nextSub)) {
+      cost += this.#measureEvent(event);
+      this.#nextSub = event.sub + 1;
+      if (cost > sliceEvents) return cost;
+    }
+    this.isDone = true;
+    return cost;
+  }
+
+  #measureEvent(event: PlacedEvent): number {
+    const { history, revision, floor, fragmentBytes } = this.#options;
+    const shared = new SharedEvent(revision, event);
+    let [visits, lookupCost] = [0, 0];
+    this.#index.forEachOf(keyString(event.key), (watcher) => {
+      visits++;
+      if (!watcher.wants(revision, event.type)) return;
+      let share = this.#shares.get(watcher);
+      if (share === undefined) {
+        const withPrev = watcher.prevKv && floor < revision;
+        share = { withPrev, firstSub: event.sub, lastSub: event.sub, eventCount: 0, responseBytes: [0] };
+        this.#shares.set(watcher, share);
+      }
+      if (share.withPrev) {
+        shared.loadPrev(event, history, floor);
+        lookupCost = prevCost;
+      }
+      const bytes = shared.fieldBytes(share.withPrev);
+      const last = share.responseBytes.length - 1;
+      const isFull = share.eventCount > 0 && headBytesMax + share.responseBytes[last]! + bytes >= fragmentBytes;
+      if (watcher.fragment && isFull) share.responseBytes.push(bytes);
+      else share.responseBytes[last]! += bytes;
+      share.lastSub = event.sub;
+      share.eventCount++;
+    });
+    return costOfEvent(shared.sizeBytes) + lookupCost + Math.floor(visits / visitsPerEvent);
+  }
+}

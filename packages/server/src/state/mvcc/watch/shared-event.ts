@@ -1,0 +1,109 @@
+/**
+ * An event on its way to watchers, encoded once for each of its two shapes (with and without the previous value) and
+ * shared by all who get it. The bytes are those of the field `events` of a WatchResponse, tag and length included:
+ *
+ *   5a len { 08 01 (only of a deletion) | 12 len kv | 1a len prev_kv }
+ */
+import { sizeOfVarint32, writeBytes, writeVarint32 } from "@etcd-ts/proto";
+import { assert } from "../../../lib/assert.ts";
+import { type EventType, eventTypes, type StoredEvent } from "../stored-event.ts";
+import type { WatchHistory } from "./watch-history.ts";
+
+const tagEvents = 0x5a;
+const tagType = 0x08;
+const tagKv = 0x12;
+const tagPrevKv = 0x1a;
+
+const noBytes = new Uint8Array(0);
+
+/** One event of one revision, on its way to watchers. */
+export class SharedEvent {
+  readonly revision: number;
+  readonly type: EventType;
+  #kv: Uint8Array;
+  /** The previous value; `null` when it was looked up and there is none. */
+  #prevKv: Uint8Array | null | undefined;
+  #plain: Uint8Array | undefined;
+  #withPrev: Uint8Array | undefined;
+  #evicted = false;
+
+  constructor(revision: number, event: StoredEvent) {
+    this.revision = revision;
+    this.type = event.type;
+    this.#kv = event.kvRaw;
+  }
+
+  /** True when its bytes were dropped: a watcher that still waits for it must read the history. */
+  get evicted(): boolean {
+    return this.#evicted;
+  }
+
+  /** About as many bytes as waiting for it costs. */
+  get sizeBytes(): number {
+    return this.#kv.length + (this.#prevKv?.length ?? 0);
+  }
+
+  /** Fetches the previous value, now: a compaction may remove it later. `floor` is the oldest revision that can be read. */
+  loadPrev(event: StoredEvent, history: WatchHistory, floor: number): void {
+    if (this.#prevKv !== undefined) return;
+    // A key that was created by this event has no previous value, whatever was there before its deletion.
+    const created = event.type === eventTypes.put && event.createRevision === event.modRevision;
+    this.#prevKv = (created ? undefined : history.prevKv(event.key, event.modRevision, floor)) ?? null;
+  }
+
+  /** Returns the encoded field; with the previous value only after `loadPrev`. */
+  field(withPrev: boolean): Uint8Array {
+    assert(!this.#evicted, "the event was dropped");
+    if (!withPrev || this.#prevKv === null) {
+      this.#plain ??= encodeField(this.type, this.#kv, undefined);
+      return this.#plain;
+    }
+    assert(this.#prevKv !== undefined, "the previous value was not looked up");
+    this.#withPrev ??= encodeField(this.type, this.#kv, this.#prevKv);
+    return this.#withPrev;
+  }
+
+  /** Returns the length of `field`, without encoding it. */
+  fieldBytes(withPrev: boolean): number {
+    const size = sizeOfEvent(this.type, this.#kv, withPrev ? (this.#prevKv ?? undefined) : undefined);
+    return 1 + sizeOfVarint32(size) + size;
+  }
+
+  /** Drops the bytes, for too many events wait. */
+  evict(): void {
+    this.#evicted = true;
+    this.#kv = noBytes;
+    this.#prevKv = undefined;
+    this.#plain = undefined;
+    this.#withPrev = undefined;
+  }
+}
+
+/** Encodes the field from its end to its beginning, so that each length is known when it is due. */
+function encodeField(type: EventType, kv: Uint8Array, prevKv: Uint8Array | undefined): Uint8Array {
+  const size = sizeOfEvent(type, kv, prevKv);
+  const bytes = new Uint8Array(1 + sizeOfVarint32(size) + size);
+  let at = bytes.length;
+  if (prevKv !== undefined) {
+    at = writeBytes(bytes, at, prevKv);
+    bytes[--at] = tagPrevKv;
+  }
+  at = writeBytes(bytes, at, kv);
+  bytes[--at] = tagKv;
+  if (type !== eventTypes.put) {
+    bytes[--at] = type;
+    bytes[--at] = tagType;
+  }
+  at = writeVarint32(bytes, at, size);
+  bytes[--at] = tagEvents;
+  assert(at === 0, "an event came out longer or shorter than measured");
+  return bytes;
+}
+
+function sizeOfEvent(type: EventType, kv: Uint8Array, prevKv: Uint8Array | undefined): number {
+  return (type === eventTypes.put ? 0 : 2) + sizeOfField(kv) + (prevKv === undefined ? 0 : sizeOfField(prevKv));
+}
+
+function sizeOfField(message: Uint8Array): number {
+  return 1 + sizeOfVarint32(message.length) + message.length;
+}

@@ -1,0 +1,340 @@
+/**
+ * Hands every event of the store to everybody who watches its key.
+ *
+ * `notify` announces each write revision, in order and without a gap; `flush` sends what came together. An event is looked
+ * up once, encoded once, and shared. A watcher that cannot take events now lets a few wait, then falls behind and reads the history.
+ * So do the watchers of a large revision, which is never held in memory.
+ *
+ * Promises, for each watcher: every event of its range and filters from its start revision on, in order, each once, a
+ * revision's events together; or else an explicit cancel with the compacted revision.
+ */
+import { assert } from "../../../lib/assert.ts";
+import { keyString } from "../../../lib/key-string.ts";
+import { SampledTimer } from "../../../lib/sampled-timer.ts";
+import type { Clock, Logger, Metrics } from "../../../ports/index.ts";
+import type { KeySpan, StoredEvent } from "../stored-event.ts";
+import { CatchUp } from "./catch-up.ts";
+import { HeaderCache, type HeaderSource } from "./header-cache.ts";
+import { HubStream, type StreamParts } from "./hub-stream.ts";
+import type { WatchSink } from "./outbox.ts";
+import { ResponseWriter } from "./response-writer.ts";
+import { EventChunks } from "./revision-sender.ts";
+import { SharedEvent } from "./shared-event.ts";
+import type { WatchHistory } from "./watch-history.ts";
+import { declareWatchMetrics } from "./watch-metrics.ts";
+import type { WatchStream } from "./watch-stream.ts";
+import type { WatchedRange } from "./watched-range.ts";
+import { type Watcher, type WatcherStream, watcherStates } from "./watcher.ts";
+import { type WatchedKeys, WatcherIndex } from "./watcher-index.ts";
+
+const eventsMax = 65_536;
+const bytesMax = 16 * 1024 * 1024;
+
+/** Settings of a hub, each with a default. */
+export interface WatchHubOptions {
+  /** Time between periodic progress responses of an idle watcher. Default 10 minutes. */
+  readonly progressIntervalMs?: number;
+  /** Largest request; fragments are cut at 512 KiB more. Default 1.5 MiB. */
+  readonly maxRequestBytes?: number;
+  /** Responses with events of several revisions, and buffers for several responses, are filled up to this. Default 64 KiB. */
+  readonly answerBytes?: number;
+  /** A revision with more bytes of watched events is not buffered, but streamed from the history. Default 256 KiB. */
+  readonly largeRevisionBytes?: number;
+  /** Most watchers of one stream. Default 1,000,000. */
+  readonly watchersPerStreamMax?: number;
+  /** Events that wait for one watcher of a paused stream before it falls behind. Default 1,024. */
+  readonly pendingPerWatcherMax?: number;
+  /** Events that wait for all watchers of a paused stream together. Default 65,536. */
+  readonly pendingPerStreamMax?: number;
+}
+
+/** Collaborators and settings of a hub. */
+export interface WatchHubParts {
+  readonly history: WatchHistory;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly metrics: Metrics;
+  readonly headers: HeaderSource;
+  readonly options?: WatchHubOptions;
+}
+
+const grpcOverheadBytes = 512 * 1024;
+/** More waiting events than this leave before the batch is complete. */
+const flushAtEvents = 16_384;
+/** An event above the default HTTP/2 window is queued even for a prompt reader, so only so many bytes of copies are made at once. */
+const fanOut = { eventBytesMin: 64 * 1024, bytesMax: 4 * 1024 * 1024 } as const;
+
+/** Holds all watches of a member; see the top of this file. */
+export class WatchHub {
+  readonly #history: WatchHistory;
+  readonly #log: Logger;
+  readonly #largeBytes: number;
+  readonly #synced = new WatcherIndex();
+  readonly #catchUp: CatchUp;
+  readonly #recent = new RecentEvents();
+  readonly #streams = new Set<HubStream>();
+  readonly #streamParts: StreamParts;
+  readonly #pending = { count: 0 };
+  /** Streams that got events since the last flush. */
+  #touched = new Set<WatcherStream>();
+  /** Last revision announced; events up to it are in the history. */
+  #revision: number;
+  /** Bytes of the watched events of that revision, so far. */
+  #revisionBytes = 0;
+  /** Bytes of the copies of its large events, so far. */
+  #fanOutBytes = 0;
+  /** Watchers for which that revision is too large to buffer. */
+  readonly #diverted = new Set<Watcher>();
+
+  constructor(parts: WatchHubParts) {
+    this.#history = parts.history;
+    this.#log = parts.log;
+    this.#revision = parts.history.currentRevision;
+    const { clock, history, options = {} } = parts;
+    const { answerBytes = 64 * 1024 } = options;
+    this.#largeBytes = options.largeRevisionBytes ?? 256 * 1024;
+    const revision = (): number => this.#revision;
+    const fragmentBytes = (options.maxRequestBytes ?? 1.5 * 1024 * 1024) + grpcOverheadBytes;
+    const chunks = new EventChunks(history);
+    const synced = (watcher: Watcher) => this.#sync(watcher);
+    this.#catchUp = new CatchUp({
+      clock,
+      history,
+      chunks,
+      fragmentBytes,
+      largeBytes: this.#largeBytes,
+      revision,
+      synced,
+    });
+    const metrics = declareWatchMetrics(parts.metrics, {
+      watchers: () => this.#synced.size + this.#catchUp.size,
+      streams: () => this.#streams.size,
+      slowWatchers: () => this.#catchUp.size,
+      pendingEvents: () => this.#pending.count,
+    });
+    this.#streamParts = {
+      clock,
+      history,
+      headers: new HeaderCache(parts.headers),
+      writer: new ResponseWriter(answerBytes),
+      metrics,
+      sendTimer: new SampledTimer(() => clock.nowMs()),
+      controlTimer: new SampledTimer(() => clock.nowMs()),
+      pending: this.#pending,
+      chunks,
+      fragmentBytes,
+      answerBytes,
+      progressIntervalMs: options.progressIntervalMs ?? 600_000,
+      watchersPerStreamMax: options.watchersPerStreamMax ?? 1_000_000,
+      pendingPerWatcherMax: options.pendingPerWatcherMax ?? 1024,
+      pendingPerStreamMax: options.pendingPerStreamMax ?? 65_536,
+      revision,
+      admit: (watcher) => this.#admit(watcher),
+      remove: (watcher) =>
+        watcher.state === watcherStates.lagging ? this.#catchUp.remove(watcher) : this.#synced.remove(watcher),
+      fallBehind: (watcher) => this.#fallBehind(watcher),
+      wake: (stream) => this.#catchUp.wake(stream),
+      closed: (stream) => {
+        this.#streams.delete(stream);
+        this.#touched.delete(stream);
+      },
+    };
+  }
+
+  /** Last revision announced by `notify`. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** Returns what is watched, and by how many; without watchers that catch up. To be read at once: it follows every change. */
+  watched(): Iterable<WatchedRange & { readonly count: number }> {
+    return this.#synced.ranges();
+  }
+
+  /** Opens a stream of watches, whose responses go to the sink. */
+  openStream(sink: WatchSink): WatchStream {
+    const stream = new HubStream(sink, this.#streamParts);
+    this.#streams.add(stream);
+    return stream;
+  }
+
+  /**
+   * Announces the next write revision, after the store applied it. `events` are all of it, in order. With a `span`, they are too many
+   * to read now, and the watchers of the span read them from the history.
+   */
+  notify(revision: number, events: Iterable<StoredEvent>, span?: KeySpan): void {
+    assert(revision === this.#revision + 1, () => `revision ${revision} announced after ${this.#revision}`);
+    this.#revision = revision;
+    if (this.#synced.size === 0) return;
+    this.#revisionBytes = 0;
+    this.#fanOutBytes = 0;
+    if (span === undefined) for (const event of events) this.#offer(revision, event);
+    else this.#divertWatchersOf(span);
+    if (this.#diverted.size > 0) this.#streamFromHistory();
+    if (this.#pending.count > flushAtEvents) this.flush();
+  }
+
+  /** Sends the events that were announced since the last time. */
+  flush(): void {
+    if (this.#touched.size > 0) {
+      const touched = this.#touched;
+      this.#touched = new Set();
+      for (const stream of touched) stream.drain();
+    }
+    if (this.#pending.count === 0) this.#recent.clear();
+  }
+
+  /**
+   * Says that the store was replaced by a snapshot, further ahead: every watcher catches up from the new history, from where it was
+   * (etcd-io/etcd#15271).
+   */
+  restored(): void {
+    const before = this.#revision;
+    assert(this.#history.currentRevision >= before, "a snapshot takes the store back");
+    this.#revision = this.#history.currentRevision;
+    for (const watcher of [...this.#synced.all()]) {
+      // The response to an earlier watcher may have closed this one's stream.
+      if (watcher.state === watcherStates.ended) continue;
+      const oldest = watcher.stream.dropPending(watcher);
+      this.#synced.remove(watcher);
+      this.#touched.add(watcher.stream);
+      watcher.position = Math.max(watcher.position, oldest ?? before + 1);
+      this.#admit(watcher);
+    }
+    this.#catchUp.restored();
+    this.flush();
+  }
+
+  /** Returns at most `groupsMax` of the ranges that are watched, and how many watchers are left out: of others, and those that are behind. */
+  watchedAtMost(groupsMax: number): { readonly groups: readonly WatchedKeys[]; readonly others: number } {
+    const groups: WatchedKeys[] = [];
+    let others = this.#synced.size + this.#catchUp.size;
+    for (const group of this.#synced.ranges()) {
+      if (groups.length === groupsMax) break;
+      groups.push(group);
+      others -= group.count;
+    }
+    return { groups, others };
+  }
+
+  /** Closes every stream without a response. */
+  close(): void {
+    for (const stream of [...this.#streams]) stream.close();
+    this.#catchUp.close();
+  }
+
+  #offer(revision: number, event: StoredEvent): void {
+    let shared: SharedEvent | undefined;
+    let full: Watcher[] | undefined;
+    this.#synced.forEachOf(keyString(event.key), (watcher) => {
+      if (!watcher.wants(revision, event.type)) return;
+      if (this.#revisionBytes > this.#largeBytes) return void this.#diverted.add(watcher);
+      const { stream } = watcher;
+      shared ??= new SharedEvent(revision, event);
+      if (watcher.prevKv) shared.loadPrev(event, this.#history, this.#history.compactRevision);
+      if (!this.#buffers(shared.sizeBytes, stream)) return void this.#diverted.add(watcher);
+      if (!stream.hasRoomFor(watcher)) {
+        full ??= [];
+        full.push(watcher);
+      }
+      stream.enqueue(watcher, shared);
+      this.#touched.add(stream);
+    });
+    if (shared === undefined) return;
+    this.#revisionBytes += shared.sizeBytes;
+    this.#recent.add(shared);
+    if (full !== undefined) for (const watcher of full) this.#fallBehind(watcher);
+  }
+
+  /** Returns whether an event of the current revision may be buffered for one more watcher, and counts it. */
+  #buffers(sizeBytes: number, stream: WatcherStream): boolean {
+    if (this.#revisionBytes + sizeBytes > this.#largeBytes) return false;
+    if (sizeBytes < fanOut.eventBytesMin || !stream.ready) return true;
+    this.#fanOutBytes += sizeBytes;
+    return this.#fanOutBytes <= fanOut.bytesMax;
+  }
+
+  #divertWatchersOf(span: KeySpan): void {
+    const [first, last] = [keyString(span.first), keyString(span.last)];
+    for (const watcher of this.#synced.all()) {
+      const { start, end } = watcher.range;
+      const overlaps = start <= last && (end === undefined || end >= first);
+      if (overlaps && watcher.position <= this.#revision) this.#diverted.add(watcher);
+    }
+  }
+
+  /** Moves the diverted watchers to the history, and protects it from compaction: they were not slow. */
+  #streamFromHistory(): void {
+    const watchers = [...this.#diverted];
+    this.#diverted.clear();
+    for (const watcher of watchers) {
+      watcher.stream.withdraw(watcher, this.#revision);
+      // Holds back progress responses during the flush.
+      watcher.stream.lagging.add(watcher);
+    }
+    // Earlier revisions of this batch leave first: the batch may have compacted them.
+    this.flush();
+    for (const watcher of watchers) {
+      if (watcher.state === watcherStates.synced) this.#fallBehind(watcher);
+      if (watcher.state === watcherStates.lagging) this.#catchUp.protect(watcher);
+      else watcher.stream.lagging.delete(watcher);
+      this.#touched.add(watcher.stream);
+    }
+  }
+
+  #fallBehind(watcher: Watcher): void {
+    const oldest = watcher.stream.dropPending(watcher) ?? this.#revision;
+    this.#synced.remove(watcher);
+    watcher.position = oldest;
+    this.#log.debug("watcher falls behind", { "watch-id": watcher.id, revision: oldest });
+    this.#admit(watcher);
+  }
+
+  #admit(watcher: Watcher): void {
+    if (watcher.position > this.#revision) this.#sync(watcher);
+    else if (watcher.position < this.#history.compactRevision) watcher.stream.endCompacted(watcher);
+    else this.#catchUp.add(watcher);
+  }
+
+  #sync(watcher: Watcher): void {
+    watcher.state = watcherStates.synced;
+    this.#synced.add(watcher);
+  }
+}
+
+/**
+ * The events that watchers may still be waiting for, oldest first. The queue is bounded in number and bytes, so slow watchers together never
+ * hold more memory than this: a watcher whose event was dropped reads the history instead.
+ */
+class RecentEvents {
+  #events: SharedEvent[] = [];
+  #sizes: number[] = [];
+  #head = 0;
+  #bytes = 0;
+
+  /** Adds the newest event, and evicts the oldest ones that there is no room for then. */
+  add(event: SharedEvent): void {
+    const size = event.sizeBytes;
+    this.#events.push(event);
+    this.#sizes.push(size);
+    this.#bytes += size;
+    while (this.#bytes > bytesMax || this.#events.length - this.#head > eventsMax) {
+      this.#events[this.#head]!.evict();
+      this.#bytes -= this.#sizes[this.#head]!;
+      this.#head++;
+    }
+    if (this.#head < eventsMax) return;
+    this.#events = this.#events.slice(this.#head);
+    this.#sizes = this.#sizes.slice(this.#head);
+    this.#head = 0;
+  }
+
+  /** Drops all events, when no watcher is waiting for them. */
+  clear(): void {
+    if (this.#events.length === 0) return;
+    this.#events = [];
+    this.#sizes = [];
+    this.#head = 0;
+    this.#bytes = 0;
+  }
+}

@@ -1,0 +1,60 @@
+/** The watch metrics, by etcd's names. */
+import type { Counter, Histogram, Metrics } from "../../../ports/index.ts";
+
+/** Values that the hub already maintains, read at scrape time. */
+export interface WatchFigures {
+  watchers(): number;
+  streams(): number;
+  /** Watchers that read the history, or wait for their stream. */
+  slowWatchers(): number;
+  pendingEvents(): number;
+}
+
+/** Series that streams count and time themselves. */
+export interface WatchMetrics {
+  readonly sentEvents: Counter;
+  /** Sending all events that wait for a stream. */
+  readonly sendSeconds: Histogram;
+  /** The same, divided by the number of the events. */
+  readonly sendSecondsPerEvent: Histogram;
+  /** Sending the response to a request. */
+  readonly controlSeconds: Histogram;
+  /** Sending progress to the watchers of a stream that wait for it. */
+  readonly progressSeconds: Histogram;
+}
+
+const sendBuckets = Array.from({ length: 14 }, (_, i) => 0.001 * 2 ** i);
+
+/** Declares the series of the hub, and returns those that its streams feed. */
+export function declareWatchMetrics(metrics: Metrics, figures: WatchFigures): WatchMetrics {
+  const gauge = (name: string, help: string, read: () => number): void =>
+    metrics.gaugeOf({ name: `etcd_debugging_mvcc_${name}`, help }, read);
+  gauge("watcher_total", "Total number of watchers.", () => figures.watchers());
+  gauge("watch_stream_total", "Total number of watch streams.", () => figures.streams());
+  gauge("slow_watcher_total", "Total number of unsynced slow watchers.", () => figures.slowWatchers());
+  gauge("pending_events_total", "Total number of pending events to be sent.", () => figures.pendingEvents());
+  const seconds = (name: string, help: string): Histogram =>
+    metrics.histogram({ name: `etcd_debugging_server_watch_send_loop_${name}_seconds`, help, buckets: sendBuckets });
+  return {
+    sentEvents: metrics.counter({
+      name: "etcd_debugging_mvcc_events_total",
+      help: "Total number of events sent by this member.",
+    }),
+    sendSeconds: seconds(
+      "watch_stream_duration",
+      "The total duration in seconds of running through the send loop watch stream response all events.",
+    ),
+    sendSecondsPerEvent: seconds(
+      "watch_stream_duration_per_event",
+      "The average duration in seconds of running through the send loop watch stream response, per event.",
+    ),
+    controlSeconds: seconds(
+      "control_stream_duration",
+      "The total duration in seconds of running through the send loop control stream response.",
+    ),
+    progressSeconds: seconds(
+      "progress_duration",
+      "The total duration in seconds of running through the progress loop control stream response.",
+    ),
+  };
+}

@@ -1,0 +1,33 @@
+/**
+ * The keys that one watch is about: a single one, or an interval. Keys are `keyString`s, so that they can be looked up.
+ */
+import { keyString } from "../../../lib/key-string.ts";
+
+/** The keys from `start` to before `end`. */
+export interface WatchedRange {
+  readonly start: string;
+  /** First key behind the interval; `undefined` for none, equal to `start` for a single key. */
+  readonly end: string | undefined;
+}
+
+/**
+ * Returns the range of a watch request, `undefined` when its end is not above its key. No key at all is the key of one zero
+ * byte; `rangeEnd` has the three forms that `state/mvcc/key-interval.ts` describes.
+ */
+export function watchedRangeOf(key: Uint8Array, rangeEnd: Uint8Array): WatchedRange | undefined {
+  const start = key.length === 0 ? "\0" : keyString(key);
+  if (rangeEnd.length === 0) return { start, end: start };
+  if (rangeEnd.length === 1 && rangeEnd[0] === 0) return { start, end: undefined };
+  const end = keyString(rangeEnd);
+  return start < end ? { start, end } : undefined;
+}
+
+/** Returns whether the range is a single key. */
+export function watchesOneKey(range: WatchedRange): boolean {
+  return range.end === range.start;
+}
+
+/** Returns whether a key is in the range. */
+export function watchesKey({ start, end }: WatchedRange, key: string): boolean {
+  return key === start || (key > start && (end === undefined || key < end));
+}

@@ -1,0 +1,150 @@
+/**
+ * One write transaction: every change in it shares one main revision and takes the next sub revision. A change is in the
+ * index and staged in the live store as soon as it is made, so the caller must check beforehand that all of
+ * it can be done: there is no rollback.
+ *
+ * Order of effects: a put is in the index first, which yields its version, then come record, lease and event; of a deletion the record
+ * comes before the index.
+ */
+import { assert } from "../../lib/assert.ts";
+import { compareBytes, successor } from "../../lib/bytes.ts";
+import { atOnce, type Slices } from "../../lib/slices.ts";
+import type { KeyIndex, Revision } from "./key-index/key-index.ts";
+import type { KeyInterval } from "./key-interval.ts";
+import type { OperationTally } from "./operation-tally.ts";
+import type { Records } from "./records/records.ts";
+import { type AppliedEvents, eventTypes, type StoredEvent } from "./stored-event.ts";
+
+/** Events that a transaction keeps in memory. */
+const batchChanges = 4096;
+
+/** The leases of a member, as far as keys are attached to them. */
+export interface LeaseAttachments {
+  exists(id: bigint): boolean;
+  /** Attaches the key to a lease, and takes it from the one it was attached to. */
+  attach(id: bigint, key: Uint8Array): void;
+  detach(key: Uint8Array): void;
+}
+
+/** Called for each change of a key with its size (key and value) before and after; 0 where it does not exist. */
+export type ResizeListener = (key: Uint8Array, bytesBefore: number, bytesAfter: number) => void;
+
+/** The parts of a member that a write transaction changes. */
+export interface WriteParts {
+  readonly index: KeyIndex;
+  readonly records: Records;
+  readonly leases: LeaseAttachments;
+  /** The store's revision before the transaction. */
+  readonly revision: number;
+  readonly tally: OperationTally;
+  /** Keys that one slice of a deletion removes. */
+  readonly sliceKeys: number;
+  /** Reads the events of a revision back from its records. */
+  eventsOf(revision: number): Iterable<StoredEvent>;
+  readonly onResize: ResizeListener | undefined;
+}
+
+/** An open write transaction. No other code may change the store before `end`. */
+export class WriteTxn {
+  readonly #parts: WriteParts;
+  readonly #events: StoredEvent[] = [];
+  #changeCount = 0;
+  #changesAtSlice = 0;
+  /** Covers the changed keys that are not in `#events`. */
+  #span: { first: Uint8Array; last: Uint8Array } | undefined;
+  #ended = false;
+
+  constructor(parts: WriteParts) {
+    this.#parts = parts;
+  }
+
+  /** The operation counts of the transaction; code that reads in it adds its reads here. */
+  get tally(): OperationTally {
+    return this.#parts.tally;
+  }
+
+  /** The revision that reads inside the transaction see: the one before it, its own once there is a change. */
+  get revision(): number {
+    return this.#parts.revision + (this.#changeCount > 0 ? 1 : 0);
+  }
+
+  /** Writes a new version of a key. */
+  put(key: Uint8Array, { value, lease }: { value: Uint8Array; lease: bigint }): void {
+    const { index, records, leases, tally } = this.#parts;
+    const bytes = key.length + value.length;
+    tally.put(bytes);
+    const revision = this.#next();
+    const found = index.put(key, { main: revision.main, sub: revision.sub, leased: lease !== 0n, bytes });
+    this.#parts.onResize?.(key, found.bytesBefore, bytes);
+    const { createRevision, version } = found;
+    const modRevision = revision.main;
+    const kvRaw = records.put(revision, { key, createRevision, modRevision, version, value, lease });
+    if (lease !== 0n) leases.attach(lease, key);
+    else if (found.wasLeased) leases.detach(key);
+    this.#changed({ type: eventTypes.put, key, kvRaw, modRevision, createRevision, version });
+  }
+
+  /** Deletes every key of an interval, in key order, and returns how many there were. */
+  deleteRange(interval: KeyInterval): number {
+    return atOnce(this.deleteInSlices(interval));
+  }
+
+  /** Like `deleteRange`, but yields whenever the transaction has made a slice of changes. */
+  *deleteInSlices(interval: KeyInterval): Slices<number> {
+    const { index, tally, sliceKeys } = this.#parts;
+    tally.delete();
+    const before = this.#changeCount;
+    for (let rest = interval; ; ) {
+      if (this.#changeCount - this.#changesAtSlice >= sliceKeys) {
+        this.#changesAtSlice = this.#changeCount;
+        yield;
+      }
+      const keys = index.liveKeys(rest, sliceKeys);
+      for (const key of keys) this.#delete(key);
+      if (keys.length < sliceKeys) return this.#changeCount - before;
+      rest = { ...interval, start: successor(keys.at(-1)!) };
+    }
+  }
+
+  /** Ends the transaction and returns its revision and events, `undefined` when nothing changed. */
+  end(): AppliedEvents | undefined {
+    assert(!this.#ended, "a write transaction ends twice");
+    this.#ended = true;
+    if (this.#changeCount === 0) return undefined;
+    const { revision } = this;
+    if (this.#span === undefined) return { revision, events: this.#events };
+    for (const { key } of this.#events) this.#widenSpan(key);
+    return { revision, events: this.#parts.eventsOf(revision), span: this.#span };
+  }
+
+  #delete(key: Uint8Array): void {
+    const { index, records, leases, onResize } = this.#parts;
+    const revision = this.#next();
+    records.bury(revision, key);
+    const { wasLeased, bytesBefore } = index.bury(key, revision);
+    if (wasLeased) leases.detach(key);
+    onResize?.(key, bytesBefore, 0);
+    if (this.#changeCount >= batchChanges) {
+      this.#changeCount++;
+      return this.#widenSpan(key);
+    }
+    const kvRaw = records.deletionOf(key, revision.main);
+    this.#changed({ type: eventTypes.delete, key, kvRaw, modRevision: revision.main, createRevision: 0, version: 0 });
+  }
+
+  #changed(event: StoredEvent): void {
+    if (++this.#changeCount <= batchChanges) this.#events.push(event);
+    else this.#widenSpan(event.key);
+  }
+
+  #widenSpan(key: Uint8Array): void {
+    this.#span ??= { first: key, last: key };
+    if (compareBytes(key, this.#span.last) > 0) this.#span.last = key;
+    else if (compareBytes(key, this.#span.first) < 0) this.#span.first = key;
+  }
+
+  #next(): Revision {
+    assert(!this.#ended, "a write transaction goes on after its end");
+    return { main: this.#parts.revision + 1, sub: this.#changeCount };
+  }
+}

@@ -1,0 +1,64 @@
+/**
+ * Finds the longest of a fixed set of prefixes that a key has. It runs for every put, so the prefixes lie in one array of bytes,
+ * and the binary search skips the bytes that the key is known to share with both of its bounds.
+ */
+import { assert } from "../../lib/assert.ts";
+import { compareBytes, joined } from "../../lib/bytes.ts";
+
+/** An immutable set of prefixes, which are identified by their positions. */
+export class PrefixTable {
+  readonly #bytes: Uint8Array;
+  /** Where each prefix starts in `#bytes`, and then where the last one ends. */
+  readonly #starts: Int32Array;
+  readonly #parents: Int32Array;
+
+  /** Takes distinct prefixes in ascending order. */
+  constructor(prefixes: readonly Uint8Array[]) {
+    this.#bytes = joined(prefixes);
+    this.#starts = new Int32Array(prefixes.length + 1);
+    this.#parents = new Int32Array(prefixes.length);
+    for (const [at, prefix] of prefixes.entries()) {
+      assert(at === 0 || compareBytes(prefixes[at - 1]!, prefix) < 0, "prefixes are distinct and ascending");
+      this.#starts[at + 1] = this.#starts[at]! + prefix.length;
+      this.#parents[at] = this.#longestAmong(prefix, at);
+    }
+  }
+
+  /** Returns the position of the longest prefix of a key, or -1. */
+  longestOf(key: Uint8Array): number {
+    return this.#longestAmong(key, this.#parents.length);
+  }
+
+  /** Returns the position of the next shorter prefix that encloses this one, or -1. */
+  parentOf(position: number): number {
+    return this.#parents[position]!;
+  }
+
+  /** Searches the first `count` prefixes. The result is the last one that sorts at or before the key, or an ancestor of that. */
+  #longestAmong(key: Uint8Array, count: number): number {
+    const bytes = this.#bytes;
+    const starts = this.#starts;
+    let low = 0;
+    let high = count;
+    let sharedBelow = 0;
+    let sharedAbove = 0;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const start = starts[middle]!;
+      const length = starts[middle + 1]! - start;
+      const most = Math.min(length, key.length);
+      let shared = Math.min(sharedBelow, sharedAbove);
+      while (shared < most && bytes[start + shared] === key[shared]) shared++;
+      if (shared === length || (shared < most && bytes[start + shared]! < key[shared]!)) {
+        low = middle + 1;
+        sharedBelow = shared;
+      } else {
+        high = middle;
+        sharedAbove = shared;
+      }
+    }
+    let found = low - 1;
+    while (found >= 0 && starts[found + 1]! - starts[found]! > sharedBelow) found = this.#parents[found]!;
+    return found;
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * One node of the v2 tree, and how it looks to others at a moment. A node is a directory exactly when it has a map of
+ * children. Views are values: they do not change when the node does.
+ */
+import { assert } from "../../lib/assert.ts";
+import type { Linked } from "../../lib/chain.ts";
+import { isPlain } from "../../lib/go-json.ts";
+import type { HeapItem } from "../../lib/placed-heap.ts";
+import { compareKeys, isHiddenName, nameOf } from "./paths.ts";
+
+/** A node of the tree, which alone changes it; a heap item while it waits to expire, and linked to the nodes with the next ids. */
+export interface TreeNode extends HeapItem, Linked<TreeNode> {
+  /** Names the node in the live store; parents have smaller ids than their children. */
+  readonly id: number;
+  readonly path: string;
+  readonly parent: TreeNode | undefined;
+  createdIndex: number;
+  modifiedIndex: number;
+  /** Unix nanoseconds; 0 for a node that stays. */
+  expiration: bigint;
+  /** The value of a file, set by `setValue`. */
+  value: string;
+  /** Whether path and value are ASCII and stand in JSON as they are: computed once, because they are written many times. */
+  isPlain: boolean;
+  readonly children: Map<string, TreeNode> | undefined;
+  /** Whether the observer has the node on its list. */
+  isListed: boolean;
+}
+
+/** Sets the value of a node. */
+export function setValue(node: TreeNode, value: string): void {
+  node.value = value;
+  node.isPlain = isPlain(node.path) && isPlain(value);
+}
+
+/** A node as clients see it at a moment. */
+export interface NodeView {
+  /** The full path in the tree, the namespace included. */
+  readonly key: string;
+  /** Undefined for directories, and where an event has nothing to say about it. */
+  readonly value: string | undefined;
+  readonly dir: boolean;
+  /** Unix nanoseconds; 0 for none. */
+  readonly expiration: bigint;
+  /** Seconds left, rounded up; 0 for none, or when nothing is left. */
+  readonly ttl: number;
+  readonly nodes: readonly NodeView[] | undefined;
+  readonly modifiedIndex: number;
+  readonly createdIndex: number;
+  /** Whether key and value are known to be ASCII and to stand in JSON as they are. */
+  readonly isPlain?: boolean;
+}
+
+/** Depth and order of a view, and the moment from which remaining times are counted. */
+export interface ViewOptions {
+  readonly recursive: boolean;
+  readonly sorted: boolean;
+  readonly nowNs: bigint;
+}
+
+const nanosPerSecond = 1_000_000_000n;
+
+/** Returns the seconds until `expiration`, rounded up; negative once it is more than a second past. */
+export function secondsLeft(expiration: bigint, nowNs: bigint): number {
+  if (expiration === 0n) return 0;
+  const left = expiration - nowNs;
+  const seconds = Number(left / nanosPerSecond);
+  return left > 0n && left % nanosPerSecond !== 0n ? seconds + 1 : seconds;
+}
+
+/** Returns the node without what it holds: how it appears in listings that do not recurse, and as the previous state. */
+export function viewAlone(node: TreeNode, nowNs: bigint): NodeView {
+  return viewUnder(node, { key: node.path, nowNs });
+}
+
+/** Returns the node alone, with its path as the request spelled it. */
+export function viewUnder(node: TreeNode, { key, nowNs }: { key: string; nowNs: bigint }): NodeView {
+  return {
+    key,
+    value: node.children === undefined ? node.value : undefined,
+    dir: node.children !== undefined,
+    expiration: node.expiration,
+    ttl: secondsLeft(node.expiration, nowNs),
+    nodes: undefined,
+    modifiedIndex: node.modifiedIndex,
+    createdIndex: node.createdIndex,
+    isPlain: node.isPlain,
+  };
+}
+
+/** Returns the node with its visible children, and theirs when recursive, as a read gives it. No tree is too deep for it. */
+export function viewWithChildren(node: TreeNode, options: ViewOptions): NodeView {
+  const alone = viewAlone(node, options.nowNs);
+  if (node.children === undefined) return alone;
+  const nodes: NodeView[] = [];
+  const waiting = [{ children: node.children, nodes }];
+  for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+    for (const [name, child] of next.children) {
+      if (isHiddenName(name)) continue;
+      const view = viewAlone(child, options.nowNs);
+      if (!options.recursive || child.children === undefined) next.nodes.push(view);
+      else {
+        const below: NodeView[] = [];
+        next.nodes.push({ ...view, nodes: below });
+        waiting.push({ children: child.children, nodes: below });
+      }
+    }
+    if (options.sorted) next.nodes.sort((left, right) => compareKeys(left.key, right.key));
+  }
+  return { ...alone, nodes };
+}
+
+/** Takes a node out of its parent. */
+export function detach(node: TreeNode): void {
+  const siblings = node.parent?.children;
+  assert(siblings?.get(nameOf(node.path)) === node, () => `v2: ${node.path} is not where it should be`);
+  siblings.delete(nameOf(node.path));
+}

@@ -1,0 +1,115 @@
+/**
+ * Writes the key space in etcd's own form (see `etcd-snapshot.ts`), piece by piece and without recursion: no tree is too deep
+ * for it, and none so large that it has to be one text. The consumer decides how much is done at a time.
+ */
+import { quote } from "../../lib/go-json.ts";
+import { historyEventsMax } from "./event-history.ts";
+import { formatTime, zeroTimeText } from "./go-time.ts";
+import type { TreeNode } from "./node.ts";
+import { compareKeys, nameOf } from "./paths.ts";
+import type { V2Stats } from "./stats.ts";
+import type { NodeTexts } from "./v2-records.ts";
+
+/** A node as it is written; what it holds is read when it is its turn. */
+export interface SnapshotNode extends NodeTexts {
+  /** The nodes in a directory, undefined for a file. */
+  readonly children: Iterator<SnapshotNode> | undefined;
+}
+
+/** The parts that a snapshot is made from. */
+export interface SnapshotSource {
+  /** Its path is written as `/`, whatever it is. */
+  readonly root: SnapshotNode;
+  readonly index: number;
+  /** Oldest first, without a gap; `firstIndex` and `lastIndex` are 0 when there is none. */
+  readonly history: {
+    readonly firstIndex: number;
+    readonly lastIndex: number;
+    /** As JSON, in the form in which they are stored. */
+    readonly events: Iterable<string>;
+  };
+  readonly stats: V2Stats;
+}
+
+/** The empty piece that `snapshotPieces` yields for work that has no bytes yet. */
+export const breath: Uint8Array = new Uint8Array(0);
+
+const storeVersion = 2;
+/** Characters of a piece, give or take one node or event. */
+const pieceChars = 128 * 1024;
+/** Nodes or events between two pieces: well below a millisecond, unless they are large. */
+const partsMax = 100;
+
+/** Returns a node of the tree in memory, with its children in Go's order; the tree must not change while it is written. */
+export function liveNode({ path, value, children, ...fields }: TreeNode): SnapshotNode {
+  const held = children === undefined ? undefined : sortedNodes(children);
+  return { ...fields, nameJson: quote(nameOf(path)), valueJson: quote(value), children: held };
+}
+
+function* sortedNodes(children: ReadonlyMap<string, TreeNode>): Generator<SnapshotNode> {
+  for (const [, child] of [...children].sort(([left], [right]) => compareKeys(left, right))) yield liveNode(child);
+}
+
+/** Yields the snapshot's bytes in order; empty pieces are mere pauses. */
+export function* snapshotPieces(source: SnapshotSource): Generator<Uint8Array> {
+  const encoder = new TextEncoder();
+  let text = "";
+  let parts = 0;
+  for (const part of snapshotParts(source)) {
+    text += part;
+    if (text.length >= pieceChars) {
+      yield encoder.encode(text);
+      text = "";
+      parts = 0;
+    } else if (++parts % partsMax === 0) yield breath;
+  }
+  yield encoder.encode(text);
+}
+
+function* snapshotParts({ root, index, history, stats }: SnapshotSource): Generator<string> {
+  yield '{"Root":';
+  yield* treeParts(root);
+  yield ',"WatcherHub":{"EventHistory":{"Queue":{"Events":[';
+  const { firstIndex, lastIndex, events } = history;
+  let count = 0;
+  for (const event of events) yield `${count++ === 0 ? "" : ","}${event}`;
+  const padding = ",null".repeat(historyEventsMax - count).slice(count === 0 ? 1 : 0);
+  const ring = `"Size":${count},"Front":0,"Back":${count % historyEventsMax},"Capacity":${historyEventsMax}`;
+  yield `${padding}],${ring}},"StartIndex":${firstIndex},"LastIndex":${lastIndex}}}`;
+  yield `,"CurrentIndex":${index},"Stats":${JSON.stringify(stats)},"CurrentVersion":${storeVersion}}`;
+}
+
+interface OpenDirectory {
+  /** Beginning of the paths below it, as JSON: with the first quote and the last slash. */
+  readonly start: string;
+  readonly children: Iterator<SnapshotNode>;
+  isEmpty: boolean;
+}
+
+function* treeParts(root: SnapshotNode): Generator<string> {
+  yield nodeHead(root, '"/"');
+  const open: OpenDirectory[] =
+    root.children === undefined ? [] : [{ start: '"/', children: root.children, isEmpty: true }];
+  for (let directory = open.at(-1); directory !== undefined; directory = open.at(-1)) {
+    const { value: node, done } = directory.children.next();
+    if (done === true) {
+      open.pop();
+      yield "}}";
+      continue;
+    }
+    const pathJson = directory.start + node.nameJson.slice(1);
+    yield `${directory.isEmpty ? "" : ","}${node.nameJson}:${nodeHead(node, pathJson)}`;
+    directory.isEmpty = false;
+    if (node.children !== undefined)
+      open.push({ start: `${pathJson.slice(0, -1)}/`, children: node.children, isEmpty: true });
+  }
+}
+
+/** A whole file, or a directory up to what it holds. */
+function nodeHead(node: SnapshotNode, pathJson: string): string {
+  const { createdIndex, modifiedIndex, expiration, valueJson, children } = node;
+  const expires = expiration === 0n ? zeroTimeText : formatTime(expiration);
+  const own = `"Path":${pathJson},"CreatedIndex":${createdIndex},"ModifiedIndex":${modifiedIndex}`;
+  const held = children === undefined ? "null}" : "{";
+  return `{${own},"ExpireTime":"${expires}","Value":${valueJson},"Children":${held}`;
+}

@@ -1,0 +1,208 @@
+/**
+ * The key space as it stands in a live store, read without the tree in memory: for snapshots, which are made while the tree
+ * changes. Two passes over the bucket. The first notes who holds whom, in twenty-odd bytes a node whatever its size; the second
+ * reads each node again when it is its turn. Bound: 2^31 nodes.
+ */
+import { assert } from "../../lib/assert.ts";
+import { successor } from "../../lib/bytes.ts";
+import { compareMinor } from "../../lib/compare-minor.ts";
+import { quote } from "../../lib/go-json.ts";
+import { type BackendView, buckets, isCutSlice } from "../../ports/index.ts";
+import { type NodeForm, storedForm } from "./event-json.ts";
+import { nameOf, namespaces } from "./paths.ts";
+import { breath, type SnapshotNode, type SnapshotSource, snapshotPieces } from "./snapshot-pieces.ts";
+import { createStats, type V2Stats } from "./stats.ts";
+import {
+  decodeEvent,
+  decodeIndex,
+  eventRecord,
+  eventText,
+  nodeIdOf,
+  nodeKey,
+  nodeTexts,
+  parentIdOf,
+  recordTags,
+  V2CorruptError,
+} from "./v2-records.ts";
+
+/** The part of a backend that is read: a view, so that it stays as it is between pieces. */
+export type TreeView = Pick<BackendView, "get" | "slice">;
+
+/** Records read at a time, fewer when they are large. */
+const slice = { limit: 200, bytesMax: 256 * 1024 };
+const initialNodes = 1024;
+const none = -1;
+
+/** Statistics to write together with the tree, and the release that will read it. */
+export interface TreeReader {
+  readonly stats?: V2Stats;
+  /** Release that will read it; absent: any that knows v2. */
+  readonly release?: string | undefined;
+}
+
+/**
+ * Yields the whole key space of a view in etcd's form, in pieces; empty ones are pauses. Throws `V2CorruptError`. Left out is what the
+ * reader would not start from: a cluster's version beyond its own, which it takes for a downgrade, and from 3.6 on the keys of clients.
+ */
+export function* storedSnapshotPieces(view: TreeView, reader: TreeReader = {}): Generator<Uint8Array> {
+  const { stats = createStats(), release = newestVersion } = reader;
+  const tree = new StoredTree(view);
+  yield* tree.load();
+  yield* snapshotPieces({ ...tree.history(), root: readableBy(release, tree.root()), stats });
+}
+
+/** The tree of releases before 2.0 had no namespaces. */
+const keysForm: NodeForm = { ...storedForm, keyStart: namespaces.keys.length };
+
+/** Yields the keys of clients alone, as 0.4 wrote them; see `storedSnapshotPieces`. */
+export function* storedKeysPieces(view: TreeView, stats?: V2Stats): Generator<Uint8Array> {
+  const tree = new StoredTree(view);
+  yield* tree.load();
+  const root = childNamed(tree.root(), nameJsonOf(namespaces.keys));
+  yield* snapshotPieces({ ...tree.history(keysForm), root, stats: stats ?? createStats() });
+}
+
+/** The last release that knows v2. */
+const newestVersion = "3.4.0";
+const membersName = nameJsonOf(namespaces.members);
+const versionName = nameJsonOf("/version");
+/** The first release that takes the records of the members only. */
+const firstWithoutKeys = "3.6.0";
+
+function readableBy(release: string, root: SnapshotNode): SnapshotNode {
+  const takesKeys = compareMinor(release, firstWithoutKeys) < 0;
+  return mapped(root, (node) => {
+    if (node.nameJson !== membersName) return takesKeys ? node : mapped(node, () => undefined);
+    return mapped(node, (child) =>
+      child.nameJson === versionName && compareMinor(child.valueJson.slice(1, -1), release) > 0 ? undefined : child,
+    );
+  });
+}
+
+function mapped(node: SnapshotNode, map: (child: SnapshotNode) => SnapshotNode | undefined): SnapshotNode {
+  return node.children === undefined ? node : { ...node, children: mappedChildren(node.children, map) };
+}
+
+function* mappedChildren(
+  children: Iterator<SnapshotNode>,
+  map: (child: SnapshotNode) => SnapshotNode | undefined,
+): Generator<SnapshotNode> {
+  for (let next = children.next(); next.done !== true; next = children.next()) {
+    const child = map(next.value);
+    if (child !== undefined) yield child;
+  }
+}
+
+function childNamed({ children }: SnapshotNode, nameJson: string): SnapshotNode {
+  for (let child = children?.next(); child?.done === false; child = children?.next())
+    if (child.value.nameJson === nameJson) return child.value;
+  throw new Error(`v2: the namespace ${nameJson} is not in the store`);
+}
+
+function nameJsonOf(path: string): string {
+  return quote(nameOf(path));
+}
+
+/** Places of nodes, in the order of their ids, and who is whose. */
+class StoredTree {
+  readonly #view: TreeView;
+  #ids = new Float64Array(initialNodes);
+  #firstChild = new Int32Array(initialNodes);
+  #lastChild = new Int32Array(initialNodes);
+  #nextSibling = new Int32Array(initialNodes);
+  #count = 0;
+  /** Of the events kept, with the keys of their records. */
+  readonly #events: { readonly index: number; readonly key: Uint8Array }[] = [];
+  #restoredIndex = 0;
+
+  constructor(view: TreeView) {
+    this.#view = view;
+  }
+
+  /** Notes every node and event; yields pauses. */
+  *load(): Generator<Uint8Array> {
+    let start: Uint8Array = new Uint8Array(0);
+    for (;;) {
+      const range = { start, ...slice };
+      const entries = this.#view.slice(buckets.v2, range);
+      for (const { key, value } of entries) {
+        if (key[0] === recordTags.node) this.#noteNode(nodeIdOf(key), parentIdOf(key, value));
+        else if (key[0] !== recordTags.event) this.#restoredIndex = decodeIndex(key, value);
+        else this.#events.push({ index: eventText(key, value).index, key: key.slice() });
+      }
+      if (!isCutSlice(entries, range)) break;
+      start = successor(entries.at(-1)!.key);
+      yield breath;
+    }
+    this.#events.sort((left, right) => left.index - right.index);
+  }
+
+  /** Returns the index and the history that goes with it, in another form than it is stored if one is given. */
+  history(form?: NodeForm): Pick<SnapshotSource, "index" | "history"> {
+    const [firstIndex, lastIndex] = [this.#events[0]?.index ?? 0, this.#events.at(-1)?.index ?? 0];
+    const index = this.#events.length === 0 ? this.#restoredIndex : lastIndex;
+    return { index, history: { firstIndex, lastIndex, events: this.#readEvents(form) } };
+  }
+
+  /** Returns the root, once everything is noted. */
+  root(): SnapshotNode {
+    assert(this.#count > 0, "v2: the store holds no tree");
+    return this.#node(0);
+  }
+
+  *#readEvents(form: NodeForm | undefined): Generator<string> {
+    for (const { key } of this.#events) {
+      const record = this.#view.get(buckets.v2, key)!;
+      yield form === undefined ? eventText(key, record).text : eventRecord(decodeEvent(key, record), form);
+    }
+  }
+
+  #noteNode(id: number, parentId: number): void {
+    if (this.#count === this.#ids.length) {
+      this.#ids = grown(this.#ids, Float64Array);
+      this.#firstChild = grown(this.#firstChild, Int32Array);
+      this.#lastChild = grown(this.#lastChild, Int32Array);
+      this.#nextSibling = grown(this.#nextSibling, Int32Array);
+    }
+    const place = this.#count++;
+    this.#ids[place] = id;
+    this.#firstChild[place] = none;
+    this.#lastChild[place] = none;
+    this.#nextSibling[place] = none;
+    if (place === 0) return;
+    const parent = this.#placeOf(parentId);
+    const last = this.#lastChild[parent]!;
+    if (last === none) this.#firstChild[parent] = place;
+    else this.#nextSibling[last] = place;
+    this.#lastChild[parent] = place;
+  }
+
+  #placeOf(id: number): number {
+    let [low, high] = [0, this.#count - 1];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (this.#ids[middle]! < id) low = middle + 1;
+      else high = middle;
+    }
+    if (this.#ids[low] !== id)
+      throw new V2CorruptError(`bucket v2: directory ${id} is missing, but its children exist`);
+    return low;
+  }
+
+  #node(place: number): SnapshotNode {
+    const key = nodeKey(this.#ids[place]!);
+    const { dir, ...fields } = nodeTexts(key, this.#view.get(buckets.v2, key)!);
+    return { ...fields, children: dir ? this.#childrenOf(place) : undefined };
+  }
+
+  *#childrenOf(place: number): Generator<SnapshotNode> {
+    for (let child = this.#firstChild[place]!; child !== none; child = this.#nextSibling[child]!)
+      yield this.#node(child);
+  }
+}
+
+function grown<A extends Float64Array | Int32Array>(array: A, type: new (length: number) => A): A {
+  const larger = new type(array.length * 2);
+  larger.set(array);
+  return larger;
+}

@@ -1,0 +1,392 @@
+/**
+ * The v2 tree: nodes, one index that every change moves by one, and the operations that change it. Deterministic: an
+ * operation depends on the tree and its arguments alone, time included. It neither notifies nor stores; it returns what
+ * changed, and `V2Store` does the rest. Source: etcd's v2 API document, and the recorded responses in `test/src/conformance`.
+ *
+ * Invariants: a change that fails changes nothing; every change has exactly one event, whose index is the tree's after
+ * it; a node is in `#expiring` exactly when it has an expiration; a new node's id follows the greatest in the tree, which a member
+ * that was started since knows, too: all store the same records.
+ */
+import { assert } from "../../lib/assert.ts";
+import { Chain } from "../../lib/chain.ts";
+import { PlacedHeap } from "../../lib/placed-heap.ts";
+import { type V2Action, type V2Event, type V2Failure, v2Actions } from "./event.ts";
+import { detach, type NodeView, setValue, type TreeNode, viewAlone, viewUnder, viewWithChildren } from "./node.ts";
+import { cleanPath, compareKeys, nameOf, namespaces, parentPath } from "./paths.ts";
+import type { TreeRules } from "./rules.ts";
+
+/** The arguments of a change; each operation reads those that concern it. */
+export interface TreeWrite {
+  readonly path: string;
+  readonly dir: boolean;
+  readonly value: string;
+  /** Value that a file must have; not compared when empty. */
+  readonly prevValue: string;
+  /** Modified index that a file must have; not compared when 0. */
+  readonly prevIndex: number;
+  readonly recursive: boolean;
+  /** Unix nanoseconds; 0 for none. */
+  readonly expiration: bigint;
+  /** Renews the TTL, keeps the value, and notifies no watcher. */
+  readonly refresh: boolean;
+  /** The moment of the request, for the remaining times in its event. */
+  readonly nowNs: bigint;
+  readonly rules: TreeRules;
+}
+
+/** A change that was made. */
+export interface TreeChange {
+  readonly event: V2Event;
+  /** Every node that is gone, children before their directory; one that was replaced is not. */
+  readonly removed: readonly TreeNode[];
+  readonly failure?: undefined;
+}
+
+/** The outcome of an operation on the tree. */
+export type TreeOutcome = TreeChange | { readonly failure: V2Failure };
+
+/** Called with every node that was made, changed or removed, so that a store can keep up. */
+export interface TreeObserver {
+  changed(node: TreeNode): void;
+  removed(node: TreeNode): void;
+}
+
+/** A node as it was stored. */
+export interface StoredNode {
+  readonly id: number;
+  readonly path: string;
+  readonly createdIndex: number;
+  readonly modifiedIndex: number;
+  readonly expiration: bigint;
+  readonly value: string;
+  readonly dir: boolean;
+}
+
+type NewNode = Omit<StoredNode, "id" | "modifiedIndex">;
+
+/** How a node is made. */
+interface Making {
+  readonly action: V2Action;
+  /** The file or directory whose place it takes. */
+  readonly previous: TreeNode | undefined;
+  /** The path as it was requested. */
+  readonly key: string;
+  readonly path: string;
+  readonly value: string;
+}
+
+const nothing: readonly TreeNode[] = [];
+const readOnlyPaths: ReadonlySet<string> = new Set(["/", namespaces.members, namespaces.keys]);
+/** Expirations before the year 2000 stand for none: an empty time of an old log may come as one. */
+const expirationMin = 946_684_800_000_000_000n;
+const rootId = 1;
+
+/** All nodes, and the operations on them; see the top of this file. */
+export class V2Tree {
+  /** Nodes with a time to live, the next to expire first. */
+  readonly #expiring = new PlacedHeap<TreeNode>(expiresBefore);
+  readonly #observer: TreeObserver;
+  #root: TreeNode;
+  /** All nodes, in the order of their ids. */
+  #byId = new Chain<TreeNode>();
+  #index = 0;
+
+  constructor(observer: TreeObserver) {
+    this.#observer = observer;
+    this.#root = createNode(
+      { id: rootId, path: "/", createdIndex: 0, expiration: 0n, value: "", dir: true },
+      undefined,
+    );
+    this.#byId.add(this.#root);
+  }
+
+  /** Makes the namespaces every tree has. */
+  createNamespaces(): void {
+    this.#observer.changed(this.#root);
+    for (const path of [namespaces.members, namespaces.keys])
+      this.#attach({ path, value: "", dir: true, expiration: 0n, createdIndex: 0 }, this.#root);
+  }
+
+  get root(): TreeNode {
+    return this.#root;
+  }
+
+  /** The index of the last change. */
+  get index(): number {
+    return this.#index;
+  }
+
+  /** Number of nodes that have a time to live. */
+  get expiringCount(): number {
+    return this.#expiring.size;
+  }
+
+  /** Returns the node at a path, or why there is none. The path must be clean. */
+  find(path: string): TreeNode | V2Failure {
+    let node = this.#root;
+    for (let at = 1; at < path.length; ) {
+      const end = endOfName(path, at);
+      if (node.children === undefined) return this.#failure(104, node.path);
+      const child = node.children.get(path.slice(at, end));
+      if (child === undefined) return this.#failure(100, path.slice(0, end));
+      node = child;
+      at = end + 1;
+    }
+    return node;
+  }
+
+  /** Returns a node with what it holds, or undefined; remaining times are counted from `nowNs`. The path must be clean. */
+  peek(path: string, nowNs: bigint): NodeView | undefined {
+    const node = this.find(path);
+    return isV2Failure(node) ? undefined : viewWithChildren(node, { recursive: false, sorted: false, nowNs });
+  }
+
+  /** Sets a node whatever was there, but never replaces a directory. */
+  set(write: TreeWrite): TreeOutcome {
+    const path = cleanPath(write.path);
+    const present = this.find(path);
+    if (isV2Failure(present) && (present.code !== 100 || write.refresh)) return { failure: present };
+    const previous = isV2Failure(present) ? undefined : present;
+    const value = write.refresh ? previous!.value : write.value;
+    // The old state has the key as it was requested, so that a slash at its end shows: etcd never cleaned that one.
+    return this.#make(write, { action: v2Actions.set, previous, key: write.path, path, value });
+  }
+
+  /** Makes a node that must not be there; fails when it is. */
+  create(write: TreeWrite): TreeOutcome {
+    const path = cleanPath(write.path);
+    return this.#make(write, { action: v2Actions.create, previous: undefined, key: path, path, value: write.value });
+  }
+
+  /** Makes a node below `path` named by the index. */
+  createInOrder(write: TreeWrite): TreeOutcome {
+    const number = String(this.#index + 1);
+    const name = write.rules.paddedKeys ? number.padStart(20, "0") : number;
+    return this.create({ ...write, path: `${write.path}/${name}` });
+  }
+
+  /** Changes a node that must be there. */
+  update(write: TreeWrite): TreeOutcome {
+    const node = this.#writable(write.path);
+    if (isV2Failure(node)) return { failure: node };
+    const isDirectory = node.children !== undefined;
+    if (isDirectory && write.value !== "") return { failure: this.#failure(102, node.path) };
+    const keepsValue = isDirectory || (write.rules.keepsValue && write.value === "" && !write.refresh);
+    return this.#rewrite(node, { ...write, action: v2Actions.update, keepsValue });
+  }
+
+  /** Changes a file when its value and index are as wanted. */
+  compareAndSwap(write: TreeWrite): TreeOutcome {
+    const node = this.#writable(write.path);
+    if (isV2Failure(node)) return { failure: node };
+    const failure = this.#refuseDirectory(node) ?? this.#compare(node, write);
+    if (failure !== undefined) return { failure };
+    return this.#rewrite(node, { ...write, action: v2Actions.compareAndSwap, keepsValue: false });
+  }
+
+  /** Removes a node; a directory only with `dir`, and one that holds something only with `recursive`. */
+  delete(write: TreeWrite): TreeOutcome {
+    const node = this.#writable(write.path);
+    if (isV2Failure(node)) return { failure: node };
+    if (node.children !== undefined) {
+      if (!write.dir && !write.recursive) return { failure: this.#failure(102, node.path) };
+      if (node.children.size > 0 && !write.recursive) return { failure: this.#failure(108, node.path) };
+    }
+    return this.#remove(node, { action: v2Actions.delete, nowNs: write.nowNs });
+  }
+
+  /** Removes a file when its value and index are as wanted. */
+  compareAndDelete(write: TreeWrite): TreeOutcome {
+    const node = this.find(cleanPath(write.path));
+    if (isV2Failure(node)) return { failure: node };
+    const failure = this.#refuseDirectory(node) ?? this.#compare(node, write);
+    if (failure !== undefined) return { failure };
+    return this.#remove(node, { action: v2Actions.compareAndDelete, nowNs: write.nowNs });
+  }
+
+  /** Removes the next node that is due at `nowNs`; undefined when none is. */
+  expireNext(nowNs: bigint): TreeChange | undefined {
+    const node = this.#expiring.first();
+    if (node === undefined || node.expiration > nowNs) return undefined;
+    return this.#remove(node, { action: v2Actions.expire, nowNs });
+  }
+
+  /** Puts the tree in the state of stored nodes, in the order of their ids: every directory comes before what it holds. */
+  load(nodes: Iterable<StoredNode>, index: number): void {
+    const byPath = new Map<string, TreeNode>();
+    this.#byId = new Chain();
+    for (const stored of nodes) {
+      const parent = stored.path === "/" ? undefined : byPath.get(parentPath(stored.path));
+      const node = createNode(stored, parent);
+      node.modifiedIndex = stored.modifiedIndex;
+      this.#scheduleExpiry(node);
+      this.#byId.add(node);
+      if (node.path === "/") this.#root = node;
+      else assert(parent?.children !== undefined, `v2: stored node ${node.path} has no directory`);
+      parent?.children?.set(nameOf(node.path), node);
+      if (node.children !== undefined) byPath.set(node.path, node);
+    }
+    this.#index = index;
+  }
+
+  #make(write: TreeWrite, { action, previous, key, path, value }: Making): TreeOutcome {
+    const { dir, nowNs } = write;
+    if (readOnlyPaths.has(path)) return { failure: this.#failure(107, "/") };
+    if (previous === undefined) {
+      const present = this.find(path);
+      if (!isV2Failure(present)) return { failure: this.#failure(105, path) };
+      if (present.code === 104) return { failure: present };
+    } else if (previous.children !== undefined) return { failure: this.#failure(102, path) };
+    const prevNode = previous === undefined ? undefined : viewUnder(previous, { key, nowNs });
+    const createdIndex = ++this.#index;
+    const expiration = write.expiration < expirationMin ? 0n : write.expiration;
+    let node = previous;
+    if (node === undefined || dir) {
+      const place = previous === undefined ? undefined : { id: previous.id, older: previous.older };
+      if (previous !== undefined) this.#discard(previous);
+      const parent = previous?.parent ?? this.#makeDirectories(parentPath(path));
+      node = this.#attach({ path, value: dir ? "" : value, dir, expiration, createdIndex }, parent, place);
+    } else {
+      // A file takes the place of a file: to others it is a new node, but no directory has to know.
+      setValue(node, value);
+      node.createdIndex = createdIndex;
+      node.modifiedIndex = createdIndex;
+      if (node.expiration !== expiration) {
+        node.expiration = expiration;
+        this.#scheduleExpiry(node);
+      }
+      this.#observer.changed(node);
+    }
+    return { event: this.#event(action, { node: viewAlone(node, nowNs), prevNode, write }), removed: nothing };
+  }
+
+  #makeDirectories(path: string): TreeNode {
+    let node = this.#root;
+    for (let at = 1; at < path.length; ) {
+      const end = endOfName(path, at);
+      const present = node.children?.get(path.slice(at, end));
+      const missing = { path: path.slice(0, end), value: "", dir: true, expiration: 0n, createdIndex: this.#index };
+      node = present ?? this.#attach(missing, node);
+      at = end + 1;
+    }
+    return node;
+  }
+
+  /** With a `place` the node has that of another: the store then writes over it. */
+  #attach(init: NewNode, parent: TreeNode, place?: Pick<TreeNode, "id" | "older">): TreeNode {
+    assert(parent.children !== undefined, "v2: the parent of a new node is a directory");
+    const node = createNode({ ...init, id: place?.id ?? this.#byId.newest!.id + 1 }, parent);
+    this.#byId.add(node, place?.older);
+    parent.children.set(nameOf(node.path), node);
+    this.#scheduleExpiry(node);
+    this.#observer.changed(node);
+    return node;
+  }
+
+  #rewrite(node: TreeNode, write: TreeWrite & { action: V2Action; keepsValue: boolean }): TreeOutcome {
+    const { action, keepsValue, nowNs } = write;
+    const prevNode = viewAlone(node, nowNs);
+    this.#index++;
+    if (!keepsValue) {
+      if (!write.refresh) setValue(node, write.value);
+      node.modifiedIndex = this.#index;
+    }
+    if (write.expiration !== 0n || !write.rules.keepsTtl) {
+      node.expiration = write.expiration;
+      this.#scheduleExpiry(node);
+    }
+    this.#observer.changed(node);
+    // A directory's own index stays, but the event has the index of the change.
+    const view = { ...viewAlone(node, nowNs), modifiedIndex: this.#index };
+    const event = this.#event(action, { node: view, prevNode, write });
+    return { event: keepsValue ? { ...event, keptValue: true } : event, removed: nothing };
+  }
+
+  #remove(node: TreeNode, { action, nowNs }: { action: V2Action; nowNs: bigint }): TreeChange {
+    const prevNode = viewAlone(node, nowNs);
+    const removed = this.#discard(node);
+    this.#index++;
+    const view = { ...prevNode, value: undefined, expiration: 0n, ttl: 0, modifiedIndex: this.#index };
+    return { event: this.#event(action, { node: view, prevNode, write: undefined }), removed };
+  }
+
+  /** Takes a node and all below it out of the tree, and returns them, children before their directory. */
+  #discard(node: TreeNode): TreeNode[] {
+    detach(node);
+    const removed: TreeNode[] = [];
+    const waiting = [node];
+    for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+      removed.push(next);
+      this.#byId.remove(next);
+      this.#expiring.remove(next);
+      this.#observer.removed(next);
+      for (const child of next.children?.values() ?? []) waiting.push(child);
+    }
+    return removed.reverse();
+  }
+
+  /** Keeps `#expiring` in line with a node whose expiration was set. */
+  #scheduleExpiry(node: TreeNode): void {
+    if (node.expiration === 0n) this.#expiring.remove(node);
+    else this.#expiring.update(node);
+  }
+
+  #writable(rawPath: string): TreeNode | V2Failure {
+    const path = cleanPath(rawPath);
+    return readOnlyPaths.has(path) ? this.#failure(107, "/") : this.find(path);
+  }
+
+  #refuseDirectory(node: TreeNode): V2Failure | undefined {
+    return node.children === undefined ? undefined : this.#failure(102, node.path);
+  }
+
+  #compare(node: TreeNode, { prevValue, prevIndex }: TreeWrite): V2Failure | undefined {
+    const sameValue = prevValue === "" || prevValue === node.value;
+    const sameIndex = prevIndex === 0 || prevIndex === node.modifiedIndex;
+    if (sameValue && sameIndex) return undefined;
+    const causes = [
+      ...(sameValue ? [] : [`[${prevValue} != ${node.value}]`]),
+      ...(sameIndex ? [] : [`[${prevIndex} != ${node.modifiedIndex}]`]),
+    ];
+    const mismatch = { wantedValue: prevValue, value: node.value, wantedIndex: prevIndex, index: node.modifiedIndex };
+    return { ...this.#failure(101, causes.join(" ")), mismatch };
+  }
+
+  #event(
+    action: V2Action,
+    { node, prevNode, write }: { node: NodeView; prevNode: NodeView | undefined; write: TreeWrite | undefined },
+  ): V2Event {
+    assert(node.modifiedIndex === this.#index, "v2: the event of a change has the index of the change");
+    return { action, node, prevNode, refresh: write?.refresh ?? false, storeIndex: this.#index };
+  }
+
+  #failure(code: V2Failure["code"], cause: string): V2Failure {
+    return { code, cause, index: this.#index };
+  }
+}
+
+/** Returns whether a search ended in a failure and not in a node. */
+export function isV2Failure(found: TreeNode | V2Failure): found is V2Failure {
+  return "code" in found;
+}
+
+/** Equal times are in the order of paths, so that members that came by the same tree in different ways expire it alike. */
+function expiresBefore(left: TreeNode, right: TreeNode): boolean {
+  if (left.expiration !== right.expiration) return left.expiration < right.expiration;
+  return compareKeys(left.path, right.path) < 0;
+}
+
+function endOfName(path: string, start: number): number {
+  const end = path.indexOf("/", start);
+  return end < 0 ? path.length : end;
+}
+
+function createNode(init: Omit<StoredNode, "modifiedIndex">, parent: TreeNode | undefined): TreeNode {
+  const { id, path, createdIndex, expiration, value, dir } = init;
+  const children = dir ? new Map<string, TreeNode>() : undefined;
+  const indexes = { createdIndex, modifiedIndex: createdIndex };
+  const marks = { heapPlace: -1, isListed: false, isPlain: false, older: undefined, newer: undefined };
+  const node: TreeNode = { id, path, parent, ...indexes, expiration, value, children, ...marks };
+  setValue(node, value);
+  return node;
+}

@@ -1,0 +1,233 @@
+/**
+ * The key space in the live store, kept up with what changes: one record a node, one an event of the history. Both wait for
+ * the commit: a node that changed a hundred times is written once, events that the history has dropped are not written at all,
+ * and nodes in the order of their ids are staged for a fraction of what the order of changes costs. Until then the log has them.
+ */
+import { successor } from "../../lib/bytes.ts";
+import { type Backend, buckets } from "../../ports/index.ts";
+import type { V2Event } from "./event.ts";
+import { type EventHistory, historyEventsMax } from "./event-history.ts";
+import type { TreeNode } from "./node.ts";
+import { RecordBytes } from "./record-bytes.ts";
+import type { StoredNode, TreeObserver } from "./tree.ts";
+import {
+  decodeEvent,
+  decodeIndex,
+  decodeNode,
+  eventKey,
+  eventRecord,
+  indexKey,
+  nodeKey,
+  nodeRecord,
+  recordTags,
+} from "./v2-records.ts";
+
+/** The key space as a live store holds it. */
+export interface LoadedV2 {
+  readonly nodes: StoredNode[];
+  readonly events: V2Event[];
+  readonly index: number;
+}
+
+const pageEntries = 10_000;
+/** Events beyond this are staged before the commit: they count against what the store may have staged. */
+const eventCharsMax = 1024 * 1024;
+/** Nodes beyond these, too. Up to them nodes wait, for one that changes again meanwhile is written once. */
+const nodeCharsMax = 16 * 1024 * 1024;
+const waitingNodesMax = 12_000;
+/** Staged in one turn: 2 to 4 ms of small nodes. */
+const sliceChars = 256 * 1024;
+/** Characters that a node counts in addition to its path and value. */
+const nodeChars = 64;
+/** For so many slices a commit waits while nodes go on changing. */
+const slicesMax = 1_000;
+
+/** The part of the live store that changes are staged in. */
+export type StagedStore = Pick<Backend, "put" | "delete" | "slice">;
+
+/** Collects changes and stages them. */
+export class V2Bucket implements TreeObserver {
+  readonly #backend: StagedStore;
+  readonly #bytes = new RecordBytes();
+  /** Nodes on it are marked, and those that were staged or removed since are not any more. */
+  #changed: TreeNode[] = [];
+  /** Nodes that had changed when staging began, marked alike; the smallest id is last, and the next to be staged. */
+  #leaving: TreeNode[] = [];
+  readonly #removed = new Set<number>();
+  /** Staged for the commit that is to come. */
+  #slices = 0;
+  #stagedIndex = 0;
+  /** Waits to be staged after `rewrite`. */
+  #restoredIndex: number | undefined;
+  /** The newest event whose size was counted. */
+  #seenIndex = 0;
+  /** Of paths and values that changed and were not staged, about: a node counts with each of its changes. */
+  #nodeChars = 0;
+  /** Of the keys and values in events that wait for a commit: of each, by its place in the history, and in all. */
+  readonly #charsOfEvents = new Float64Array(historyEventsMax);
+  #eventChars = 0;
+
+  constructor(backend: StagedStore) {
+    this.#backend = backend;
+  }
+
+  changed(node: TreeNode): void {
+    this.#list(node);
+    if (this.#removed.size > 0) this.#removed.delete(node.id);
+    this.#nodeChars += charsOf(node);
+  }
+
+  removed(node: TreeNode): void {
+    node.isListed = false;
+    this.#removed.add(node.id);
+    this.#nodeChars += nodeChars;
+  }
+
+  /** Stages a part of what is too much to wait for the commit; to be called after every batch of changes. */
+  stage(history: EventHistory): void {
+    for (let index = firstAfter(this.#seenIndex, history); index <= history.lastIndex; index++) {
+      const { node, prevNode } = history.at(index);
+      const previousChars = prevNode === undefined ? 0 : prevNode.key.length + (prevNode.value?.length ?? 0);
+      const chars = node.key.length + (node.value?.length ?? 0) + previousChars;
+      // The event before it in the same place has left the history, and waits no more.
+      const place = index % historyEventsMax;
+      this.#eventChars += chars - this.#charsOfEvents[place]!;
+      this.#charsOfEvents[place] = chars;
+    }
+    this.#seenIndex = history.lastIndex;
+    const excessChars = this.#nodeChars - nodeCharsMax;
+    if (excessChars > 0 || this.#waitingCount() > waitingNodesMax) this.#stageNodes(Math.max(excessChars, sliceChars));
+    if (this.#eventChars > eventCharsMax) this.#stageEvents(history);
+  }
+
+  /**
+   * Stages a slice of what waits, for the live store is about to commit: false when more is left for the turns that follow. When it
+   * is true, the commit has to take everything staged before anything changes again.
+   */
+  stageForCommit(history: EventHistory): boolean {
+    this.#stageNodes(++this.#slices < slicesMax ? sliceChars : Number.POSITIVE_INFINITY);
+    if (this.#waitingCount() > 0) return false;
+    this.#slices = 0;
+    if (this.#restoredIndex !== undefined) {
+      this.#backend.put(buckets.v2, indexKey, this.#bytes.of(JSON.stringify(this.#restoredIndex)));
+      this.#restoredIndex = undefined;
+    }
+    this.#stageEvents(history);
+    return true;
+  }
+
+  #waitingCount(): number {
+    return this.#changed.length + this.#leaving.length + this.#removed.size;
+  }
+
+  /** Stages removals and changed nodes until they come to `chars`. */
+  #stageNodes(chars: number): void {
+    let left = chars;
+    for (const id of this.#removed) {
+      if (left <= 0) break;
+      this.#removed.delete(id);
+      this.#backend.delete(buckets.v2, nodeKey(id));
+      left -= nodeChars;
+    }
+    while (left > 0) {
+      if (this.#leaving.length === 0) {
+        // The order of ids costs the store a fraction of the order of changes.
+        this.#leaving = this.#changed.sort((left, right) => right.id - left.id);
+        this.#changed = [];
+      }
+      const node = this.#leaving.pop();
+      if (node === undefined) break;
+      if (!node.isListed) continue;
+      node.isListed = false;
+      this.#backend.put(buckets.v2, nodeKey(node.id), this.#bytes.of(nodeRecord(node)));
+      left -= charsOf(node);
+    }
+    this.#nodeChars = this.#waitingCount() === 0 ? 0 : Math.max(0, this.#nodeChars - (chars - left));
+  }
+
+  #list(node: TreeNode): void {
+    if (node.isListed) return;
+    node.isListed = true;
+    this.#changed.push(node);
+  }
+
+  #stageEvents(history: EventHistory): void {
+    for (let index = firstAfter(this.#stagedIndex, history); index <= history.lastIndex; index++)
+      this.#backend.put(buckets.v2, eventKey(index), this.#bytes.of(eventRecord(history.at(index))));
+    this.#stagedIndex = history.lastIndex;
+    this.#charsOfEvents.fill(0);
+    this.#eventChars = 0;
+  }
+
+  /** Notes that events up to an index are in the bucket already. */
+  loaded(index: number): void {
+    this.#stagedIndex = index;
+    this.#seenIndex = index;
+    this.#charsOfEvents.fill(0);
+    this.#eventChars = 0;
+  }
+
+  /** Stages the removal of everything. */
+  clear(): void {
+    for (let page = this.#page(); page.length > 0; page = this.#page())
+      for (const { key } of page) this.#backend.delete(buckets.v2, key);
+    this.forget();
+  }
+
+  /** Leaves what was changed but not staged. */
+  forget(): void {
+    for (const list of [this.#changed, this.#leaving]) for (const node of list) node.isListed = false;
+    this.#changed = [];
+    this.#leaving = [];
+    this.#removed.clear();
+    this.#nodeChars = 0;
+    this.#restoredIndex = undefined;
+    this.loaded(0);
+  }
+
+  /** Has every node below `root` staged, and the index, which no event may show. */
+  rewrite(root: TreeNode, index: number): void {
+    this.#restoredIndex = index;
+    const waiting = [root];
+    for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
+      this.#list(node);
+      for (const child of node.children?.values() ?? []) waiting.push(child);
+    }
+  }
+
+  #page(): { key: Uint8Array }[] {
+    return this.#backend.slice(buckets.v2, { start: new Uint8Array(0), limit: pageEntries });
+  }
+}
+
+/** Reads the bucket; undefined when it is empty. */
+export function loadV2Bucket(backend: Backend): LoadedV2 | undefined {
+  const nodes: StoredNode[] = [];
+  const events: V2Event[] = [];
+  const directories = new Map<number, string>();
+  let restoredIndex = 0;
+  let start: Uint8Array = new Uint8Array(0);
+  for (;;) {
+    const page = backend.slice(buckets.v2, { start, limit: pageEntries });
+    for (const { key, value } of page) {
+      if (key[0] === recordTags.node) nodes.push(decodeNode(key, value, directories));
+      else if (key[0] === recordTags.event) events.push(decodeEvent(key, value));
+      else restoredIndex = decodeIndex(key, value);
+    }
+    const last = page.at(-1);
+    if (last === undefined || page.length < pageEntries) break;
+    start = successor(last.key);
+  }
+  if (nodes.length === 0) return undefined;
+  events.sort((left, right) => left.node.modifiedIndex - right.node.modifiedIndex);
+  return { nodes, events, index: events.at(-1)?.node.modifiedIndex ?? restoredIndex };
+}
+
+/** Returns the first event after an index that the history still holds; an index beyond its last when there is none. */
+function firstAfter(index: number, { firstIndex }: EventHistory): number {
+  return Math.max(firstIndex, index + 1, 1);
+}
+
+function charsOf({ path, value }: TreeNode): number {
+  return nodeChars + path.length + value.length;
+}

@@ -1,0 +1,165 @@
+/**
+ * Records of the key space in the live store, as bytes and back.
+ *
+ * Bucket `v2`:
+ *   "n" id (8 bytes, big endian)      → JSON [directory's id, name, createdIndex, modifiedIndex, expiration, dir, value]
+ *   "e" index mod 1000 (2 bytes)      → the event as JSON, as etcd stores it
+ *   "i"                               → the index of a snapshot that was restored, as JSON
+ * A directory has a smaller id than what it holds, so records in order of key build the tree. The root has the directory 0.
+ * The index is the newest event's, or the restored one while that has no event.
+ */
+import { equalBytes } from "../../lib/bytes.ts";
+import { quoteKnown } from "../../lib/go-json.ts";
+import type { V2Event } from "./event.ts";
+import { historyEventsMax } from "./event-history.ts";
+import { formatEvent, type NodeForm, storedForm } from "./event-json.ts";
+import type { TreeNode } from "./node.ts";
+import { childPath, nameOf } from "./paths.ts";
+import { isIndex, readEvent } from "./read-event.ts";
+import type { StoredNode } from "./tree.ts";
+
+/** A record of the bucket that cannot be read. */
+export class V2CorruptError extends Error {
+  override readonly name = "V2CorruptError";
+}
+
+/** The first bytes of keys, which identify the kind of record. */
+export const recordTags = { node: 0x6e, event: 0x65 } as const;
+const nodeKeyBytes = 9;
+/** Of the index of a snapshot that was restored. */
+export const indexKey = Uint8Array.of(0x69);
+const decoder = new TextDecoder();
+
+/** Returns the key of a node's record. */
+export function nodeKey(id: number): Uint8Array {
+  const key = new Uint8Array(nodeKeyBytes);
+  key[0] = recordTags.node;
+  for (let at = nodeKeyBytes - 1, rest = id; rest > 0; at--) {
+    key[at] = rest % 256;
+    rest = Math.floor(rest / 256);
+  }
+  return key;
+}
+
+/** Returns the key of an event's record. */
+export function eventKey(index: number): Uint8Array {
+  const slot = index % historyEventsMax;
+  return Uint8Array.of(recordTags.event, slot >> 8, slot & 0xff);
+}
+
+/** Returns a node's record. A directory stands there by its id: whole paths would make what one deep key writes grow with the square of its depth. */
+export function nodeRecord(node: TreeNode): string {
+  const { path, parent, createdIndex, modifiedIndex, expiration, children, value, isPlain } = node;
+  const place = `${parent?.id ?? 0},${quoteKnown(nameOf(path), isPlain)},${createdIndex},${modifiedIndex}`;
+  const expires = expiration === 0n ? "" : String(expiration);
+  return `[${place},"${expires}",${children !== undefined},${quoteKnown(value, isPlain)}]`;
+}
+
+/** Returns the id in the key of a node's record. */
+export function nodeIdOf(key: Uint8Array): number {
+  return Number(new DataView(key.buffer, key.byteOffset).getBigUint64(1));
+}
+
+/** Returns the directory's id in a node's record, which it begins with: without reading the rest. */
+export function parentIdOf(key: Uint8Array, bytes: Uint8Array): number {
+  const end = bytes.indexOf(0x2c);
+  const text = decoder.decode(bytes.subarray(1, Math.max(end, 1)));
+  if (!/^\d{1,16}$/.test(text)) throw corrupt(key, "no directory");
+  return Number(text);
+}
+
+/** Reads a node from its record, and adds a directory to those by which later nodes are placed. */
+export function decodeNode(key: Uint8Array, bytes: Uint8Array, directories: Map<number, string>): StoredNode {
+  const fields = parse(key, bytes);
+  if (!Array.isArray(fields)) throw corrupt(key, "no list");
+  const [parentId, name, createdIndex, modifiedIndex, expires, dir, value] = fields as unknown[];
+  const id = nodeIdOf(key);
+  const isNode =
+    typeof parentId === "number" &&
+    typeof name === "string" &&
+    isIndex(createdIndex) &&
+    isIndex(modifiedIndex) &&
+    typeof expires === "string" &&
+    /^(?:-?\d{1,20})?$/.test(expires) &&
+    typeof dir === "boolean" &&
+    typeof value === "string" &&
+    equalBytes(nodeKey(id), key);
+  if (!isNode) throw corrupt(key, "no node");
+  const directory = directories.get(parentId);
+  if ((directory === undefined) !== (parentId === 0)) throw corrupt(key, `a node of directory ${parentId}`);
+  const path = directory === undefined ? "/" : childPath(directory, name);
+  if (dir) directories.set(id, path);
+  return { id, path, createdIndex, modifiedIndex, expiration: BigInt(expires), dir, value };
+}
+
+/** How `nodeRecord` writes a node; what the texts of name and value hold is not looked at. */
+const nodeForm = /^\[\d+,("(?:[^"\\]|\\.)*"),(\d+),(\d+),"(-?\d*)",(true|false),(".*")\]$/s;
+
+/** A node for direct JSON output: name and value as JSON, with their quotes, which costs a fraction of reading them. */
+export interface NodeTexts {
+  readonly nameJson: string;
+  readonly createdIndex: number;
+  readonly modifiedIndex: number;
+  /** Unix nanoseconds; 0 for a node that stays. */
+  readonly expiration: bigint;
+  readonly valueJson: string;
+}
+
+/** Returns a node's record, name and value as they stand there. */
+export function nodeTexts(key: Uint8Array, bytes: Uint8Array): NodeTexts & { readonly dir: boolean } {
+  const parts = nodeForm.exec(decoder.decode(bytes));
+  if (parts === null) throw corrupt(key, "no node");
+  const [, nameJson, created, modified, expires, dir, valueJson] = parts;
+  const indexes = { createdIndex: Number(created), modifiedIndex: Number(modified) };
+  const expiration = expires === "" ? 0n : BigInt(expires!);
+  return { nameJson: nameJson!, ...indexes, expiration, dir: dir === "true", valueJson: valueJson! };
+}
+
+/** Returns the index of a snapshot that was restored. */
+export function decodeIndex(key: Uint8Array, bytes: Uint8Array): number {
+  const index = parse(key, bytes);
+  if (!equalBytes(key, indexKey) || !isIndex(index)) throw corrupt(key, "no index");
+  return index;
+}
+
+/** Returns an event's record, in which a renewal is marked as in etcd's own snapshots. */
+export function eventRecord(event: V2Event, form: NodeForm = storedForm): string {
+  const text = formatEvent(event, form);
+  return event.refresh ? `${text.slice(0, -1)},"refresh":true}` : text;
+}
+
+/** Reads an event from its record. */
+export function decodeEvent(key: Uint8Array, bytes: Uint8Array): V2Event {
+  const event = readEvent(parse(key, bytes));
+  if (event === undefined || !equalBytes(eventKey(event.node.modifiedIndex), key)) throw corrupt(key, "no event");
+  return event;
+}
+
+const eventStart = '{"action":"';
+const indexField = '"modifiedIndex":';
+const indexDigitsMax = 16;
+
+/** Returns an event as it is stored, which is how etcd's snapshots have it, and its index; what else it holds is not looked at. */
+export function eventText(key: Uint8Array, bytes: Uint8Array): { readonly text: string; readonly index: number } {
+  const text = decoder.decode(bytes);
+  // Quotes within keys and values are escaped, so the first field by this name is that of the event's node.
+  const at = text.indexOf(indexField) + indexField.length;
+  const index = Number.parseInt(text.slice(at, at + indexDigitsMax), 10);
+  if (!text.startsWith(eventStart) || !isIndex(index) || !equalBytes(eventKey(index), key))
+    throw corrupt(key, "no event");
+  return { text, index };
+}
+
+function parse(key: Uint8Array, bytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(decoder.decode(bytes)) as unknown;
+  } catch (cause) {
+    throw corrupt(key, "no JSON", cause);
+  }
+}
+
+function corrupt(key: Uint8Array, found: string, cause?: unknown): V2CorruptError {
+  return new V2CorruptError(`bucket v2, key [${key.join(" ")}]: expected a record of the v2 tree, found ${found}`, {
+    cause,
+  });
+}

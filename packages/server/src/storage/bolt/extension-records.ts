@@ -1,0 +1,32 @@
+/** The records of extensions in bucket "meta", selected by key prefix. Snapshot files carry them there too, where Go etcd ignores them. */
+import type { BoltFile } from "@etcd-ts/bbolt";
+import { hasPrefix, prefixRange } from "../../lib/prefix.ts";
+import { type BackendEntry, type BackendView, buckets } from "../../ports/index.ts";
+
+const encoder = new TextEncoder();
+
+/** Returns copies of the records under the prefixes. Those of one prefix are in key order. */
+export function readExtensionRecords(view: Pick<BackendView, "scan">, prefixes: readonly string[]): BackendEntry[] {
+  const records: BackendEntry[] = [];
+  for (const prefix of prefixes) {
+    const { start: first, end } = prefixRange(encoder.encode(prefix));
+    for (let start: Uint8Array | undefined = first; start !== undefined; ) {
+      start = view.scan(buckets.meta, { start, end, limit: 1000 }, (key, value) => {
+        records.push({ key: new Uint8Array(key), value: new Uint8Array(value) });
+      });
+    }
+  }
+  return records;
+}
+
+/** Returns the records of a database file under the prefixes, in key order. */
+export async function extensionRecordsIn(file: BoltFile, prefixes: readonly string[]): Promise<BackendEntry[]> {
+  const wanted = prefixes.map((prefix) => encoder.encode(prefix));
+  const records: BackendEntry[] = [];
+  for await (const entries of (await file.bucket(buckets.meta))?.slices() ?? []) {
+    for (const { key, value } of entries)
+      if (wanted.some((prefix) => hasPrefix(key, prefix)))
+        records.push({ key: new Uint8Array(key), value: new Uint8Array(value) });
+  }
+  return records;
+}

@@ -1,0 +1,135 @@
+/**
+ * The live store as etcd's database file, which is also what a snapshot is: its buckets, each with the very keys and values that the
+ * store holds. What only this server keeps is left out: the v2 tree and some notes in bucket "meta".
+ *
+ * Source: the schema packages of etcd 3.5 to 3.7. Releases before 3.6 know no storage version and refuse none.
+ */
+import { BulkWriter, type FileLayout, type WriteBytes } from "@etcd-ts/bbolt";
+import { authpb, leasepb } from "@etcd-ts/proto";
+import { compareBytes } from "../../lib/bytes.ts";
+import { compareMinor } from "../../lib/compare-minor.ts";
+import {
+  type BackendEntry,
+  type BackendView,
+  type Bucket,
+  backendKeyBytesMax,
+  buckets,
+  type VisitEntry,
+} from "../../ports/index.ts";
+import { readExtensionRecords } from "./extension-records.ts";
+
+/** The content of a file, all of one moment. */
+export interface DatabaseContent {
+  readonly view: Pick<BackendView, "scan" | "get">;
+  /** `3.6.0` and later; undefined for an older cluster. */
+  readonly storageVersion: string | undefined;
+  /** The key prefixes of the records of extensions to include. */
+  readonly extensionPrefixes: readonly string[];
+  /** Gives every lease its full TTL: by default, Go etcd would renew it only for the checkpointed time. */
+  readonly dropsLeaseCheckpoints?: boolean;
+}
+
+/** Returns the version of the store of a cluster: stores have one of their own since 3.6, and it is that of the cluster. */
+export function storageVersionOf(clusterVersion: string | undefined): string | undefined {
+  return clusterVersion !== undefined && compareMinor(clusterVersion, "3.6.0") >= 0 ? clusterVersion : undefined;
+}
+
+/** Work between two yields: about a millisecond. */
+const slice = { limit: 1000, bytesMax: 256 * 1024 } as const;
+
+const { alarm, auth, authRoles, authUsers, cluster, key, lease, members, membersRemoved, meta } = buckets;
+const plainBuckets = [alarm, auth, authRoles, authUsers, cluster, key, lease, members, membersRemoved] as const;
+const metaNames = ["confState", "consistent_index", "finishedCompactRev", "scheduledCompactRev", "term"] as const;
+
+const encoder = new TextEncoder();
+
+/**
+ * Writes the file in slices of work; returns its layout. As `BulkWriter` does: without `write` it only measures, and with the
+ * layout of that the bytes come in order.
+ */
+export function* writeDatabase(
+  { view, storageVersion, extensionPrefixes, dropsLeaseCheckpoints }: DatabaseContent,
+  options: { readonly layout?: FileLayout; readonly write?: WriteBytes } = {},
+): Generator<undefined, FileLayout> {
+  const writer = new BulkWriter(options);
+  const put = (name: Uint8Array, value: Uint8Array) => writer.put(name, value);
+  for (const bucket of plainBuckets) {
+    writer.bucket(encoder.encode(bucket));
+    if (bucket === authRoles || bucket === authUsers) yield* scanByName(view, { bucket, visit: put });
+    else if (bucket === lease && dropsLeaseCheckpoints === true)
+      yield* scan(view, { bucket, visit: (name, record) => put(name, withoutCheckpoint(record)) });
+    else if (bucket === membersRemoved) yield* scan(view, { bucket, visit: withoutWitness(put) });
+    else if (options.write === undefined) yield* scan(view, { bucket, visit: measuring(put), omitsValues: true });
+    else yield* scan(view, { bucket, visit: put });
+  }
+  writer.bucket(encoder.encode(meta));
+  const notes = [...metaEntries(view, storageVersion), ...readExtensionRecords(view, extensionPrefixes)];
+  for (const { key: name, value } of notes.sort((a, b) => compareBytes(a.key, b.key))) put(name, value);
+  return writer.finish();
+}
+
+/** A cluster that starts from the file has no witness, and Go etcd takes every key of that bucket for a member ID. */
+function withoutWitness(visit: VisitEntry): VisitEntry {
+  const decoder = new TextDecoder();
+  return (name, value) => {
+    if (/^[0-9a-f]+$/.test(decoder.decode(name))) visit(name, value);
+  };
+}
+
+function withoutCheckpoint(record: Uint8Array): Uint8Array {
+  return leasepb.Lease.encode({ ...leasepb.Lease.decode(record), remainingTtl: 0 });
+}
+
+interface Scan {
+  readonly bucket: Bucket;
+  readonly visit: VisitEntry;
+  readonly omitsValues?: boolean;
+}
+
+/** Passes on a blank of the full size for each record whose value was left out: measuring looks only at sizes. */
+function measuring(visit: VisitEntry): VisitEntry {
+  let blank = new Uint8Array(0);
+  return (name, record, omittedBytes = 0) => {
+    if (omittedBytes === 0) return visit(name, record);
+    const lengthBytes = Math.ceil((32 - Math.clz32(omittedBytes)) / 7);
+    const size = record.length + 1 + lengthBytes + omittedBytes;
+    if (blank.length < size) blank = new Uint8Array(size);
+    visit(name, blank.subarray(0, size));
+  };
+}
+
+function* scan(view: DatabaseContent["view"], { bucket, visit, omitsValues }: Scan): Generator<undefined> {
+  let start: Uint8Array | undefined = new Uint8Array(0);
+  while (start !== undefined) {
+    start = view.scan(bucket, { ...slice, start, omitsValues }, visit);
+    yield undefined;
+  }
+}
+
+/** Visits users or roles under their full names, by which Go's etcd looks them up. The live store shortens the longest ones. */
+function* scanByName(view: DatabaseContent["view"], { bucket, visit }: Scan): Generator<undefined> {
+  const codec = bucket === authRoles ? authpb.Role : authpb.User;
+  const entries: BackendEntry[] = [];
+  const collect: VisitEntry = (lentKey, lentValue) => {
+    const value = new Uint8Array(lentValue);
+    const name = lentKey.length === backendKeyBytesMax ? codec.decode(value).name : new Uint8Array(lentKey);
+    entries.push({ key: name, value });
+  };
+  yield* scan(view, { bucket, visit: collect });
+  entries.sort((a, b) => compareBytes(a.key, b.key));
+  for (const [at, entry] of entries.entries()) {
+    visit(entry.key, entry.value);
+    if (at % slice.limit === slice.limit - 1) yield undefined;
+  }
+}
+
+function metaEntries(view: DatabaseContent["view"], storageVersion: string | undefined): BackendEntry[] {
+  const entries = metaNames.flatMap((name) => {
+    const value = view.get(meta, encoder.encode(name));
+    return value === undefined ? [] : [{ key: encoder.encode(name), value }];
+  });
+  if (storageVersion !== undefined) {
+    entries.push({ key: encoder.encode("storageVersion"), value: encoder.encode(storageVersion) });
+  }
+  return entries;
+}

@@ -1,0 +1,179 @@
+/**
+ * Replays WAL records into Raft's initial state: metadata, the last hard state, and the entries after a snapshot. A
+ * record with the index of an earlier entry replaces that entry and discards all later ones, because a leader of a
+ * later term overwrote them (Raft paper, figure 7). This also applies to entries that the snapshot covers. etcd skips
+ * those without applying their overwrite, and so can start with entries after the snapshot that Raft had discarded.
+ */
+import { DecodeError, raftpb, walpb } from "@etcd-ts/proto";
+import { equalBytes } from "../../lib/bytes.ts";
+import { recordTypes } from "./frame.ts";
+import type { RecordPlace } from "./record-reader.ts";
+import { WalCorruptionError } from "./wal-errors.ts";
+
+/** Identifies a snapshot: the index and term of the last entry it covers. */
+export interface SnapshotPoint {
+  readonly index: number;
+  readonly term: number;
+}
+
+/**
+ * Collects the records of a WAL that is being opened for appending. The checksum does not cover the record type, and a
+ * hard state and an entry each decode as the other. A corrupt type is therefore detected by values that Raft never
+ * writes: an unknown entry type or a decreasing term.
+ */
+export class LogCollector {
+  readonly #start: SnapshotPoint;
+  /**
+   * The log's term at the starting snapshot's index, from an entry or the snapshot record; undefined until one is read.
+   */
+  #termAtStart: number | undefined;
+  /** A snapshot after the starting one that was recorded since the last hard state. */
+  #later: SnapshotPoint | undefined;
+  metadata: Uint8Array | undefined;
+  hardState: raftpb.HardState = { term: 0, vote: 0n, commit: 0 };
+  /** Consecutive entries from `start.index + 1`. Their data are views into the read buffers. */
+  readonly entries: raftpb.Entry[] = [];
+  /** Index of the last entry or snapshot written, from which the next segment's name is derived. */
+  lastIndex = 0;
+  /** Whether the record of the starting snapshot was seen. */
+  foundStart = false;
+
+  constructor(start: SnapshotPoint) {
+    this.#start = start;
+  }
+
+  /** Processes one record; throws `WalCorruptionError` if it contradicts earlier records. */
+  visit(type: number, data: Uint8Array, at: RecordPlace): void {
+    switch (type) {
+      case recordTypes.entry:
+        this.#entry(decoded(raftpb.Entry, data, at), at);
+        return;
+      case recordTypes.state: {
+        const state = decoded(raftpb.HardState, data, at);
+        const { term } = this.hardState;
+        if (state.term < term) {
+          const expected = `a hard state of term ${term} or later`;
+          throw new WalCorruptionError({ ...at, expected, found: `${state.term}` });
+        }
+        this.hardState = state;
+        this.#checkNotReplaced(at);
+        return;
+      }
+      case recordTypes.metadata:
+        if (this.metadata === undefined) this.metadata = data.slice();
+        else if (!equalBytes(this.metadata, data)) {
+          const expected = "the metadata of the segments before";
+          throw new WalCorruptionError({ ...at, expected, found: "other metadata" });
+        }
+        return;
+      case recordTypes.snapshot:
+        this.#snapshot(decoded(walpb.Snapshot, data, at), at);
+        return;
+      default:
+        throw new WalCorruptionError({ ...at, expected: "a record of a known type", found: `type ${type}` });
+    }
+  }
+
+  /** Throws unless the WAL contains the starting snapshot's record, the metadata and every committed entry. */
+  assertComplete(dir: string): void {
+    const { index, term } = this.#start;
+    if (!this.foundStart) {
+      throw incomplete(dir, `the record of snapshot index ${index} term ${term}`, "none");
+    }
+    if (this.metadata === undefined) throw incomplete(dir, "metadata", "none");
+    const last = index + this.entries.length;
+    if (this.hardState.commit > last) {
+      throw incomplete(dir, `entries up to the committed index ${this.hardState.commit}`, `entries up to ${last}`);
+    }
+  }
+
+  #entry(entry: raftpb.Entry, at: RecordPlace): void {
+    if (entry.type < 0 || entry.type > raftpb.EntryType.EntryConfChangeV2) {
+      throw new WalCorruptionError({ ...at, expected: "an entry of a known type", found: `type ${entry.type}` });
+    }
+    if (entry.term === 0 && entry.type !== raftpb.EntryType.EntryNormal && entry.data.length === 0) {
+      throw new WalCorruptionError({ ...at, expected: "an entry", found: "a hard state without a vote" });
+    }
+    this.lastIndex = entry.index;
+    const position = entry.index - this.#start.index - 1;
+    if (position < 0) {
+      // The snapshot covers this entry, but it still overwrites any later entries read so far.
+      this.entries.length = 0;
+      if (position === -1) this.#termAtStart = entry.term;
+      return;
+    }
+    if (position > this.entries.length) {
+      const expected = `an entry of index ${this.#start.index + this.entries.length + 1} or before`;
+      throw new WalCorruptionError({ ...at, expected, found: `index ${entry.index}` });
+    }
+    this.entries.length = position;
+    this.entries.push(entry);
+  }
+
+  #snapshot(snapshot: walpb.Snapshot, at: RecordPlace): void {
+    this.lastIndex = Math.max(this.lastIndex, snapshot.index);
+    if (snapshot.index > this.#start.index) this.#later = snapshot;
+    if (snapshot.index !== this.#start.index) return;
+    if (snapshot.term !== this.#start.term) {
+      const expected = `term ${this.#start.term} of the snapshot at index ${snapshot.index}`;
+      throw new WalCorruptionError({ ...at, expected, found: `term ${snapshot.term}` });
+    }
+    // A snapshot from the leader replaced this log, so the entries after its index are from a superseded term.
+    if (snapshot.index > 0 && !this.#goesOnFrom(snapshot)) this.entries.length = 0;
+    this.#termAtStart = snapshot.term;
+    this.foundStart = true;
+  }
+
+  /**
+   * Throws if replay crosses a snapshot from the leader, as it would if that snapshot's file is lost. The entries
+   * before it are from a superseded term.
+   */
+  #checkNotReplaced(at: RecordPlace): void {
+    const later = this.#later;
+    this.#later = undefined;
+    if (later === undefined || this.hardState.commit < later.index) return;
+    const term = this.entries[later.index - this.#start.index - 1]?.term;
+    if (term === undefined || term === later.term) return;
+    const expected = `entry ${later.index} of term ${later.term}, as in its snapshot`;
+    throw new WalCorruptionError({ ...at, expected, found: `term ${term}` });
+  }
+
+  /**
+   * Returns whether the entries read so far continue from the snapshot. An etcdctl backup starts after its snapshot and
+   * records it only after the entries; there, superseded entries are recognized by a lower term.
+   */
+  #goesOnFrom({ term }: walpb.Snapshot): boolean {
+    if (this.#termAtStart !== undefined) return this.#termAtStart === term;
+    return this.entries[0] !== undefined && this.entries[0].term >= term;
+  }
+}
+
+/** Collects only the snapshot records that raft may start from: those whose index was committed. */
+export class SnapshotCollector {
+  readonly #snapshots: walpb.Snapshot[] = [];
+  #commit = 0;
+
+  /** Processes one record of any type. */
+  visit(type: number, data: Uint8Array, at: RecordPlace): void {
+    if (type === recordTypes.snapshot) this.#snapshots.push(decoded(walpb.Snapshot, data, at));
+    if (type === recordTypes.state) this.#commit = decoded(raftpb.HardState, data, at).commit;
+  }
+
+  /** Returns the snapshots whose index was committed, oldest first. */
+  valid(): walpb.Snapshot[] {
+    return this.#snapshots.filter((snapshot) => snapshot.index <= this.#commit);
+  }
+}
+
+function decoded<T>(codec: { typeName: string; decode(bytes: Uint8Array): T }, data: Uint8Array, at: RecordPlace): T {
+  try {
+    return codec.decode(data);
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error;
+    throw new WalCorruptionError({ ...at, expected: codec.typeName, found: error.message, cause: error });
+  }
+}
+
+function incomplete(dir: string, expected: string, found: string): WalCorruptionError {
+  return new WalCorruptionError({ file: dir, offset: 0, expected, found });
+}

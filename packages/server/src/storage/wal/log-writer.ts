@@ -1,0 +1,420 @@
+/**
+ * Group commit: all batches appended during an fsync are written together after it, with one write and one fsync.
+ * Batches are acknowledged in the order in which they were appended.
+ *
+ *     append ─▶ queue ─▶ encoder ─▶ write ─▶ sync ─▶ acknowledge ─▶ (segment full: cut) ─▶ next group
+ *
+ * A batch without `mustSync` is acknowledged once encoded, and reaches the disk with the next synced batch, or is
+ * written earlier if it sets `mustWrite`. A failed write or fsync is permanent: the disk contents are unknown, and a
+ * successful retry proves nothing, because Linux reports the error once and drops the dirty pages. Failing to create a
+ * new segment is not fatal: the current one keeps growing, and the cut is retried later.
+ */
+import type { raftpb, walpb } from "@etcd-ts/proto";
+import { assert } from "../../lib/assert.ts";
+import { ended } from "../../lib/ended.ts";
+import type { Clock, Disk, DiskError, DiskFile, Logger } from "../../ports/index.ts";
+import { RecentSyncs } from "./recent-syncs.ts";
+import { RecordEncoder } from "./record-encoder.ts";
+import { encodeSegmentHead, type Segment } from "./segment.ts";
+import { SegmentSupply, type SpareSegment } from "./segment-supply.ts";
+import { SyncMark } from "./sync-mark.ts";
+import { type SyncMode, SyncPolicy } from "./sync-policy.ts";
+import { WalFailedError } from "./wal-errors.ts";
+import type { WalMetrics } from "./wal-metrics.ts";
+import { writeAt } from "./write-at.ts";
+
+/** Size at which a group is closed. The batch that exceeds it is still included. */
+const groupBytes = 4 * 1024 * 1024;
+/** Records that need no fsync are buffered in memory up to this size. */
+const unwrittenBytesMax = 64 * 1024;
+/** Larger writes are handed to the thread pool. */
+const directWriteBytesMax = 512 * 1024;
+/** Maximum number of queued batches. Exceeding it means that the caller ignores acknowledgements. */
+const queueMax = 65_536;
+/** An fsync slower than this logs a warning, as in etcd. */
+const slowSyncMs = 1000;
+
+/** Entries and hard state that raft makes durable together. */
+export interface WalBatch {
+  readonly hardState?: raftpb.HardState | undefined;
+  /** Consecutive entries. The first index may be at most the last index plus one; a lower one overwrites. */
+  readonly entries: readonly raftpb.Entry[];
+  /** Whether to acknowledge only after fsync. False if only the commit index changed. */
+  readonly mustSync: boolean;
+  /** Whether to write to the page cache now even without fsync, so that the batch survives a process crash. */
+  readonly mustWrite?: boolean | undefined;
+}
+
+/** A queued batch or snapshot record, with its completion callback. */
+interface QueuedBatch extends WalBatch {
+  readonly snapshot?: walpb.Snapshot | undefined;
+  readonly done: (error?: Error) => void;
+}
+
+/** Dependencies of the writer: disk, clock, logger and metrics. */
+export interface LogWriterDeps {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly metrics: WalMetrics;
+}
+
+/** The state of the WAL when writing begins, and its settings. */
+export interface LogWriterState {
+  readonly dir: string;
+  readonly metadata: Uint8Array;
+  readonly segmentSizeBytes: number;
+  readonly syncMode: SyncMode;
+  /** Oldest first; the last one is written to. The writer owns them. */
+  readonly segments: Segment[];
+  /** End offset of the records in the last segment. */
+  readonly offset: number;
+  /** Size at which the last segment is cut; less than `segmentSizeBytes` in a new WAL. */
+  readonly fullAtBytes: number;
+  readonly crc: number;
+  readonly hardState: raftpb.HardState;
+  readonly lastIndex: number;
+}
+
+interface Group {
+  readonly batches: readonly QueuedBatch[];
+  readonly mustSync: boolean;
+  readonly mustWrite: boolean;
+  bytes: number;
+}
+
+/** Appends to a WAL. The subclass `Wal` creates and opens WALs, and removes obsolete segments. */
+export class LogWriter {
+  /** Returns whether an fsync may run on the event loop, which a disk that hangs would then block. */
+  mayBlock: () => boolean = () => true;
+  /** The latencies of the last fsyncs. */
+  readonly recentSyncs = new RecentSyncs();
+  readonly #deps: LogWriterDeps;
+  readonly #state: LogWriterState;
+  readonly #encoder: RecordEncoder;
+  readonly #policy: SyncPolicy;
+  readonly #supply: SegmentSupply;
+  readonly #mark: SyncMark;
+  /** The open segments, oldest first. The last one is being written. */
+  protected readonly segments: Segment[];
+  /** Whether the WAL is closed to further appends. */
+  protected isClosed = false;
+  #tail: Segment;
+  /** Offset of the next group in the tail segment. Everything before it is written, but not necessarily synced. */
+  #offset: number;
+  /** Whether the tail segment has written but unsynced bytes. */
+  #unsynced = false;
+  /** Size at which the tail segment is cut. Raised when a cut has to be postponed. */
+  #cutAtBytes: number;
+  #hardState: raftpb.HardState;
+  #lastIndex: number;
+  readonly #queue: QueuedBatch[] = [];
+  /** Whether a group commit or a cut is in progress. Its completion drains the queue. */
+  #busy = false;
+  #cutting = false;
+  #failure: WalFailedError | undefined;
+  #idleWaiters: (() => void)[] = [];
+
+  constructor(deps: LogWriterDeps, state: LogWriterState) {
+    this.#deps = deps;
+    this.#state = state;
+    this.#encoder = new RecordEncoder(state.crc);
+    this.#policy = new SyncPolicy(state.syncMode);
+    this.#supply = new SegmentSupply(deps, { dir: state.dir, sizeBytes: state.segmentSizeBytes });
+    this.#mark = new SyncMark(deps, state);
+    this.segments = state.segments;
+    this.#tail = state.segments.at(-1)!;
+    this.#offset = state.offset;
+    this.#cutAtBytes = state.fullAtBytes;
+    this.#hardState = state.hardState;
+    this.#lastIndex = state.lastIndex;
+  }
+
+  /** Whether a write, an fsync or a cut is in progress. */
+  get isBusy(): boolean {
+    return this.#busy;
+  }
+
+  /**
+   * Appends a batch after all earlier ones. `done` is called once, possibly synchronously. Success means that the batch
+   * is durable or, without `mustSync`, that it is ordered before all later batches. Do not modify the batch until then.
+   */
+  append(batch: WalBatch, done: (error?: Error) => void): void {
+    assert(!this.isClosed, "append to a closed log");
+    const { hardState, entries, mustSync, mustWrite } = batch;
+    // Normalize to one object shape, so that property reads stay monomorphic.
+    this.#enqueue({ hardState, entries, snapshot: undefined, mustSync, mustWrite, done });
+  }
+
+  /**
+   * Queues further appends, as if an fsync were in progress, until the returned function is called (exactly once).
+   * Returns undefined if the writer is already busy.
+   */
+  hold(): (() => void) | undefined {
+    if (this.#busy) return undefined;
+    this.#busy = true;
+    return () => this.#drain();
+  }
+
+  /** Records a snapshot and makes the record durable. `confState` must be there, except for index 0. */
+  saveSnapshot(snapshot: walpb.Snapshot): Promise<void> {
+    assert(!this.isClosed, "append to a closed log");
+    assert(snapshot.confState !== undefined || snapshot.index === 0, "a snapshot is recorded with its members");
+    return this.#synced(snapshot);
+  }
+
+  /** Resolves when all appended batches, and the snapshot record if given, are durable. */
+  #synced(snapshot?: walpb.Snapshot): Promise<void> {
+    return ended((done) =>
+      this.#enqueue({ hardState: undefined, entries: [], snapshot, mustSync: true, mustWrite: undefined, done }),
+    );
+  }
+
+  #enqueue(batch: QueuedBatch): void {
+    if (this.#failure !== undefined) {
+      batch.done(this.#failure);
+      return;
+    }
+    assert(this.#queue.length < queueMax, "the log's queue is full");
+    this.#queue.push(batch);
+    if (!this.#busy) this.#drain();
+  }
+
+  /** Flushes queued and buffered records and removes the preallocated spare segment. Leaves the segments open. */
+  async close(): Promise<void> {
+    if (this.#busy) await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
+    // These records were never acknowledged as durable. A failure is logged and must not prevent the rest of the close.
+    if (this.#failure === undefined && (this.#encoder.length > 0 || this.#unsynced))
+      await this.#synced().catch(() => {});
+    await this.#mark.close();
+    await this.#supply.close();
+  }
+
+  #drain(): void {
+    this.#busy = true;
+    for (let run = 0; this.#queue.length > 0; run++) {
+      const ended = this.#commit(this.#takeGroup(), run);
+      if (!ended || this.#cutting) return;
+    }
+    this.#busy = false;
+    const waiters = this.#idleWaiters;
+    this.#idleWaiters = [];
+    for (const resolve of waiters) resolve();
+  }
+
+  /** Dequeues and encodes batches, up to `groupBytes`, as one group. */
+  #takeGroup(): Group {
+    const encoder = this.#encoder;
+    let count = 0;
+    let mustSync = false;
+    let mustWrite = false;
+    while (count < this.#queue.length && encoder.length < groupBytes) {
+      const batch = this.#queue[count++]!;
+      const { entries, hardState, snapshot } = batch;
+      for (let i = 0; i < entries.length; i++) encoder.entry(entries[i]!);
+      if (entries.length > 0) this.#lastIndex = entries[entries.length - 1]!.index;
+      if (hardState !== undefined) {
+        encoder.hardState(hardState);
+        this.#hardState = hardState;
+      }
+      if (snapshot !== undefined) {
+        encoder.snapshot(snapshot);
+        this.#lastIndex = Math.max(this.#lastIndex, snapshot.index);
+      }
+      mustSync ||= batch.mustSync;
+      mustWrite ||= batch.mustWrite === true;
+    }
+    return { batches: this.#queue.splice(0, count), mustSync, mustWrite, bytes: encoder.length };
+  }
+
+  /**
+   * Writes and syncs a group as required. Returns false if that continues asynchronously; its completion then resumes
+   * draining.
+   */
+  #commit(group: Group, run: number): boolean {
+    if (!group.mustSync && !group.mustWrite && group.bytes < unwrittenBytesMax) {
+      acknowledge(group);
+      return true;
+    }
+    if (this.#policy.choosesDirect(group.bytes, run) && this.mayBlock()) {
+      this.#commitDirectly(group);
+      return true;
+    }
+    let returned = false;
+    let ended = false;
+    this.#commitInBackground(group, (error) => {
+      ended = true;
+      this.#end(group, error);
+      if (returned && !this.#cutting) this.#drain();
+    });
+    returned = true;
+    return ended;
+  }
+
+  #commitDirectly(group: Group): void {
+    const { clock } = this.#deps;
+    try {
+      const startMs = clock.nowMs();
+      if (group.bytes > 0) this.#tail.file.writeNow([this.#encoder.bytes()], this.#offset);
+      const writtenMs = clock.nowMs();
+      this.#observeWrite(group.bytes, writtenMs - startMs);
+      if (group.mustSync) {
+        this.#tail.file.datasyncNow();
+        const endMs = clock.nowMs();
+        this.#policy.tookDirect(endMs - writtenMs, endMs);
+        this.#observeSync(endMs - writtenMs);
+      }
+    } catch (error) {
+      this.#end(group, error as Error);
+      return;
+    }
+    this.#end(group, undefined);
+  }
+
+  #commitInBackground(group: Group, done: (error?: Error) => void): void {
+    const { clock } = this.#deps;
+    const { file } = this.#tail;
+    const startMs = clock.nowMs();
+    const onWritten = (error?: Error): void => {
+      const writtenMs = clock.nowMs();
+      this.#observeWrite(group.bytes, writtenMs - startMs);
+      if (error !== undefined || !group.mustSync) return done(error);
+      file.datasync((syncError) => {
+        const endMs = clock.nowMs();
+        this.#policy.tookPool(endMs - writtenMs, endMs);
+        this.#observeSync(endMs - writtenMs);
+        done(syncError);
+      });
+    };
+    // Except for large writes, writing to the page cache is faster than a round trip to the thread pool.
+    const bytes = this.#encoder.bytes();
+    if (bytes.byteLength > directWriteBytesMax) return file.write([bytes], this.#offset, onWritten);
+    let failed: Error | undefined;
+    try {
+      if (bytes.byteLength > 0) file.writeNow([bytes], this.#offset);
+    } catch (error) {
+      failed = error as Error;
+    }
+    onWritten(failed);
+  }
+
+  #end(group: Group, error: Error | undefined): void {
+    if (error !== undefined) {
+      this.#fail(error, group.batches);
+      return;
+    }
+    this.#offset += group.bytes;
+    this.#encoder.clear();
+    this.#unsynced = !group.mustSync;
+    if (group.mustSync) this.#mark.advance({ segment: this.#tail.name, offset: this.#offset });
+    this.#mark.flush();
+    acknowledge(group);
+    // `close` would not wait for a cut that its own last write begins, and the new segment would stay open and locked.
+    if (this.isClosed) return;
+    // A segment that started small keeps growing until the next one is ready, so that no append waits for
+    // preallocation.
+    const mayGrow = this.#offset < this.#state.segmentSizeBytes && !this.#supply.isReady;
+    if (this.#offset >= this.#cutAtBytes && !mayGrow) this.#startCut();
+    else if (this.#offset >= this.#cutAtBytes / 2) this.#supply.prepare();
+  }
+
+  #fail(cause: Error, batches: readonly QueuedBatch[]): void {
+    const path = `${this.#state.dir}/${this.#tail.name.name}`;
+    const failure = new WalFailedError(cause, path);
+    this.#failure = failure;
+    this.#deps.log.error("write-ahead log failed", { path, error: cause.message });
+    for (const batch of [...batches, ...this.#queue.splice(0)]) batch.done(failure);
+  }
+
+  #startCut(): void {
+    this.#cutting = true;
+    const ended = (): void => {
+      this.#cutting = false;
+      this.#drain();
+    };
+    this.#cut().then(ended, (error: Error) => {
+      this.#fail(error, []);
+      ended();
+    });
+  }
+
+  /** Switches to a new segment. Rejects only if the WAL can no longer be written. */
+  async #cut(): Promise<void> {
+    const full = this.#tail;
+    if (this.#unsynced) await this.#sync(full.file);
+    this.#unsynced = false;
+    const spare = await this.#prepareSegment();
+    if (spare === undefined) return;
+    const { log } = this.#deps;
+    const next = { sequence: full.name.sequence + 1, firstIndex: this.#lastIndex + 1 };
+    const fullBytes = this.#offset;
+    this.#tail = await this.#supply.publish(spare, next).catch(async (error: Error) => {
+      await spare.file.close().catch(() => {});
+      throw error;
+    });
+    this.segments.push(this.#tail);
+    this.#offset = this.#encoder.length;
+    this.#encoder.clear();
+    this.#cutAtBytes = this.#state.segmentSizeBytes;
+    log.info("created a new WAL segment", { path: `${this.#state.dir}/${this.#tail.name.name}` });
+    // Release the unused preallocated space. Readers are unaffected if this fails.
+    await full.file.truncate(fullBytes).catch((error: DiskError) => {
+      log.warn("failed to truncate a full WAL segment", { path: full.name.name, error: error.message });
+    });
+  }
+
+  /**
+   * Returns the next segment with its initial records durable, or undefined if it cannot be created. The records stay
+   * in the encoder.
+   */
+  async #prepareSegment(): Promise<SpareSegment | undefined> {
+    const crc = this.#encoder.crc;
+    let spare: SpareSegment | undefined;
+    try {
+      spare = await this.#supply.take();
+      encodeSegmentHead(this.#encoder, { metadata: this.#state.metadata, hardState: this.#hardState });
+      await writeAt(spare.file, 0, [this.#encoder.bytes()]);
+      this.#deps.metrics.writtenBytes.inc(this.#encoder.length);
+      await this.#sync(spare.file);
+      // Finds a lack of file descriptors while the cut can still be postponed; after the rename it cannot.
+      await this.#deps.disk.syncDirectory(this.#state.dir);
+      return spare;
+    } catch (error) {
+      this.#encoder.clear();
+      this.#encoder.crc = crc;
+      await spare?.file.close().catch(() => {});
+      this.#cutAtBytes = this.#offset + this.#state.segmentSizeBytes / 8;
+      const fields = { path: this.#state.dir, error: (error as Error).message };
+      this.#deps.log.warn("failed to create a new WAL segment; the current one grows", fields);
+      return undefined;
+    }
+  }
+
+  #sync(file: DiskFile): Promise<void> {
+    const startMs = this.#deps.clock.nowMs();
+    return new Promise((resolve, reject) => {
+      file.datasync((error) => {
+        this.#observeSync(this.#deps.clock.nowMs() - startMs);
+        if (error === undefined) resolve();
+        else reject(error);
+      });
+    });
+  }
+
+  #observeWrite(bytes: number, tookMs: number): void {
+    this.#deps.metrics.writtenBytes.inc(bytes);
+    this.#deps.metrics.writeSeconds.observe(tookMs / 1000);
+  }
+
+  #observeSync(tookMs: number): void {
+    this.#deps.metrics.fsyncSeconds.observe(tookMs / 1000);
+    this.recentSyncs.add(tookMs);
+    if (tookMs > slowSyncMs) {
+      this.#deps.log.warn("slow fdatasync", { took: `${tookMs}ms`, "expected-duration": `${slowSyncMs}ms` });
+    }
+  }
+}
+
+function acknowledge(group: Group): void {
+  for (const batch of group.batches) batch.done();
+}

@@ -1,0 +1,138 @@
+/**
+ * Prepares the next segment while the current one fills. The file is created, locked, preallocated and synced under a
+ * temporary name, alternating between `0.tmp` and `1.tmp` as in etcd; a leftover from an earlier process is
+ * overwritten. The caller must rename a file before its temporary name comes up again. At most one spare file exists.
+ *
+ * If the file is taken before it is fully preallocated, preallocation stops and the file grows with its records.
+ * Appends are blocked until the file is ready, and zeroing a whole segment can take longer than an election timeout.
+ */
+import { waitMs } from "../../lib/wait.ts";
+import { type Clock, type Disk, DiskError, type DiskFile, diskErrorCodes } from "../../ports/index.ts";
+import type { Segment } from "./segment.ts";
+import { formatSegmentName } from "./segment-name.ts";
+
+/** Bytes preallocated per step, which bounds how long `take` waits. */
+const stepBytes = 4 * 1024 * 1024;
+
+/** Free disk space reserved for the backend. Preallocation stops instead of using it. */
+const reserveBytes = 32 * 1024 * 1024;
+/** Maximum attempts, and the delay between them, for a directory fsync that fails for lack of file descriptors. */
+const syncTriesMax = 200;
+const syncPauseMs = 50;
+
+/** A preallocated segment file and its temporary path. */
+export interface SpareSegment {
+  readonly file: DiskFile;
+  readonly path: string;
+}
+
+/** Prepares segments in one directory. */
+export class SegmentSupply {
+  readonly #disk: Disk;
+  readonly #clock: Clock;
+  readonly #dir: string;
+  readonly #sizeBytes: number;
+  #count = 0;
+  /** Whether `take` is waiting for the file being prepared. */
+  #isAwaited = false;
+  #next: Promise<SpareSegment> | undefined;
+  /** The last preparation that settled, successfully or not. */
+  #ended: Promise<SpareSegment> | undefined;
+
+  constructor({ disk, clock }: { disk: Disk; clock: Clock }, options: { dir: string; sizeBytes: number }) {
+    this.#disk = disk;
+    this.#clock = clock;
+    this.#dir = options.dir;
+    this.#sizeBytes = options.sizeBytes;
+  }
+
+  /** Starts preparing a file unless one is ready or in progress. A failure is reported by `take`. */
+  prepare(): void {
+    if (this.#next !== undefined) return;
+    this.#isAwaited = false;
+    const next = this.#make();
+    this.#next = next;
+    const end = () => {
+      this.#ended = next;
+    };
+    next.then(end, end);
+  }
+
+  /** Whether `take` would settle without waiting, with a file or an error. */
+  get isReady(): boolean {
+    return this.#next !== undefined && this.#next === this.#ended;
+  }
+
+  /** Transfers the prepared file to the caller. Rejects with `DiskError`, after which the next call retries. */
+  async take(): Promise<SpareSegment> {
+    this.prepare();
+    this.#isAwaited = true;
+    const next = this.#next;
+    this.#next = undefined;
+    return (await next)!;
+  }
+
+  /** Durably renames a prepared file to its segment name. */
+  async publish(spare: SpareSegment, next: { sequence: number; firstIndex: number }): Promise<Segment> {
+    const name = formatSegmentName(next.sequence, next.firstIndex);
+    await this.#disk.rename(spare.path, `${this.#dir}/${name}`);
+    for (let tries = 1; ; tries++) {
+      try {
+        await this.#disk.syncDirectory(this.#dir);
+        return { file: spare.file, name: { name, ...next } };
+      } catch (error) {
+        // Retry only if the directory could not be opened. A failed fsync must not be retried.
+        const isOutOfDescriptors = error instanceof DiskError && error.code === diskErrorCodes.noDescriptors;
+        if (!isOutOfDescriptors || tries === syncTriesMax) throw error;
+        await waitMs(this.#clock, syncPauseMs);
+      }
+    }
+  }
+
+  /** Closes and removes the spare file, if there is one. */
+  async close(): Promise<void> {
+    const spare = await this.#next?.catch(() => undefined);
+    this.#next = undefined;
+    if (spare === undefined) return;
+    await spare.file.close();
+    await this.#disk.remove(spare.path);
+  }
+
+  async #make(): Promise<SpareSegment> {
+    const path = `${this.#dir}/${this.#count % 2}.tmp`;
+    let file: DiskFile | undefined;
+    try {
+      file = await createSegmentFile(this.#disk, path, Math.min(stepBytes, this.#sizeBytes));
+      for (let madeBytes = stepBytes; madeBytes < this.#sizeBytes && !this.#isAwaited; madeBytes += stepBytes) {
+        if ((await this.#disk.freeBytes(this.#dir)) < reserveBytes + stepBytes) break;
+        await file.preallocate(Math.min(madeBytes + stepBytes, this.#sizeBytes));
+      }
+      await file.sync();
+      this.#count++;
+      return { file, path };
+    } catch (error) {
+      await file?.close().catch(() => {});
+      // On a full disk the partial file would take space that the WAL and the backend need.
+      await this.#disk.remove(path).catch(() => {});
+      throw error;
+    }
+  }
+}
+
+/** Creates a locked, zero-filled file. Nothing is synced yet. */
+export async function createSegmentFile(disk: Disk, path: string, sizeBytes: number): Promise<DiskFile> {
+  const file = await disk.open(path, "create");
+  try {
+    lockSegment(file);
+    await file.preallocate(sizeBytes);
+    return file;
+  } catch (error) {
+    await file.close().catch(() => {});
+    throw error;
+  }
+}
+
+/** Locks a segment, or throws `ELOCKED` if another process is writing this WAL. */
+export function lockSegment(file: DiskFile): void {
+  if (!file.tryLock()) throw new DiskError(diskErrorCodes.locked, { operation: "lock", path: file.path });
+}

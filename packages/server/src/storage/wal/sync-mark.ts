@@ -1,0 +1,134 @@
+/**
+ * The sync mark: a small file beside the segments that records how far the log has been synced. A log that lost its end looks like one
+ * whose last write was interrupted; the mark tells them apart, because an interrupted write was never synced.
+ *
+ * Invariant: the mark is written after the sync that it reports, so it may lag behind the log but is never ahead of it. It therefore
+ * needs no sync of its own, and one that is missing or unreadable only means that nothing is known.
+ *
+ *     0          8             16        24         28
+ *     │ sequence │ first index │ offset  │ CRC-32C  │   little endian; the checksum starts with the log's metadata
+ */
+import type { Clock, Disk, DiskFile, Logger } from "../../ports/index.ts";
+import { updateCrc32c } from "./crc32c.ts";
+import { formatSegmentName, type SegmentName } from "./segment-name.ts";
+
+/** etcd ignores files that end in `.tmp` in this directory, and warns of all others. */
+const fileName = "synced.tmp";
+const checkedBytes = 24;
+const markBytes = 28;
+/** The shortest time between two writes of the mark, so that a busy log does not pay for one with every sync. */
+const intervalMs = 10;
+/** The pause after the file could not be created. */
+const retryMs = 1000;
+
+/** A position in the log: everything before it is durable. */
+export interface SyncedEnd {
+  readonly segment: SegmentName;
+  readonly offset: number;
+}
+
+/** The directory of a log, and its metadata, by which the mark of another log is ignored. */
+export interface MarkedLog {
+  readonly dir: string;
+  readonly metadata: Uint8Array;
+}
+
+/** Returns the position in the mark of a log; undefined if there is no valid mark. */
+export async function readSyncMark(disk: Disk, { dir, metadata }: MarkedLog): Promise<SyncedEnd | undefined> {
+  const path = `${dir}/${fileName}`;
+  if ((await disk.stat(path)) === undefined) return undefined;
+  const bytes = new Uint8Array(markBytes);
+  const file = await disk.open(path, "read");
+  const count = await file.read(bytes, 0).finally(() => file.close());
+  const view = new DataView(bytes.buffer);
+  if (count < markBytes || view.getUint32(checkedBytes, true) !== checksumOf(bytes, metadata)) return undefined;
+  const numberAt = (at: number) => Number(view.getBigUint64(at, true));
+  const [sequence, firstIndex] = [numberAt(0), numberAt(8)];
+  return { segment: { name: formatSegmentName(sequence, firstIndex), sequence, firstIndex }, offset: numberAt(16) };
+}
+
+/** Removes the mark durably, if there is one; needed before a log is continued from an earlier position. */
+export async function removeSyncMark(disk: Disk, dir: string): Promise<void> {
+  if ((await disk.stat(`${dir}/${fileName}`)) === undefined) return;
+  await disk.remove(`${dir}/${fileName}`);
+  await disk.syncDirectory(dir);
+}
+
+/** Keeps the mark of an open log up to date. It never fails: the log works without it. */
+export class SyncMark {
+  readonly #deps: { readonly disk: Disk; readonly clock: Clock; readonly log: Logger };
+  readonly #log: MarkedLog;
+  /** Opened with the first sync, so that merely reading a log leaves its directory unchanged. */
+  #file: DiskFile | undefined;
+  #opening: Promise<void> | undefined;
+  /** The position that the file does not have yet. */
+  #unwritten: SyncedEnd | undefined;
+  #dueMs = Number.NEGATIVE_INFINITY;
+  #hasWarned = false;
+
+  constructor(deps: { disk: Disk; clock: Clock; log: Logger }, log: MarkedLog) {
+    this.#deps = deps;
+    this.#log = log;
+  }
+
+  /** Notes that the log is durable up to this position; `flush` writes it. */
+  advance(end: SyncedEnd): void {
+    this.#unwritten = end;
+  }
+
+  /** Writes the latest position, unless one was written a moment ago. */
+  flush(): void {
+    const nowMs = this.#deps.clock.nowMs();
+    if (this.#unwritten === undefined || nowMs < this.#dueMs) return;
+    this.#dueMs = nowMs + intervalMs;
+    if (this.#file === undefined) this.#opening ??= this.#open();
+    else this.#write(this.#file);
+  }
+
+  /** Writes the latest position and closes the file. */
+  async close(): Promise<void> {
+    await this.#opening;
+    if (this.#file === undefined) return;
+    this.#write(this.#file);
+    await this.#file.close().catch((error: Error) => this.#warn(error));
+  }
+
+  async #open(): Promise<void> {
+    const { disk, clock } = this.#deps;
+    try {
+      this.#file = await disk.open(`${this.#log.dir}/${fileName}`, "create");
+      this.#write(this.#file);
+    } catch (error) {
+      this.#warn(error as Error);
+      this.#dueMs = clock.nowMs() + retryMs;
+    }
+    this.#opening = undefined;
+  }
+
+  #write(file: DiskFile): void {
+    if (this.#unwritten === undefined) return;
+    const { segment, offset } = this.#unwritten;
+    const bytes = new Uint8Array(markBytes);
+    const view = new DataView(bytes.buffer);
+    view.setBigUint64(0, BigInt(segment.sequence), true);
+    view.setBigUint64(8, BigInt(segment.firstIndex), true);
+    view.setBigUint64(16, BigInt(offset), true);
+    view.setUint32(checkedBytes, checksumOf(bytes, this.#log.metadata), true);
+    try {
+      file.writeNow([bytes], 0);
+      this.#unwritten = undefined;
+    } catch (error) {
+      this.#warn(error as Error);
+    }
+  }
+
+  #warn(error: Error): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    this.#deps.log.warn("failed to write the WAL's sync mark; retrying with later syncs", { error: error.message });
+  }
+}
+
+function checksumOf(bytes: Uint8Array, metadata: Uint8Array): number {
+  return updateCrc32c(updateCrc32c(0, metadata, 0, metadata.length), bytes, 0, checkedBytes);
+}

@@ -1,0 +1,52 @@
+/**
+ * The errors after which a log cannot be used. A corrupt log needs an operator. A failed one needs a restart, because after a failed
+ * write or sync the contents of the disk are unknown. Each message names the file and the repair.
+ */
+import { DiskError, diskErrorCodes } from "../../ports/index.ts";
+
+/** A member that has lost part of its log may have forgotten votes, so it must not rejoin under its old id. */
+const corruptionRepair =
+  "The member's write-ahead log is corrupt. To repair it, run `etcdctl member remove` and `etcdctl member add`, and start the member " +
+  "with an empty data directory. For a cluster of one, run `etcdutl snapshot restore`";
+
+/** The data on disk violates the format, is inconsistent, or breaks a Raft invariant. Nothing was modified on disk. */
+export class WalCorruptionError extends Error {
+  override readonly name = "WalCorruptionError";
+  readonly file: string;
+  /** File offset of the offending record. */
+  readonly offset: number;
+  readonly expected: string;
+  readonly found: string;
+
+  constructor(at: { file: string; offset: number; expected: string; found: string; cause?: unknown }) {
+    super(`${at.file} at ${at.offset}: expected ${at.expected}, found ${at.found}. ${corruptionRepair}`, {
+      cause: at.cause,
+    });
+    this.file = at.file;
+    this.offset = at.offset;
+    this.expected = at.expected;
+    this.found = at.found;
+  }
+}
+
+/** A write or fsync failed (see `cause`). This append and all later ones fail, and none of them was acknowledged. */
+export class WalFailedError extends Error {
+  override readonly name = "WalFailedError";
+
+  constructor(cause: Error, path: string) {
+    super(`writing ${path} failed (${cause.message}). ${diskRepair(cause)}`, { cause });
+  }
+}
+
+/** Throws the error; a `DiskError` of a full or failing disk gets the repair appended to its message. */
+export function throwWithRepair(error: unknown): never {
+  const isDiskFault =
+    error instanceof DiskError && (error.code === diskErrorCodes.noSpace || error.code === diskErrorCodes.io);
+  if (isDiskFault) error.message += `. ${diskRepair(error)}`;
+  throw error;
+}
+
+function diskRepair(cause: Error): string {
+  const isFull = cause instanceof DiskError && cause.code === diskErrorCodes.noSpace;
+  return `${isFull ? "Free disk space" : "Check the disk"}, then restart the member if it has stopped`;
+}

@@ -1,0 +1,127 @@
+/**
+ * Prepares the last segment for appending: everything after its last complete record is truncated and zeroed, because
+ * readers take the first zero header as the end. A segment with a torn record is first copied to a `.broken` file. Only
+ * unsynced data may be truncated: a WAL that ends before its sync mark is rejected.
+ */
+import { type Disk, DiskError, type DiskFile, type Logger } from "../../ports/index.ts";
+import type { SegmentEnd } from "./record-reader.ts";
+import type { Segment } from "./segment.ts";
+import { readSyncMark, removeSyncMark, type SyncedEnd } from "./sync-mark.ts";
+import { WalCorruptionError } from "./wal-errors.ts";
+import { writeAt } from "./write-at.ts";
+
+const copyBytes = 1024 * 1024;
+/**
+ * Space preallocated before the first append; small, because startup waits for it. The next segment is fully
+ * preallocated while this one fills.
+ */
+export const firstRoomBytes: number = 1024 * 1024;
+
+/** A log that was read to its end. */
+export interface ReadLog {
+  readonly dir: string;
+  readonly metadata: Uint8Array;
+  /** The last segment, and where its valid records end. */
+  readonly tail: Segment;
+  readonly end: SegmentEnd;
+  readonly segmentSizeBytes: number;
+  readonly acceptsLostEnd: boolean;
+}
+
+/**
+ * Truncates the segment after its last record and preallocates it again. If the space is already zeroed, as after a
+ * clean shutdown and most crashes, it is kept. Resolves, once the segment and its records are durable, with the size at
+ * which it is full. Rejects with `WalCorruptionError`, and changes nothing, if synced records are missing.
+ */
+export async function makeWritable(deps: { disk: Disk; log: Logger }, read: ReadLog): Promise<number> {
+  const { disk, log } = deps;
+  const { tail, dir, end, segmentSizeBytes } = read;
+  const { file } = tail;
+  const synced = await readSyncMark(disk, read);
+  const loss = synced && lossBefore(synced, read);
+  if (loss !== undefined && !read.acceptsLostEnd) throw new WalCorruptionError(loss);
+  if (end.torn || loss !== undefined) await keepBroken(deps, { file, dir });
+  if (loss !== undefined) {
+    log.warn("the end of the WAL is lost; continuing without it", { path: loss.file, offset: loss.offset });
+    await removeSyncMark(disk, dir);
+  } else if (end.torn) {
+    log.warn("repaired a torn record at the end of the WAL", { path: file.path, offset: end.offset });
+  }
+  // After a failed fsync Linux keeps the pages readable but marks them clean. Only writing them again brings them to the disk.
+  if (synced !== undefined) {
+    const from = synced.segment.sequence < tail.name.sequence ? 0 : synced.offset;
+    await copy(file, file, { from, to: end.offset });
+  }
+  const wantedBytes = Math.min(end.offset + firstRoomBytes, segmentSizeBytes);
+  let sizeBytes = await file.sizeBytes();
+  if (end.torn || sizeBytes < wantedBytes || !(await isZeroBetween(file, end.offset, sizeBytes))) {
+    await file.truncate(end.offset);
+    await file.preallocate(wantedBytes);
+    sizeBytes = wantedBytes;
+  }
+  await file.sync();
+  return Math.min(sizeBytes, segmentSizeBytes);
+}
+
+/** Describes the synced records that the log lacks; undefined if it has all of them. */
+function lossBefore({ segment, offset }: SyncedEnd, { dir, tail, end }: ReadLog) {
+  const file = `${dir}/${segment.name}`;
+  if (tail.name.sequence < segment.sequence) {
+    return { file, offset: 0, expected: "a segment with synced records", found: "no such file" };
+  }
+  if (tail.name.sequence > segment.sequence || end.offset >= offset) return undefined;
+  const found = end.torn ? "a damaged or truncated record" : "no more records";
+  return { file, offset: end.offset, expected: `synced records up to offset ${offset}`, found };
+}
+
+/** Returns whether a range of the file is all zeros. Reading it is faster than rewriting it. */
+async function isZeroBetween(file: DiskFile, from: number, to: number): Promise<boolean> {
+  const piece = new Uint8Array(copyBytes);
+  for (let at = from; at < to; ) {
+    const count = await file.read(piece, at);
+    if (count === 0 || !isZero(piece, count)) return false;
+    at += count;
+  }
+  return true;
+}
+
+function isZero(bytes: Uint8Array, count: number): boolean {
+  const words = new Int32Array(bytes.buffer, 0, count >>> 2);
+  const whole = words.length & ~3;
+  let found = 0;
+  // Unrolled by four, because startup scans up to 64 MB.
+  for (let i = 0; i < whole; i += 4) found |= words[i]! | words[i + 1]! | words[i + 2]! | words[i + 3]!;
+  for (let i = whole * 4; i < count; i++) found |= bytes[i]!;
+  return found === 0;
+}
+
+/** Copies the segment to a file named `.broken` for inspection. A disk without room for the copy does not prevent the start. */
+async function keepBroken(
+  { disk, log }: { disk: Disk; log: Logger },
+  { file, dir }: { file: DiskFile; dir: string },
+): Promise<void> {
+  const path = `${file.path}.broken`;
+  try {
+    const broken = await disk.open(path, "create");
+    try {
+      await copy(file, broken, { from: 0, to: await file.sizeBytes() });
+      await broken.sync();
+    } finally {
+      await broken.close();
+    }
+    await disk.syncDirectory(dir);
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    log.warn("failed to keep a copy of the torn WAL segment", { path, error: error.message });
+    await disk.remove(path);
+  }
+}
+
+/** Copies a range of bytes to the same position in the target, which may be the source itself. */
+async function copy(source: DiskFile, target: DiskFile, { from, to }: { from: number; to: number }): Promise<void> {
+  for (let at = from; at < to; at += copyBytes) {
+    const piece = new Uint8Array(Math.min(copyBytes, to - at));
+    const count = await source.read(piece, at);
+    await writeAt(target, at, [piece.subarray(0, count)]);
+  }
+}

@@ -1,0 +1,300 @@
+/**
+ * The write-ahead log (WAL): Raft's durable state (entries, hard state, snapshot records) in etcd's format, in segments
+ * of 64 MB. README.md in this directory shows the layout. A `Wal` owns its directory and locks every segment, so it and
+ * upstream etcd each refuse to open a WAL that the other is using.
+ *
+ * An acknowledged `mustSync` batch is durable. After any failed write or fsync every append fails with
+ * `WalFailedError`. The member must then stop, and recovers from whatever is on disk at its next start.
+ */
+import type { raftpb, walpb } from "@etcd-ts/proto";
+import { assert } from "../../lib/assert.ts";
+import { type Clock, type Disk, DiskError, diskErrorCodes, type Logger, type Metrics } from "../../ports/index.ts";
+import { LogCollector, SnapshotCollector, type SnapshotPoint } from "./log-collector.ts";
+import { LogWriter, type LogWriterDeps, type LogWriterState } from "./log-writer.ts";
+import { RecordEncoder } from "./record-encoder.ts";
+import { RecordReader, type SegmentEnd } from "./record-reader.ts";
+import { encodeSegmentHead, type Segment } from "./segment.ts";
+import { formatSegmentName, listSegments, parseSegmentName, type SegmentName, segmentsFrom } from "./segment-name.ts";
+import { createSegmentFile, lockSegment } from "./segment-supply.ts";
+import { removeSyncMark } from "./sync-mark.ts";
+import type { SyncMode } from "./sync-policy.ts";
+import { throwWithRepair } from "./wal-errors.ts";
+import { declareWalMetrics } from "./wal-metrics.ts";
+import { firstRoomBytes, makeWritable } from "./wal-repair.ts";
+import { writeAt } from "./write-at.ts";
+
+/** etcd's segment size. The batch that fills a segment may exceed it. */
+const defaultSegmentSizeBytes = 64_000_000;
+/** Segments that are kept, etcd's default of `--max-wals`. */
+const defaultSegmentsKept = 5;
+
+const emptyState: raftpb.HardState = { term: 0, vote: 0n, commit: 0 };
+
+/** Dependencies of a WAL: disk, clock, metrics and logger. */
+export interface WalDeps {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly metrics: Metrics;
+  readonly log: Logger;
+}
+
+/** Settings of a WAL, which may differ each time it is opened. */
+export interface WalTuning {
+  /** Segment size. Default: 64,000,000 bytes, as in etcd. */
+  readonly segmentSizeBytes?: number;
+  /** The fsync mode. Default: `adaptive`. Simulations use `pool`, so that a slow fsync takes simulated time. */
+  readonly syncMode?: SyncMode;
+  /** Minimum number of segments that `release` keeps (`--max-wals`, default 5). */
+  readonly segmentsKept?: number;
+  /** Opens a log that ends before its sync mark, with a warning, instead of refusing it (`--force-new-cluster`). */
+  readonly acceptsLostEnd?: boolean | undefined;
+}
+
+type CreateOptions = { readonly dir: string; readonly metadata: Uint8Array } & WalTuning;
+type OpenOptions = { readonly dir: string; readonly snapshot?: SnapshotPoint } & WalTuning;
+
+/** A WAL opened for appending, and its recovered content. */
+export interface OpenedWal {
+  readonly wal: Wal;
+  readonly metadata: Uint8Array;
+  readonly hardState: raftpb.HardState;
+  /** The entries after the requested snapshot. Their data are views into 1 MiB read buffers. */
+  readonly entries: raftpb.Entry[];
+}
+
+/** An open WAL; see `LogWriter` for appending. */
+export class Wal extends LogWriter {
+  readonly #deps: LogWriterDeps;
+  readonly #dir: string;
+  readonly #segmentsKept: number;
+  /** Settles when the last `release` has finished. */
+  #released: Promise<void> = Promise.resolve();
+  #closed: Promise<void> | undefined;
+
+  private constructor(deps: LogWriterDeps, state: LogWriterState & { readonly segmentsKept: number }) {
+    super(deps, state);
+    this.#deps = deps;
+    this.#dir = state.dir;
+    this.#segmentsKept = state.segmentsKept;
+  }
+
+  /** Returns whether the directory holds segments. */
+  static async exists(disk: Disk, dir: string): Promise<boolean> {
+    return (await listSegments(disk, dir)).length > 0;
+  }
+
+  /**
+   * Creates a WAL atomically: its first segment is built under a temporary name and renamed. `dir` may exist, for
+   * example as a mount point. `metadata` (an etcdserverpb.Metadata) is written at the start of every segment. Rejects
+   * with `EEXIST` if there is a WAL already.
+   */
+  static create(deps: WalDeps, options: CreateOptions): Promise<Wal> {
+    return Wal.#create(deps, options).catch(throwWithRepair);
+  }
+
+  static async #create(deps: WalDeps, options: CreateOptions): Promise<Wal> {
+    const { disk } = deps;
+    const { dir, metadata } = options;
+    if (await Wal.exists(disk, dir)) throw new DiskError(diskErrorCodes.exists, { operation: "create", path: dir });
+    await disk.mkdir(dir);
+    await removeSyncMark(disk, dir);
+    const name = parseSegmentName(formatSegmentName(0, 0))!;
+    const path = `${dir}/${name.name}`;
+    const fullAtBytes = Math.min(firstRoomBytes, options.segmentSizeBytes ?? defaultSegmentSizeBytes);
+    const file = await createSegmentFile(disk, `${path}.tmp`, fullAtBytes);
+    const encoder = new RecordEncoder(0);
+    encodeSegmentHead(encoder, { metadata, hardState: emptyState });
+    encoder.snapshot({ index: 0, term: 0, confState: undefined });
+    try {
+      await writeAt(file, 0, [encoder.bytes()]);
+      await file.sync();
+      await disk.rename(`${path}.tmp`, path);
+      await disk.syncDirectory(dir);
+      await syncParent(disk, dir);
+    } catch (error) {
+      await file.close().catch(() => {});
+      throw error;
+    }
+    const start = { segments: [{ file, name }], offset: encoder.length, crc: encoder.crc, fullAtBytes };
+    return Wal.#writing(deps, options, { ...start, metadata, hardState: emptyState, lastIndex: 0 });
+  }
+
+  /**
+   * Reads the WAL from a snapshot (default: from the beginning), repairs a torn last record, and opens it for
+   * appending. Rejects with `WalCorruptionError` if it is corrupt, or `ELOCKED` if another process is writing it.
+   */
+  static open(deps: WalDeps, options: OpenOptions): Promise<OpenedWal> {
+    return Wal.#open(deps, options).catch(throwWithRepair);
+  }
+
+  static async #open(deps: WalDeps, options: OpenOptions): Promise<OpenedWal> {
+    const { dir, snapshot = { index: 0, term: 0 } } = options;
+    const names = segmentsFrom(await listSegments(deps.disk, dir), dir, snapshot.index);
+    const segments = await openSegments(deps.disk, dir, names);
+    try {
+      const collector = new LogCollector(snapshot);
+      const reader = new RecordReader((type, data, at) => collector.visit(type, data, at));
+      const end = await readSegments(reader, segments);
+      collector.assertComplete(dir);
+      const { hardState, entries, lastIndex } = collector;
+      const metadata = collector.metadata!;
+      const segmentSizeBytes = options.segmentSizeBytes ?? defaultSegmentSizeBytes;
+      const { acceptsLostEnd = false } = options;
+      const tail = segments.at(-1)!;
+      const fullAtBytes = await makeWritable(deps, { tail, dir, metadata, end, segmentSizeBytes, acceptsLostEnd });
+      const start = { segments, offset: end.offset, fullAtBytes, crc: reader.crc, metadata, hardState, lastIndex };
+      return { wal: Wal.#writing(deps, options, start), metadata, hardState, entries };
+    } catch (error) {
+      await closeAll(segments);
+      throw error;
+    }
+  }
+
+  /**
+   * Returns the snapshots recorded in the log that raft may start from, oldest first: their index was committed. Reads all
+   * segments and changes nothing, not even a torn end.
+   */
+  static async validSnapshots(deps: Pick<WalDeps, "disk">, options: { dir: string }): Promise<walpb.Snapshot[]> {
+    const { dir } = options;
+    const collector = new SnapshotCollector();
+    const reader = new RecordReader((type, data, at) => collector.visit(type, data, at));
+    await readUnlocked(reader, { disk: deps.disk, dir, names: unbroken(await listSegments(deps.disk, dir)) });
+    return collector.valid();
+  }
+
+  /**
+   * Reads the WAL from a snapshot, without a lock or a repair. If another process is writing it, a concurrent append can cause
+   * a `WalCorruptionError`, and the removal of a segment `ENOENT`.
+   */
+  static async read(
+    { disk }: Pick<WalDeps, "disk">,
+    { dir, snapshot }: { dir: string; snapshot: SnapshotPoint },
+  ): Promise<Pick<OpenedWal, "hardState" | "entries">> {
+    const collector = new LogCollector(snapshot);
+    const reader = new RecordReader((type, data, at) => collector.visit(type, data, at));
+    const names = segmentsFrom(await listSegments(disk, dir), dir, snapshot.index);
+
+    await readUnlocked(reader, { disk, dir, names });
+    collector.assertComplete(dir);
+    return { hardState: collector.hardState, entries: collector.entries };
+  }
+
+  static #writing(
+    deps: WalDeps,
+    options: { dir: string } & WalTuning,
+    start: Omit<LogWriterState, "dir" | "segmentSizeBytes" | "syncMode">,
+  ): Wal {
+    const { dir, segmentSizeBytes = defaultSegmentSizeBytes, syncMode = "adaptive" } = options;
+    const { segmentsKept = defaultSegmentsKept } = options;
+    const metrics = declareWalMetrics(deps.metrics);
+    return new Wal({ ...deps, metrics }, { ...start, dir, segmentSizeBytes, syncMode, segmentsKept });
+  }
+
+  /**
+   * Removes the segments that hold only entries before the snapshot at `index`, oldest first, but keeps at least
+   * `segmentsKept`.
+   */
+  release(index: number): Promise<void> {
+    assert(!this.isClosed, "release in a closed log");
+    const previous = this.#released;
+    const next = previous.catch(() => {}).then(() => this.#removeBefore(index));
+    this.#released = next;
+    return next.catch(throwWithRepair);
+  }
+
+  /** Flushes pending appends and closes the files. Closing again returns the same promise. */
+  override close(): Promise<void> {
+    this.isClosed = true;
+    this.#closed ??= this.#close();
+    return this.#closed;
+  }
+
+  async #close(): Promise<void> {
+    await this.#released.catch(() => {});
+    try {
+      await super.close();
+    } finally {
+      await closeAll(this.segments);
+    }
+  }
+
+  async #removeBefore(index: number): Promise<void> {
+    const { segments } = this;
+    const { disk, log } = this.#deps;
+    const firstNeeded = segments.findLastIndex(({ name }) => name.firstIndex <= index);
+    // Also count the older segments on disk that this process did not open.
+    const listed = await listSegments(disk, this.#dir);
+    const present = listed.filter(({ sequence }) => sequence <= segments.at(-1)!.name.sequence);
+    const neededSequence = segments[Math.max(firstNeeded, 0)]!.name.sequence;
+    const spare = present.slice(0, Math.max(0, present.length - this.#segmentsKept));
+    const removable = spare.filter(({ sequence }) => sequence < neededSequence);
+    for (const { name, sequence } of removable) {
+      if (segments[0]!.name.sequence === sequence) await segments.shift()!.file.close();
+      await disk.remove(`${this.#dir}/${name}`);
+      log.info("removed a WAL segment", { path: `${this.#dir}/${name}` });
+    }
+    if (removable.length > 0) await disk.syncDirectory(this.#dir);
+  }
+}
+
+async function openSegments(disk: Disk, dir: string, names: readonly SegmentName[]): Promise<Segment[]> {
+  const segments: Segment[] = [];
+  try {
+    for (const name of names) {
+      const file = await disk.open(`${dir}/${name.name}`, "write");
+      segments.push({ file, name });
+      lockSegment(file);
+    }
+    return segments;
+  } catch (error) {
+    await closeAll(segments);
+    throw error;
+  }
+}
+
+async function readSegments(reader: RecordReader, segments: readonly Segment[]): Promise<SegmentEnd> {
+  let end: SegmentEnd = { offset: 0, torn: false };
+  for (const [i, { file }] of segments.entries()) {
+    end = await reader.readSegment(file, { isLast: i === segments.length - 1 });
+  }
+  return end;
+}
+
+/** Returns the segments after the last gap in the sequence. Older ones are left over from an interrupted removal. */
+function unbroken(names: readonly SegmentName[]): readonly SegmentName[] {
+  const gap = names.findLastIndex((name, i) => i > 0 && name.sequence !== names[i - 1]!.sequence + 1);
+  return gap < 0 ? names : names.slice(gap);
+}
+
+async function closeAll(segments: readonly Segment[]): Promise<void> {
+  for (const { file } of segments) await file.close();
+}
+
+/** Makes the name of the log's directory durable. */
+async function syncParent(disk: Disk, dir: string): Promise<void> {
+  try {
+    await disk.syncDirectory(parentOf(dir));
+  } catch (error) {
+    // This process cannot have created a directory in one that it may not open.
+    if (!(error instanceof DiskError && error.code === diskErrorCodes.denied)) throw error;
+  }
+}
+
+function parentOf(path: string): string {
+  const slash = path.lastIndexOf("/");
+  return slash < 0 ? "." : path.slice(0, slash) || "/";
+}
+
+async function readUnlocked(
+  reader: RecordReader,
+  { disk, dir, names }: { disk: Disk; dir: string; names: readonly SegmentName[] },
+): Promise<void> {
+  for (const [i, { name }] of names.entries()) {
+    const file = await disk.open(`${dir}/${name}`, "read");
+    try {
+      await reader.readSegment(file, { isLast: i === names.length - 1 });
+    } finally {
+      await file.close();
+    }
+  }
+}
