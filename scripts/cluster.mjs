@@ -32,7 +32,8 @@ for (const signal of ["SIGINT", "SIGTERM"]) {
 }
 
 function start({ name, client, peer }) {
-  const [clientUrl, peerUrl] = [`http://127.0.0.1:${client}`, `http://127.0.0.1:${peer}`];
+  const clientUrl = `http://127.0.0.1:${client}`;
+  const peerUrl = `http://127.0.0.1:${peer}`;
   const raftFlags = [
     ["--listen-peer-urls", peerUrl, "--initial-advertise-peer-urls", peerUrl],
     joins ? ["--join", peerUrls, "--bootstrap-expect", "3"] : ["--initial-cluster", initialCluster],

@@ -23,7 +23,8 @@ export function writeTarball(file, { parent, name }) {
 /** Returns the ustar header of a regular file that belongs to root. */
 function headerOf(path, { size, mode }) {
   const cut = path.lastIndexOf("/");
-  const [prefix, name] = [path.slice(0, cut), path.slice(cut + 1)];
+  const prefix = path.slice(0, cut);
+  const name = path.slice(cut + 1);
   if (Buffer.byteLength(prefix) > 155 || Buffer.byteLength(name) > 100) throw new Error(`too long for tar: ${path}`);
   const octal = (value, digits) => `${value.toString(8).padStart(digits, "0")}\0`;
   const header = Buffer.alloc(blockBytes);

@@ -43,7 +43,8 @@ export function build() {
   run(process.execPath, [compiler, "-b"]);
   buildPage();
   bundle();
-  const [file, text] = [join(root, "dist/build.json"), `${JSON.stringify(describeBuild())}\n`];
+  const file = join(root, "dist/build.json");
+  const text = `${JSON.stringify(describeBuild())}\n`;
   if (!existsSync(file) || readFileSync(file, "utf8") !== text) writeFileSync(file, text);
 }
 

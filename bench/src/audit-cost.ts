@@ -27,7 +27,8 @@ interface Round {
 
 async function runRound(cluster: ProcessCluster): Promise<Round> {
   const connections = await Promise.all(cluster.members.map(({ endpoint }) => connectWire(endpoint)));
-  const [meter, value] = [new Meter(), valueOfSize(256)];
+  const meter = new Meter();
+  const value = valueOfSize(256);
   let count = 0;
   const next = () => ({ path: services.KV.Put.path, request: putRequest(keyOf(count++ % keyCount), value) });
   const cpuBeforeUs = cpuUsOf(cluster);

@@ -67,7 +67,8 @@ async function measurePuts({ bin, dir, options }: Run): Promise<void> {
 async function measureRestore({ bin, dir, options }: Run): Promise<void> {
   const keyCount = numberOption(options, "keys", 1_000_000);
   const source = textOption(options, "keep", dir);
-  const [url, file] = [`file://${resolve(source)}/archive`, join(source, "snapshot.db")];
+  const url = `file://${resolve(source)}/archive`;
+  const file = join(source, "snapshot.db");
   if (!existsSync(file)) await fillArchive({ bin, dir, options }, { url, file, keyCount });
   const ours = await timed(join(bin, "etcdutl"), ["snapshot", "restore", url, "--data-dir", join(dir, "ours")]);
   console.log(`${ours.output.split("\n")[0]}\nrestore of ${keyCount} keys and as many changes: ${ours.text}`);
@@ -107,7 +108,8 @@ async function fillArchive(
 async function timed(program: string, args: readonly string[]) {
   const startMs = performance.now();
   const child = new Program([program, ...args]);
-  let [ownBytes, cpuUs] = [0, 0];
+  let ownBytes = 0;
+  let cpuUs = 0;
   const sampler = setInterval(() => {
     const now = processFigures(child.pid);
     [ownBytes, cpuUs] = [Math.max(ownBytes, now.ownBytes), Math.max(cpuUs, now.cpuUs)];

@@ -65,7 +65,8 @@ export function fillKeys(
 ): Promise<void> {
   const { clients, keyCount, valueBytes, meter } = options;
   const value = valueOfSize(valueBytes);
-  let [begun, ended] = [0, 0];
+  let begun = 0;
+  let ended = 0;
   return new Promise((resolve, reject) => {
     const issue = (connection: LoadClient): void => {
       if (begun === keyCount) return;

@@ -55,12 +55,15 @@ async function raceOne({
     ["get, 64 at a time", 64, (index: number) => racer.get(`race/${index % 1000}`)],
     ["get, 1 at a time", 1, (index: number) => racer.get(`race/${index % 1000}`)],
   ] as const) {
-    let [count, isOver] = [0, false];
+    let count = 0;
+    let isOver = false;
     const work = Array.from({ length: width }, async () => {
       while (!isOver) await call(count++);
     });
     await new Promise((resolve) => setTimeout(resolve, warmUpMs));
-    const [startCount, startCpu, startMs] = [count, process.cpuUsage(), performance.now()];
+    const startCount = count;
+    const startCpu = process.cpuUsage();
+    const startMs = performance.now();
     await new Promise((resolve) => setTimeout(resolve, 1000 * seconds));
     const { user, system } = process.cpuUsage(startCpu);
     const calls = count - startCount;

@@ -92,7 +92,8 @@ export class FrameScan {
 
   /** Returns what frames began in the chunk: the size of their data, and whether a ping was answered. */
   push(chunk: Uint8Array): { dataBytes: number; hasPong: boolean } {
-    let [dataBytes, hasPong] = [0, false];
+    let dataBytes = 0;
+    let hasPong = false;
     for (let at = 0; at < chunk.length; ) {
       if (this.#payloadLeft > 0) {
         const skipped = Math.min(this.#payloadLeft, chunk.length - at);

@@ -181,7 +181,9 @@ function readSettings(args: readonly string[], ourBinary: string): Settings {
     bigStoreKeys: Number(take("--keys") ?? base.bigStoreKeys),
     client: take("--client") ?? "wire",
   };
-  const [json, exec, etcd] = [take("--json"), take("--exec") ?? ourBinary, take("--etcd") ?? "etcd"];
+  const json = take("--json");
+  const exec = take("--exec") ?? ourBinary;
+  const etcd = take("--etcd") ?? "etcd";
   const at = rest.indexOf("--only");
   const only = at < 0 ? [] : rest.slice(at + 1).filter((name) => !name.startsWith("--"));
   const binaries: Binaries = {};

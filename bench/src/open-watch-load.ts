@@ -16,7 +16,8 @@ export function startOpeningWatches(
   const requests = Array.from({ length: load.keyCount }, (_, key) => watchRequest(keyOf(key)));
   let stopped = false;
   const fillStream = (connection: LoadClient): void => {
-    let [opened, startedMs] = [0, 0];
+    let opened = 0;
+    let startedMs = 0;
     const stream = connection.bidi(watchPath, {
       onMessage: (message) => {
         if (stopped) return;

@@ -17,7 +17,8 @@ import { connectWire } from "./wire-client.ts";
 
 const binary = bin("etcd");
 const options = parseOptions(process.argv.slice(2), ["rate", "seconds", "members"]);
-const [rate, seconds] = [numberOption(options, "rate", 5_000), numberOption(options, "seconds", 20)];
+const rate = numberOption(options, "rate", 5_000);
+const seconds = numberOption(options, "seconds", 20);
 const lagMsMax = 3_000;
 const sampleMs = 20;
 
@@ -42,7 +43,8 @@ async function sampleLags(primary: EtcdClient, replica: EtcdClient): Promise<num
 async function measure(primary: ProcessCluster, replica: ProcessCluster): Promise<boolean> {
   const connection = await connectWire(primary.members[0]!.endpoint);
   const clients = [primary, replica].map(({ members }) => new EtcdClient({ endpoints: members.at(-1)!.endpoint }));
-  const [meter, value] = [new Meter(), valueOfSize(256)];
+  const meter = new Meter();
+  const value = valueOfSize(256);
   let count = 0;
   const next = () => ({ path: services.KV.Put.path, request: putRequest(keyOf(count++), value) });
   const cpuBeforeUs = cpuUsOf(replica);
@@ -52,7 +54,8 @@ async function measure(primary: ProcessCluster, replica: ProcessCluster): Promis
   const { operations, seconds: tookSeconds, errors } = meter.close();
   stop();
   await Promise.all([connection, ...clients].map((client) => client.close()));
-  const [medianMs, maxMs] = [lagsMs[lagsMs.length >> 1]!, lagsMs.at(-1)!];
+  const medianMs = lagsMs[lagsMs.length >> 1]!;
+  const maxMs = lagsMs.at(-1)!;
   const load = `${Math.round(operations / tookSeconds)} puts/s, ${errors} errors`;
   const cpu = `${((cpuUsOf(replica) - cpuBeforeUs) / operations).toFixed(1)} µs of replica CPU time per put`;
   console.log(

@@ -22,7 +22,8 @@ const busyMost = 0.9;
 
 /** Makes a row of all rounds of one load. */
 export function rowOf(load: string, rounds: { ours: readonly Measurement[]; etcd: readonly Measurement[] }): Row {
-  const [ours, etcd] = [medianFigures(rounds.ours), medianFigures(rounds.etcd)];
+  const ours = medianFigures(rounds.ours);
+  const etcd = medianFigures(rounds.etcd);
   const isBound = (of: readonly Measurement[]): boolean => (median(of.map((m) => m.generatorBusy)) ?? 0) > busyMost;
   const generatorBound = (["ours", "etcd"] as const).filter((who) => isBound(rounds[who]));
   const ratio = Object.fromEntries(names.map((name) => [name, divide(ours[name], etcd[name])]));

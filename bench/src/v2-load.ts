@@ -68,7 +68,8 @@ async function startLongPolls(
   let index = indexOf(await ask(writer, set(watchedPath, load)));
   let stopped = false;
   const round = (): void => {
-    let [waiting, startedMs] = [connections.length + 1, 0];
+    let waiting = connections.length + 1;
+    let startedMs = 0;
     const arrived = (): void => {
       if (--waiting === 0) round();
     };

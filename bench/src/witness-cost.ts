@@ -39,7 +39,8 @@ export async function main(args: readonly string[], binary: string): Promise<voi
     rmSync(dir, { recursive: true, force: true });
   }
   for (const kind of kinds) {
-    const [rate, all] = [median(rates[kind])!, rates[kind].map(Math.round).join(", ")];
+    const rate = median(rates[kind])!;
+    const all = rates[kind].map(Math.round).join(", ");
     console.log(
       `witness ${kind}: ${Math.round(rate)} puts/s (${all}), ${(rate / median(rates.none)!).toFixed(3)} times`,
     );

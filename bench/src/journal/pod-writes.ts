@@ -71,7 +71,8 @@ export class PodWrites {
     return timed(async (latencies, startedMs) => {
       const work = async (_: unknown, writer: number) => {
         while (begun < total) {
-          const [nowMs, dueMs] = [performance.now(), startedMs + (1000 * begun++) / perSecond];
+          const nowMs = performance.now();
+          const dueMs = startedMs + (1000 * begun++) / perSecond;
           if (Math.max(nowMs, dueMs) >= startedMs + 1000 * seconds) return;
           if (dueMs > nowMs) await sleep(dueMs - nowMs);
           const sentMs = performance.now();
@@ -95,7 +96,8 @@ export class PodWrites {
       onEnd: (reason) => next.reject(new Error(`a watch ended: ${reason}`)),
     });
     const update = async (latencies?: LatencyHistogram) => {
-      const [pod, sentMs] = [this.#choose(0), performance.now()];
+      const pod = this.#choose(0);
+      const sentMs = performance.now();
       const received = nextResponse().then(({ events }) => {
         latencies?.record(performance.now() - sentMs);
         return events;
@@ -160,7 +162,8 @@ export class PodWrites {
 }
 
 async function timed(run: (latencies: LatencyHistogram, startedMs: number) => Promise<void>): Promise<Written> {
-  const [latencies, startedMs] = [new LatencyHistogram(), performance.now()];
+  const latencies = new LatencyHistogram();
+  const startedMs = performance.now();
   await run(latencies, startedMs);
   const { count } = latencies;
   const perSecond = (1000 * count) / (performance.now() - startedMs);

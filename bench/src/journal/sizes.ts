@@ -76,7 +76,8 @@ export function checkpointLargeStore({ ours, megabytes }: Settings): Promise<voi
 }
 
 async function observe(step: string, { pid, run }: { pid: number; run(): Promise<void> }): Promise<void> {
-  const [startedMs, before] = [performance.now(), processFigures(pid).ownBytes];
+  const startedMs = performance.now();
+  const before = processFigures(pid).ownBytes;
   let peak = before;
   const sampling = setInterval(() => (peak = Math.max(peak, processFigures(pid).ownBytes)), 50);
   await run().finally(() => clearInterval(sampling));

@@ -32,7 +32,8 @@ export async function runChurn({ binary, quotaBytes, times }: ChurnRun): Promise
     const clients = await Promise.all(cluster.members.map(({ endpoint }) => connectWire(endpoint)));
     const client = clients[0]!;
     const keys = Math.floor((liveShare * quotaBytes) / valueBytes);
-    let [failures, peakBytes] = [0, 0];
+    let failures = 0;
+    let peakBytes = 0;
     let dueMs = 0;
     await inParallel((times * quotaBytes) / valueBytes, async (i) => {
       // After a stall the client does not catch up: such a burst alone could exceed the quota within one retention period.

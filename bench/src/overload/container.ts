@@ -107,7 +107,8 @@ async function runPhase(member: ServerProcess, phase: Phase & { name: string; wa
   const counts = [watchJson(member.endpoint, phase)];
   for (let i = 0; i < phase.watchers; i++) counts.push(watchGrpc(await connectWire(member.endpoint), phase));
   await sleep(200);
-  const [beganMs, cpuUs] = [performance.now(), processFigures(member.pid).cpuUs];
+  const beganMs = performance.now();
+  const cpuUs = processFigures(member.pid).cpuUs;
   const failures = await phase.write();
   const complete = (await Promise.all(counts)).filter((count) => count === phase.events).length;
   const seconds = (performance.now() - beganMs) / 1000;
@@ -146,7 +147,8 @@ function watchGrpc(client: LoadClient, { startRevision, events }: Phase): Promis
 async function watchJson(endpoint: string, { startRevision, events }: Phase): Promise<number> {
   const keys = { key: watched.key.toString("base64"), range_end: watched.rangeEnd.toString("base64") };
   const body = JSON.stringify({ create_request: { ...keys, start_revision: startRevision, prev_kv: true } });
-  let [count, tail] = [0, ""];
+  let count = 0;
+  let tail = "";
   try {
     const response = await fetch(`http://${endpoint}/v3/watch`, {
       method: "POST",

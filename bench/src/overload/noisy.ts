@@ -79,7 +79,8 @@ async function measure(members: readonly ServerProcess[], run: NoisyRun): Promis
   const term = () => inTime(ask(client, services.Maintenance.Status).then(({ raftTerm }) => Number(raftTerm)));
   await inParallel(Math.ceil(run.dataBytes / run.valueBytes), (i) => putRandom(client, `/data/${i}`, run.valueBytes));
   await putFor(client, 3);
-  const [termBefore, stopLeases] = [await term(), await holdLeases(client)];
+  const termBefore = await term();
+  const stopLeases = await holdLeases(client);
   const endpoints = members.map(({ endpoint }) => endpoint);
   const bystander = await Bystander.start({ endpoints });
   const alone = await putFor(client, run.seconds / 2);
@@ -90,11 +91,13 @@ async function measure(members: readonly ServerProcess[], run: NoisyRun): Promis
   const noisy = await putFor(client, run.seconds);
   neighbours.send("report");
   const [report] = (await once(neighbours, "message")) as [NeighbourReport];
-  const [lost, termAfter] = [await stopLeases(), await term()];
+  const lost = await stopLeases();
+  const termAfter = await term();
   const witnessed = await bystander.stop();
   clearInterval(sampler);
   client.close();
-  const [killed, ratio] = [members.filter(({ alive }) => !alive).length, noisy.p99Ms / alone.p99Ms];
+  const killed = members.filter(({ alive }) => !alive).length;
+  const ratio = noisy.p99Ms / alone.p99Ms;
   console.log(`  puts alone: ${alone.text}\n  puts with neighbours: ${noisy.text}\n  p99 ratio: ${ratio.toFixed(2)}`);
   const elections = termAfter === undefined || termBefore === undefined ? "unknown" : termAfter - termBefore;
   console.log(`  new terms: ${elections}; leases lost: ${lost} of ${leaseCount}; members killed: ${killed}`);
@@ -123,7 +126,8 @@ async function putFor(client: LoadClient, seconds: number) {
     if ((await inTime(putRandom(client, "/quiet", 256))) === undefined) failures++;
     latencies.record(performance.now() - startedMs);
   }
-  const [p50Ms, p99Ms] = [latencies.percentileMs(0.5), latencies.percentileMs(0.99)];
+  const p50Ms = latencies.percentileMs(0.5);
+  const p99Ms = latencies.percentileMs(0.99);
   const text = `${latencies.count}, ${failures} failed, p50 ${p50Ms.toFixed(2)} ms, p99 ${p99Ms.toFixed(2)} ms`;
   return { p99Ms, failures, text };
 }

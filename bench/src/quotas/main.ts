@@ -31,7 +31,9 @@ export async function main(args: string[], ours: string): Promise<number> {
     "value-bytes": text("256"),
   };
   const { values } = parseArgs({ args, options });
-  const [rounds, puts, keys] = [Number(values.rounds), Number(values.puts), Number(values.keys)];
+  const rounds = Number(values.rounds);
+  const puts = Number(values.puts);
+  const keys = Number(values.keys);
   const valueBytes = Number(values["value-bytes"]);
   if (![rounds, puts, keys, valueBytes].every((number) => number > 0) || !["", "puts", "usage"].includes(values.only)) {
     console.error("--rounds, --puts, --keys and --value-bytes must be positive, and --only must be puts or usage");
@@ -84,7 +86,8 @@ async function runPuts({ endpoint, pid }: ServerProcess, total: number): Promise
   const connections = await Promise.all(Array.from({ length: 8 }, () => connectWire(endpoint)));
   const value = valueOfSize(256);
   const requests = Array.from({ length: total }, () => putRequest(keyOf(Math.floor(Math.random() * 100_000)), value));
-  const [startedMs, cpuBeforeUs] = [performance.now(), processFigures(pid).cpuUs];
+  const startedMs = performance.now();
+  const cpuBeforeUs = processFigures(pid).cpuUs;
   const loops = Array.from({ length: 256 }, async (_, at) => {
     for (let request = requests.pop(); request !== undefined; request = requests.pop())
       await callUnary(connections[at % connections.length]!, { path: KV.Put.path, request, read() {} });

@@ -124,7 +124,9 @@ async function watchResources(client: LoadClient, total: number): Promise<{ comp
 
 /** Reads all pods in pages, at the revision of the first page. */
 async function listPods(client: LoadClient): Promise<void> {
-  for (let [key, revision] = [pods.key, 0]; ; ) {
+  let key = pods.key;
+  let revision = 0;
+  for (;;) {
     const request = RangeRequest.encode(RangeRequest.create({ ...pods, key, revision, limit: pageKeys }));
     const hasMore = await callUnary(client, {
       path: services.KV.Range.path,

@@ -57,8 +57,10 @@ export async function main(args: string[], ours: string): Promise<number> {
     "io-threads": text,
   };
   const { values } = parseArgs({ args, options });
-  const [binary, names] = [values.exec ?? ours, values.only?.split(",") ?? Object.keys(rows)];
-  const [tool, rounds] = [values.benchmark ?? "benchmark", positive("--rounds", values.rounds ?? "3")];
+  const binary = values.exec ?? ours;
+  const names = values.only?.split(",") ?? Object.keys(rows);
+  const tool = values.benchmark ?? "benchmark";
+  const rounds = positive("--rounds", values.rounds ?? "3");
   if (values.only === parallel) return compareParallel(binary, { put: { ...put, tool }, rounds });
   if (names.some((name) => !(name in rows)))
     throw new Error(`--only takes ${parallel}, or some of ${Object.keys(rows).join(",")}`);
@@ -107,7 +109,8 @@ async function measure(cluster: ProcessCluster, load: ToolLoad): Promise<Figures
   const { throughput } = await runTool(cluster, load);
   const spent = pids.map((pid, i) => [...threadTimesUs(pid)].map(([id, us]) => us - (before[i]!.get(id) ?? 0)));
   const [times] = spent.sort((left, right) => Math.max(...right) - Math.max(...left));
-  const [busiestUs, allUs] = [Math.max(...times!) / load.total, times!.reduce((sum, us) => sum + us) / load.total];
+  const busiestUs = Math.max(...times!) / load.total;
+  const allUs = times!.reduce((sum, us) => sum + us) / load.total;
   return { busiestUs, allUs, throughput, anonymousMb: anonymousMbOf(cluster) };
 }
 
@@ -119,7 +122,8 @@ function threadTimesUs(pid: number): Map<string, number> {
 
 function cellsOf(ours: readonly Figures[], etcd: readonly Figures[]): string[] {
   const of = (rounds: readonly Figures[], figure: keyof Figures) => median(rounds.map((round) => round[figure]))!;
-  const [busiestUs, etcdUs] = [of(ours, "busiestUs"), of(etcd, "allUs")];
+  const busiestUs = of(ours, "busiestUs");
+  const etcdUs = of(etcd, "allUs");
   return [
     ...[busiestUs, of(ours, "allUs"), etcdUs].map(brief),
     (etcdUs / busiestUs).toFixed(1),

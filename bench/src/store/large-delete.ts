@@ -82,7 +82,9 @@ async function gaugeAt({ endpoint }: ServerProcess): Promise<number> {
 
 async function observe(store: LargeStore, name: string, operation: () => Promise<unknown>): Promise<boolean> {
   const { raftTerm } = await statusOf(store.client);
-  let [isRunning, slowestMs, failures] = [true, 0, 0];
+  let isRunning = true;
+  let slowestMs = 0;
+  let failures = 0;
   const renewing = store.cluster.processes.map(async (member) => {
     const { ID } = await post(member, "lease/grant", { TTL: 2 });
     for (; isRunning; await sleep(100)) {

@@ -20,7 +20,8 @@ export class BoltFile {
   /** Reads the meta pages. Throws `BoltCorruptionError` when neither counts, or the file is shorter than they say. */
   static async open(source: BoltSource): Promise<BoltFile> {
     const meta = await newestMeta(source);
-    const [size, expected] = [await source.sizeBytes(), meta.pageCount * meta.pageSizeBytes];
+    const size = await source.sizeBytes();
+    const expected = meta.pageCount * meta.pageSizeBytes;
     if (size >= expected) return new BoltFile(source, meta);
     throw new BoltCorruptionError({ offset: size, expected: `${expected} bytes`, found: "the end of the file" });
   }

@@ -43,7 +43,8 @@ export class LeafDraft {
 
   /** Adds an entry behind the others; false when it has no room, and nothing is changed. */
   add({ key, value, flags }: LeafItem): boolean {
-    const [keySize, valueSize] = [key.length, value.length];
+    const keySize = key.length;
+    const valueSize = value.length;
     if (!this.#takes(elementBytes + keySize + valueSize)) return false;
     const at = pageHeadBytes + this.#count * elementBytes;
     this.#head.setUint32(at, flags, true);

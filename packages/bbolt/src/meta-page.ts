@@ -63,7 +63,8 @@ export function decodeMeta(page: Uint8Array, offset: number): Meta | BoltCorrupt
   if (mark !== magic) return wrong(at.magic, `the magic number ${magic.toString(16)}`, mark.toString(16));
   const format = view.getUint32(at.version, true);
   if (format !== version) return wrong(at.version, `format ${version}`, `format ${format}`);
-  const [checksum, computed] = [view.getBigUint64(at.checksum, true), checksumOf(page)];
+  const checksum = view.getBigUint64(at.checksum, true);
+  const computed = checksumOf(page);
   if (checksum !== computed) return wrong(at.checksum, `checksum ${computed.toString(16)}`, checksum.toString(16));
   const hasFreeList = view.getBigUint64(at.freeListPage, true) !== noFreeList;
   return {

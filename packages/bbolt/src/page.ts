@@ -67,7 +67,8 @@ export class Page {
     const entries: BoltEntry[] = [];
     let last: Uint8Array | undefined;
     for (let at = pageHeadBytes, i = this.count; i > 0; i--, at += elementBytes) {
-      const [flags, keySize] = [this.#view.getUint32(at, true), this.#view.getUint32(at + 8, true)];
+      const flags = this.#view.getUint32(at, true);
+      const keySize = this.#view.getUint32(at + 8, true);
       const keyAt = at + this.#view.getUint32(at + 4, true);
       const key = this.#key(at, keyAt, keySize);
       const valueAt = keyAt + keySize;

@@ -26,7 +26,8 @@ test("entries, events, leases and locks can be printed and converted to JSON", a
 
 test("close ends watch loops quietly, releases locks and leaderships, and leaves plain leases", async () => {
   await using server = await EtcdServer.start();
-  const [client, other] = [server.client(), server.client()];
+  const client = server.client();
+  const other = server.client();
   await client.put("plain", "", { lease: await client.lease(600) });
   const lock = await client.lock("lock", { ttlSeconds: 600 });
   await client.election("election").campaign("me", { ttlSeconds: 600 });
@@ -79,7 +80,8 @@ test("after advance, exactly the leases and locks that the server has expired ar
   await using server = await EtcdServer.start();
   const client = server.client();
   await using derived = client.as(undefined);
-  const [short, long] = [await client.lease(600), await derived.lease(3_600)];
+  const short = await client.lease(600);
+  const long = await derived.lease(3_600);
   const lock = await client.lock("a", { ttlSeconds: 600 });
   await server.advance(601_000);
   assert.deepEqual([short.isHeld, lock.isHeld, long.isHeld], [false, false, true]);

@@ -156,7 +156,8 @@ test("a mirror that is closed while it validates a value does not open, or does 
 
 test("a registration returns after an expiry, a revocation and a deletion, with its latest value", async () => {
   await using server = await EtcdServer.start();
-  const [client, other] = [server.client(), server.client()];
+  const client = server.client();
+  const other = server.client();
   const errors: Error[] = [];
   const registration = await client.register("s/1", "old", { ttlSeconds: 600, onError: (error) => errors.push(error) });
   await registration.update("new");

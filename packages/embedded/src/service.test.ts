@@ -53,7 +53,8 @@ describe("100 tests of a job board at the same time", { concurrency: 100 }, () =
       await using server = await prepared.clone();
       const board = new JobBoard(server.client());
       assert.equal(await board.jobCount(), jobCount);
-      const [first, second] = [await board.signIn(3_600), await board.signIn(7_200)];
+      const first = await board.signIn(3_600);
+      const second = await board.signIn(7_200);
       assert.equal(await board.take("7", first), true);
       assert.equal(await board.take("7", second), false);
       await server.advance(3_601_000);

@@ -407,7 +407,8 @@ ${services.join("")}} as const;
 
 function serviceCode(pkg, service) {
   const methods = service.methods.map((method) => {
-    const [request, response] = [`${pkg.name}.${method.request}`, `${pkg.name}.${method.response}`];
+    const request = `${pkg.name}.${method.request}`;
+    const response = `${pkg.name}.${method.response}`;
     const paths = method.gatewayPaths.map((path) => `"${path}"`).join(", ");
     const info = `{ path: "${method.path}", request: ${request}, response: ${response}, kind: "${method.kind}", gatewayPaths: [${paths}] }`;
     return `    ${method.name}: ${info} as const satisfies MethodInfo<${request}, ${response}>,\n`;

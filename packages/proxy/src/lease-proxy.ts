@@ -39,7 +39,8 @@ export class LeaseProxy {
     const identity = identities.of(call.metadata);
     const renewer = this.#renewers.get(identity) ?? new Renewer(identity.client, clock);
     this.#renewers.set(identity, renewer);
-    let [pendingCount, isHalfClosed] = [0, false];
+    let pendingCount = 0;
+    let isHalfClosed = false;
     const end = (error?: unknown): void => {
       renewer.leave(listener);
       call.end(error === undefined ? undefined : statusOf(error));

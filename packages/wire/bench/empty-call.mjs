@@ -47,7 +47,8 @@ async function measure(connectionCount, concurrency) {
   for (let index = 0; index < concurrency; index++) call(clients[index % connectionCount]);
   await new Promise((resolve) => setTimeout(resolve, 500));
   const before = await ask("cpu");
-  const [startMs, startCount] = [performance.now(), count];
+  const startMs = performance.now();
+  const startCount = count;
   await new Promise((resolve) => setTimeout(resolve, seconds * 1000));
   const after = await ask("cpu");
   const calls = count - startCount;

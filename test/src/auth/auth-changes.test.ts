@@ -64,7 +64,8 @@ test("a v2 watch delivers only while its client has access", async () => {
   const member = await SecuredMember.start(dir, []);
   await member.v3("auth/enable");
   const watch = (credential: Credential) => open(member.address, "/v2/keys/a?wait=true", credential);
-  const [demoted, kept] = [await watch(basic("admin", "admin-v3")), await watch(root)];
+  const demoted = await watch(basic("admin", "admin-v3"));
+  const kept = await watch(root);
   await member.v3("auth/user/revoke", { name: "admin", role: "root" }, await member.token("root"));
   await member.v2("PUT /v2/keys/a?value=secret", root);
   assert.equal(await demoted.text(), "");

@@ -27,7 +27,9 @@ export function useTestCredentials(): void {
 
 /** Returns a folder behind a symbolic link. During an outage the link points at a file. */
 export async function openFolder(dir: string): Promise<Destination> {
-  const [folder, link, file] = [join(dir, "objects"), join(dir, "mount"), join(dir, "file")];
+  const folder = join(dir, "objects");
+  const link = join(dir, "mount");
+  const file = join(dir, "file");
   mkdirSync(folder);
   writeFileSync(file, "");
   const pointAt = async (target: string) => {

@@ -21,7 +21,8 @@ export async function runFailover(dir: string): Promise<string> {
   await makeCa(dir, "ca");
   await makeCert(dir, "kube-apiserver", "ca");
   const url = `file://${dir}/archive`;
-  const [current, previous] = [join(dir, "current.key"), join(dir, "previous.key")];
+  const current = join(dir, "current.key");
+  const previous = join(dir, "previous.key");
   const firstKey = randomBytes(32);
   for (const path of [current, previous]) writeFileSync(path, firstKey.toString("hex"));
   const keys = ["--backup-key-file", `${current},${previous}`];

@@ -9,8 +9,11 @@ import { attempt, snapshot } from "./commands.ts";
 
 /** Runs the scenario in an empty folder, and returns a line about it. */
 export async function runMistakes(dir: string): Promise<string> {
-  const [archive, keyFile, dataDir] = [join(dir, "archive"), join(dir, "key"), join(dir, "original")];
-  const [url, key] = [`file://${archive}`, ["--backup-key-file", keyFile]];
+  const archive = join(dir, "archive");
+  const keyFile = join(dir, "key");
+  const dataDir = join(dir, "original");
+  const url = `file://${archive}`;
+  const key = ["--backup-key-file", keyFile];
   writeFileSync(keyFile, `${"k".repeat(32)}\n`);
   const write = async (from: string, values: readonly string[]) => {
     const flags = ["--backup-url", url, ...key, "--backup-interval", "50ms"];
@@ -65,7 +68,8 @@ async function checkErrors({
   archive: string;
   key: readonly string[];
 }): Promise<void> {
-  const [url, target] = [`file://${archive}`, join(dir, "restored")];
+  const url = `file://${archive}`;
+  const target = join(dir, "restored");
   const fails = async (args: readonly string[], expected: RegExp) => {
     const { code, output } = await attempt("etcdutl", ["snapshot", "restore", "--data-dir", target, ...args]);
     assert.match(output, expected);

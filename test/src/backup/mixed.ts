@@ -9,7 +9,9 @@ export async function runMixed(dir: string, binary: string): Promise<string> {
   const url = `file://${join(dir, "archive")}`;
   const cluster = new ProcessCluster();
   try {
-    const [leader, other, ours] = [await cluster.plan("m1"), await cluster.plan("m2"), await cluster.plan("m3")];
+    const leader = await cluster.plan("m1");
+    const other = await cluster.plan("m2");
+    const ours = await cluster.plan("m3");
     await Promise.all([leader, other, ours].map((member) => cluster.run(member, "new", { binary })));
     await cluster.lead(leader);
     const put = (value: string) => leader.client.call("KV.Put", { key: Buffer.from("k"), value: Buffer.from(value) });

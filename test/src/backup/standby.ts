@@ -12,7 +12,8 @@ import { bin, EtcdClient, eventually, ProcessCluster, ServerProcess } from "../h
 import { attempt, memberFlags, printed, snapshot } from "./commands.ts";
 import { openS3 } from "./destinations.ts";
 
-const [root, alice] = ["--user root:secret", "--user alice:secret"];
+const root = "--user root:secret";
+const alice = "--user alice:secret";
 const binary = bin("etcd");
 
 /** Runs the scenario in an empty folder, and returns a line about it. */

@@ -18,7 +18,9 @@ export interface Change {
   readonly value: string | undefined;
 }
 
-const [writers, keyCount, pauseMs] = [4, 200, 10];
+const writers = 4;
+const keyCount = 200;
+const pauseMs = 10;
 
 /** Writes to random members until it is stopped. */
 export class WriteLoad {

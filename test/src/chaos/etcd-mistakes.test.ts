@@ -10,7 +10,9 @@ function told(ttl: number): AnyCall {
 }
 
 test("a lease of three seconds that lasts for ever is no answer, every other time is one", () => {
-  const [endless, usual, over] = [told(9_223_372_036), told(2), told(-1)];
+  const endless = told(9_223_372_036);
+  const usual = told(2);
+  const over = told(-1);
   for (const call of [endless, usual, over]) forgetEtcdsMistake(call);
   assert.equal(endless.response, undefined);
   assert.match(endless.error!, /does not know its leases/);

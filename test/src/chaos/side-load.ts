@@ -60,7 +60,8 @@ export class SideLoad {
 
   async #changeUsers(seat: Seat): Promise<void> {
     const { random } = this.#parts;
-    const [name, role] = [`u${random.below(3)}`, `r${random.below(3)}`];
+    const name = `u${random.below(3)}`;
+    const role = `r${random.below(3)}`;
     const key = Uint8Array.of(97 + random.below(3));
     const rangeEnd = Uint8Array.of(key[0]! + 2);
     const perm = { permType: random.pick([authpb.PermissionType.READ, authpb.PermissionType.WRITE]), key, rangeEnd };

@@ -99,7 +99,9 @@ export async function checkLocks({
   cut,
   ttlSeconds = 3,
 }: Pick<Ordeal, "isOver" | "cut"> & { readonly ttlSeconds?: number }): Promise<number> {
-  let [holderCount, lockCount, lastRevision] = [0, 0, 0];
+  let holderCount = 0;
+  let lockCount = 0;
+  let lastRevision = 0;
   const worker = async (): Promise<void> => {
     while (!isOver()) {
       const lock = await cut.lock("lock", { ttlSeconds, timeoutMs: lockMs });

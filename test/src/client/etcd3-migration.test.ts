@@ -42,7 +42,8 @@ describe("a migration from etcd3", () => {
   });
 
   it("has one leader at a time, whom both libraries see", async () => {
-    const [election, old] = [ours.election("election/c"), theirs.election("c")];
+    const election = ours.election("election/c");
+    const old = theirs.election("c");
     const elected: string[] = [];
     const first = await old.campaign("first").wait();
     const second = election.campaign("second").finally(() => elected.push("second"));

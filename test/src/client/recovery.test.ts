@@ -34,12 +34,15 @@ for (const tokens of ["simple", "jwt"] as const) {
   for (const [cause, makeStale] of Object.entries(staleTokens)) {
     test(`with ${tokens} tokens, every stream and wait continues after ${cause}`, async () => {
       using cluster = await start(tokens);
-      const [ann, bob, waiter] = [cluster.client("ann"), cluster.client("bob"), cluster.client("bob")];
+      const ann = cluster.client("ann");
+      const bob = cluster.client("bob");
+      const waiter = cluster.client("bob");
       const old = await watching(cluster, { user: ann, key: "stable/a" });
       const leader = await cluster.finish(bob.election("stable/e").campaign("first"));
       const observer = cluster.client("ann").election("stable/e").observe();
       assert.equal((await cluster.finish(observer.next())).value?.value, "first");
-      const [observed, second] = [observer.next(), waiter.election("stable/e").campaign("second")];
+      const observed = observer.next();
+      const second = waiter.election("stable/e").campaign("second");
       await cluster.pass(100);
       const before = cluster.requests.length;
       await makeStale(cluster);

@@ -41,7 +41,8 @@ async function follow(client: EtcdClient, name: string): Promise<() => Promise<v
 
 test("watches, mirrors, locks, elections and registrations notice that the revision went back", async (t) => {
   const root = mkdtempSync(join(tmpdir(), "etcd-restore-"));
-  const [dataDir, backup] = [join(root, "data"), join(root, "backup")];
+  const dataDir = join(root, "data");
+  const backup = join(root, "backup");
   const ports = (await freePorts(2)) as [number, number];
   let server = await ServerProcess.start({ binary, ports, dataDir });
   const proxy = await startProxy(["--endpoints", server.endpoint]);

@@ -22,7 +22,8 @@ const listings = ["endpoint hashkv", "get k --prefix", "get long", "lease list",
 /** Saves a member of its own and restores it; the list of complaints is empty when the real etcd holds the same. */
 export async function checkSnapshot(binary: string): Promise<string[]> {
   const folder = mkdtempSync(join(tmpdir(), "etcd-snapshot-"));
-  const [file, dataDir] = [join(folder, "saved.db"), join(folder, "restored")];
+  const file = join(folder, "saved.db");
+  const dataDir = join(folder, "restored");
   const server = await ServerProcess.start({ binary });
   let restored: ServerProcess | undefined;
   try {

@@ -65,7 +65,8 @@ function etcdctl({ server, program }: Talk, args: readonly string[]): ChildProce
 
 /** Waits for the end; with `untilLines` makes an end when so much was printed. */
 function finish(child: ChildProcess, untilLines?: number): Promise<{ output: string; ending: string }> {
-  let [stdout, stderr] = ["", ""];
+  let stdout = "";
+  let stderr = "";
   let isInterrupted = false;
   const timer = setTimeout(() => process.kill(-(child.pid ?? 0), "SIGKILL"), stepTimeoutMs);
   child.stdout?.on("data", (chunk: Buffer) => {

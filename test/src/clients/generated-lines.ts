@@ -163,7 +163,8 @@ export class LineGenerator {
     const compare = (): string => {
       const target = this.#random.pick(["value", "val", "version", "ver", "create", "c", "mod", "m", "Mod"]);
       const value = target.startsWith("val") ? this.#key() : this.#number();
-      const [key, operator] = [this.#doubleQuoted(this.#key()), this.#random.pick(["=", "!=", "<", ">"])];
+      const key = this.#doubleQuoted(this.#key());
+      const operator = this.#random.pick(["=", "!=", "<", ">"]);
       return `${target}(${key}) ${operator} ${this.#doubleQuoted(value)}`;
     };
     const padded = (line: string): string =>

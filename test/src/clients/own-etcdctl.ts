@@ -66,7 +66,8 @@ export async function compareEtcdctl(
     [programs.ours, programs.real].map((one) => showAll({ binary, program: one, steps, isOlder })),
   );
   const differences = steps.flatMap((step, at) => {
-    const [one, other] = [ours?.[at]?.text, real?.[at]?.text];
+    const one = ours?.[at]?.text;
+    const other = real?.[at]?.text;
     if (one === other) return [];
     const line = typeof step.args === "string" ? step.args : step.args.map((arg) => JSON.stringify(arg)).join(" ");
     return [`etcdctl ${line}\n--- real\n${other}\n--- ours\n${one}\n---`];

@@ -19,7 +19,8 @@ export interface StepOptions extends ProgramOptions {
 export async function runCommand(command: readonly string[], options: StepOptions): Promise<StepOutput> {
   const { untilLines, silenceMs } = options;
   const program = new Program(command, { ...options, keepsInputOpen: untilLines !== undefined, encoding: "latin1" });
-  let [lines, isInterrupted] = [0, false];
+  let lines = 0;
+  let isInterrupted = false;
   let silence: NodeJS.Timeout | undefined;
   program.child.stdout?.on("data", (text: string) => {
     lines += text.split("\n").length - 1;
@@ -31,6 +32,7 @@ export async function runCommand(command: readonly string[], options: StepOption
     }, silenceMs);
   });
   const { code, signal } = await program.exited;
-  const [stdout, stderr] = [Buffer.from(program.stdout, "latin1"), Buffer.from(program.stderr, "latin1").toString()];
+  const stdout = Buffer.from(program.stdout, "latin1");
+  const stderr = Buffer.from(program.stderr, "latin1").toString();
   return { stdout, stderr, lines, exit: isInterrupted ? undefined : `exit ${signal ?? code}` };
 }

@@ -315,9 +315,12 @@ test("with Go etcd it reports what it can, and says what it could not check", {
 }, async (t) => {
   const cluster = new ProcessCluster({ binary: "etcd" });
   t.after(() => cluster.stop());
-  const [go1, go2, ours] = [await cluster.plan("go1"), await cluster.plan("go2"), await cluster.plan("ours")];
+  const go1 = await cluster.plan("go1");
+  const go2 = await cluster.plan("go2");
+  const ours = await cluster.plan("ours");
   await Promise.all([cluster.run(go1), cluster.run(go2, "new", { flags: ["--quota-backend-bytes=1000000000"] })]);
-  const [at, quick] = [endpointOf(go1), [...anyDisk, "--command-timeout=1s"]];
+  const at = endpointOf(go1);
+  const quick = [...anyDisk, "--command-timeout=1s"];
   await expectFindings(at, [/1000000000 on go2/, /was added, but has never started|ours is unreachable/], quick);
   await cluster.run(ours, "new", { binary });
   const args = ["--skip", "fsync,settings"];

@@ -18,7 +18,8 @@ interface Node {
 async function nodesIn(directory: string, count: number): Promise<Node[]> {
   const urls = (await freePorts(2 * count)).map((port) => `http://127.0.0.1:${port}`);
   return urls.slice(0, count).map((peerUrl, at) => {
-    const [dataDir, clientUrl] = [join(directory, `m${at}`), urls[count + at]!];
+    const dataDir = join(directory, `m${at}`);
+    const clientUrl = urls[count + at]!;
     const peer = ["--listen-peer-urls", peerUrl, "--initial-advertise-peer-urls", peerUrl];
     const client = ["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl];
     const own = ["--name", `m${at}`, "--data-dir", dataDir, ...client, ...peer];

@@ -72,7 +72,8 @@ test("the runbooks print what the page shows, and the promoted cluster backs its
 test("three members follow an encrypted archive, refuse writes on every API, and stay promoted", async (t) => {
   const folder = freshDirectory(t);
   writeFileSync(join(folder, "key"), randomBytes(32).toString("hex"));
-  const [url, key] = [`file://${folder}/archive`, ["--backup-key-file", join(folder, "key")]];
+  const url = `file://${folder}/archive`;
+  const key = ["--backup-key-file", join(folder, "key")];
   const primary = await start(t, ["--backup-url", url, "--backup-interval", "100ms", "--bcrypt-cost", "4", ...key]);
   await fetch(`http://${primary.endpoint}/v2/keys/old?value=1`, { method: "PUT" });
   await ctl(primary.endpoint, "put k 1");

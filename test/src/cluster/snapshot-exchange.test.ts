@@ -78,7 +78,8 @@ for (const [lateName, leaderName] of [
   ["ours1", "etcd1"],
 ] as const)
   test(`${lateName}, which was away for long, goes on from a snapshot of ${leaderName}`, options, async () => {
-    const [late, leader] = [named(lateName), named(leaderName)];
+    const late = named(lateName);
+    const leader = named(leaderName);
     await late.process!.kill("SIGKILL");
     const { lease } = await leaveBehind(leader);
     const before = await snapshotsFor(late);

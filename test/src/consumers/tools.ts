@@ -41,7 +41,8 @@ async function run(...command: string[]): Promise<void> {
 
 /** Installs a consumer unless its version is there already, and returns its folder. Needs micromamba, python3 or mvn. */
 export async function install(name: ConsumerName): Promise<string> {
-  const [folder, version] = [join(cache, name), versions[name]];
+  const folder = join(cache, name);
+  const version = versions[name];
   const mark = join(folder, "installed-version");
   if (existsSync(mark) && readFileSync(mark, "utf8") === version) return folder;
   rmSync(folder, { recursive: true, force: true });

@@ -55,7 +55,8 @@ async function examineWatcher(
   // A short lease may end between the Range and this moment; then the watcher is ahead and tells nothing about it.
   if (watcher.revision > revision) return complaints;
   for (const key of new Set([...stored.keys(), ...watcher.store.keys()])) {
-    const [inStore, inEvents] = [JSON.stringify(stored.get(key)), JSON.stringify(watcher.store.get(key))];
+    const inStore = JSON.stringify(stored.get(key));
+    const inEvents = JSON.stringify(watcher.store.get(key));
     if (inStore !== inEvents)
       complaints.push(`${key} is ${inStore?.slice(0, 80)}, its events say ${inEvents?.slice(0, 80)}`);
   }

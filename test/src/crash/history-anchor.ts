@@ -54,7 +54,8 @@ export class HistoryAnchor {
     if (this.#compacted < 2) return [];
     const read = (revision: number): Promise<{ code?: number }> =>
       client.call("KV.Range", { key: Buffer.from([0]), revision }).catch((error) => error);
-    const [below, at] = [await read(this.#compacted - 1), await read(this.#compacted)];
+    const below = await read(this.#compacted - 1);
+    const at = await read(this.#compacted);
     const complaints: string[] = [];
     if (below.code !== grpcOutOfRange) complaints.push(`revision ${this.#compacted - 1} is readable though compacted`);
     // A compaction whose answer was lost may have gone further, so only other errors than "compacted" are wrong here.

@@ -12,8 +12,10 @@ const etcdutl = (...args: string[]) => promisify(execFile)(bin("etcdutl"), args)
 test("a snapshot of a killed member has the writes that are only in its WAL", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "etcd-export-"));
   t.after(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
-  const [dataDir, snapshot] = [join(folder, "data"), join(folder, "saved.db")];
-  const [store, earlier] = [join(dataDir, "member/store"), join(folder, "earlier")];
+  const dataDir = join(folder, "data");
+  const snapshot = join(folder, "saved.db");
+  const store = join(dataDir, "member/store");
+  const earlier = join(folder, "earlier");
   await (await ServerProcess.start({ binary: bin("etcd"), dataDir })).stop();
   cpSync(store, earlier, { recursive: true });
   const server = await ServerProcess.start({ binary: bin("etcd"), dataDir });

@@ -102,7 +102,8 @@ test("rules need root, apply on every API, survive a crash and a restore, and ar
   await server.kill("SIGKILL");
   server = await start("first");
   assert.equal(await rules(), before);
-  const [file, restored] = [join(folder, "saved.db"), join(folder, "second")];
+  const file = join(folder, "saved.db");
+  const restored = join(folder, "second");
   await as("root", `snapshot save ${file}`);
   assert.equal((await etcdutl("snapshot", "restore", file, "--data-dir", restored)).code, 0);
   server = await start("second");

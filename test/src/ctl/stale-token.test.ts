@@ -63,7 +63,9 @@ describe("long-running commands log in again", { concurrency: true }, () => {
       const { endpoint, proxy, root, run, started, invalidateTokens } = await createCluster(t, tokenKind);
       await root.put("from/a", "before");
       const watchers = [endpoint, proxy.endpoint].map((at) => run("watch from/a --rev 1", at));
-      const [leader, observer, top] = [run("elect office first"), run("elect -l office"), run("top --interval 200ms")];
+      const leader = run("elect office first");
+      const observer = run("elect -l office");
+      const top = run("top --interval 200ms");
       run(`make-mirror ${endpoint} --prefix from/ --dest-prefix to/ --dest-user root:secret`);
       const mirrored = (value: string) =>
         eventually(`${value} is mirrored`, async () => ((await root.get("to/a"))?.value === value ? true : undefined));

@@ -93,7 +93,8 @@ async function scroll(page: Page, time: () => Promise<number>): Promise<{ pauseM
   const tree = page.getByRole("tree", { name: "Keys" });
   await tree.hover();
   await tree.focus();
-  let [pauseMs, rows] = [0, 0];
+  let pauseMs = 0;
+  let rows = 0;
   let before = await time();
   for (let step = 0; step < scrollSteps; step++) {
     const key = keys[step % keys.length];

@@ -17,7 +17,8 @@ const failureMetrics = ["etcd_network_disconnected_peers_total"];
 export async function checkMonitoring(dir: string): Promise<void> {
   await output(["promtool", "test", "rules", join(deployDir, "prometheus/alerts.test.yml")]);
   const [port, replicaPort, replicaPeerPort, journalPort, ...memberPorts] = await freePorts(10);
-  const [replica, journal] = [`127.0.0.1:${replicaPort}`, `127.0.0.1:${journalPort}`];
+  const replica = `127.0.0.1:${replicaPort}`;
+  const journal = `127.0.0.1:${journalPort}`;
   const members = memberPorts.slice(0, 3).map((one) => `127.0.0.1:${one}`);
   const archive = pathToFileURL(join(dir, "archive")).href;
   const postgres = await PostgresProcess.start();

@@ -71,7 +71,8 @@ async function pack(tools: Project): Promise<{ tarball: string; "client tarball"
     const [packed] = JSON.parse(printed.slice(printed.search(/^\[/m))) as [{ filename: string; unpackedSize: number }];
     return { path: join(tools.folder, packed.filename), sizeBytes: packed.unpackedSize };
   };
-  const [whole, client] = [await packIn(root), await packIn(join(root, "packages/client"))];
+  const whole = await packIn(root);
+  const client = await packIn(join(root, "packages/client"));
   console.log(`the client's package has ${client.sizeBytes} bytes unpacked`);
   assert.ok(client.sizeBytes < clientBytesMax, "the client's package is under 1 MB");
   return { tarball: whole.path, "client tarball": client.path };

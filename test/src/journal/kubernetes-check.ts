@@ -15,7 +15,8 @@ export async function checkKubernetes(t: Resources): Promise<string> {
     url: postgres.url(),
     flags: ["--snapshot-count=200", "--snapshot-catchup-entries=10", "--journal-checkpoint-interval=0s"],
   };
-  const [first, second] = [await serve(t, options), await serve(t, options)];
+  const first = await serve(t, options);
+  const second = await serve(t, options);
   const apiServer = new ApiServer(dir);
   t.defer(() => apiServer.stop());
   await apiServer.start([first, second].map(({ server }) => `http://${server.endpoint}`));

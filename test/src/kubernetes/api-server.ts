@@ -54,7 +54,8 @@ export class ApiServer {
     const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
     writeFileSync(file("accounts.pem"), privateKey.export({ type: "pkcs1", format: "pem" }));
     writeFileSync(file("tokens.csv"), `${this.#token},admin,admin,system:masters\n`);
-    const [cert, key] = [file("kube-apiserver.pem"), file("kube-apiserver-key.pem")];
+    const cert = file("kube-apiserver.pem");
+    const key = file("kube-apiserver-key.pem");
     const flags = Object.entries({
       "etcd-servers": etcdUrls.join(","),
       "etcd-cafile": file("ca.pem"),

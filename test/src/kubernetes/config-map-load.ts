@@ -5,7 +5,9 @@ import { eventually, type Message } from "../harness/index.ts";
 import type { ApiServer } from "./api-server.ts";
 
 const collection = "/api/v1/namespaces/default/configmaps";
-const [writers, pauseMs, objectsMax] = [4, 20, 20_000];
+const writers = 4;
+const pauseMs = 20;
+const objectsMax = 20_000;
 const deleted = "deleted";
 
 /** Writes until it is stopped. An object is abandoned at its first failed request, whose outcome is unknown. */

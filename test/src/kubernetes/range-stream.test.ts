@@ -30,7 +30,8 @@ test("a stream is one revision despite writes, a watch continues it, and a compa
 
   const chunks = await list(0);
   const { header, count, more } = chunks.at(-1)!;
-  const [revision, listed] = [header!.revision, chunks.flatMap(({ kvs }) => kvs)];
+  const revision = header!.revision;
+  const listed = chunks.flatMap(({ kvs }) => kvs);
   assert.ok(chunks.length > 1);
   assert.deepEqual(
     listed.map(({ key }) => Buffer.from(key).toString()),

@@ -43,7 +43,9 @@ function partsOf(options: OptionValues<typeof defaults>): Record<string, Part> {
 
 /** Finds the largest value to the byte, which a server with default flags accepts for a key of one byte. */
 async function largestValue(client: GrpcClient, most: number): Promise<string> {
-  let [accepted, refused, reason] = [0, most, ""];
+  let accepted = 0;
+  let refused = most;
+  let reason = "";
   while (refused - accepted > 1) {
     const size = Math.floor((accepted + refused) / 2);
     try {
@@ -100,7 +102,8 @@ async function addWatchers(
 ): Promise<string> {
   const before = memoryOf(server);
   const begun = performance.now();
-  let [created, gotEvent] = [0, () => {}];
+  let created = 0;
+  let gotEvent = () => {};
   await new Promise<void>((resolve, reject) => {
     const onMessage = (message: Uint8Array): void => {
       const response = WatchResponse.decode(message);
@@ -143,7 +146,8 @@ async function grantLeases(
   const before = memoryOf(server);
   const begun = performance.now();
   await inParallel(count, () => grant(3600));
-  const [took, memory] = [since(begun), memoryOf(server) - before];
+  const took = since(begun);
+  const memory = memoryOf(server) - before;
   await inParallel(count, () => grant(shortTtlSeconds));
   const dueMs = performance.now() + shortTtlSeconds * 1000;
   const list = LeaseLeases.request.encode(LeaseLeases.request.create({}));

@@ -151,7 +151,8 @@ test("every acknowledged write has exactly one line, while leaders are killed an
   for (const name of ["m1", "m2", "m3"]) await cluster.plan(name);
   await Promise.all(cluster.members.map(run));
   const acknowledged = new Map<string, number>();
-  let [next, isDone] = [0, false];
+  let next = 0;
+  let isDone = false;
   const writers = Array.from({ length: 24 }, async (_, at) => {
     const { client } = cluster.members[at % 3]!;
     while (!isDone) {
@@ -199,12 +200,15 @@ const withLogrotate = {
 };
 for (const recipe of ["create", "nocreate", "copytruncate"])
   test(`logrotate with compress and ${recipe} loses no line, and its files are searched`, withLogrotate, async (t) => {
-    const [folder, settings] = [freshDirectory(t), freshDirectory(t)];
-    const [path, config] = [join(folder, "audit.log"), join(settings, "config")];
+    const folder = freshDirectory(t);
+    const settings = freshDirectory(t);
+    const path = join(folder, "audit.log");
+    const config = join(settings, "config");
     writeFileSync(config, `${path} {\n rotate 20\n compress\n ${recipe}\n}\n`, { mode: 0o600 });
     const server = await start(t, ["--audit-log", path, "--audit-log-max-size", "0"]);
     using client = new EtcdClient({ endpoints: server.endpoint });
-    let [count, isDone] = [0, false];
+    let count = 0;
+    let isDone = false;
     const writers = Array.from({ length: 4 }, async () => {
       while (!isDone) await client.put(`k${count++}`, "v");
     });

@@ -12,7 +12,8 @@ import { bin, freePorts, runProgram, SeededRandom, ServerProcess } from "../harn
 const pointsMax = Number(process.env["KILL_POINTS"] ?? 2);
 const root = mkdtempSync(join(tmpdir(), "etcd-test-"));
 const at = (name: string): string => join(root, name);
-const [dataDir, snapshot] = [at("data"), at("saved.db")];
+const dataDir = at("data");
+const snapshot = at("saved.db");
 let ports: [number, number];
 
 /** Counts the file operations below the data directory, and kills its process before the one that `KILL_AT` names. */

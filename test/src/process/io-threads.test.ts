@@ -35,7 +35,8 @@ test("the threads run where Node allows them, and the member says so otherwise",
 });
 
 test("lists of stored, cached and staged records are right during writes, a compaction and a defragmentation", async (t) => {
-  const [dataDir, numbers] = [freshDirectory(t), Array.from({ length: 3000 }, (_, n) => n)];
+  const dataDir = freshDirectory(t);
+  const numbers = Array.from({ length: 3000 }, (_, n) => n);
   const first = await startMember(dataDir, [], env);
   const writer = new EtcdClient(first.endpoint);
   await write(writer, numbers, 0).finally(() => writer.close());

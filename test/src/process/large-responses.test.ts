@@ -53,10 +53,8 @@ test("a large v2 listing is sorted and nested like a small one, with and without
   const body = new URLSearchParams({ value: '"é'.repeat(2000) });
   await Promise.all(keys.map(async (key) => (await fetch(url + key, { method: "PUT", body })).text()));
   const get = async (path: string) => (await fetch(`${url}${path}`)).text();
-  const [local, quorum] = [
-    await get("/dir?recursive=true&sorted=true"),
-    await get("/dir?recursive=true&sorted=true&quorum=true"),
-  ];
+  const local = await get("/dir?recursive=true&sorted=true");
+  const quorum = await get("/dir?recursive=true&sorted=true&quorum=true");
   assert.equal(local, quorum);
   const { node } = JSON.parse(local) as { node: { modifiedIndex: number; nodes: { nodes: { key: string }[] }[] } };
   const files = node.nodes.flatMap(({ nodes }) => nodes);

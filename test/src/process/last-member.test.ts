@@ -31,10 +31,8 @@ test("without a quorum, a restarted member serves reads and snapshots to its use
   const logIn = async (name: string, password = "secret") =>
     (JSON.parse(await call("auth/authenticate", { name, password })) as { token?: string }).token;
   const statusOf = async (path: string) => (await fetch(`${url}${path}`)).status;
-  const [pair, read] = [
-    { key: btoa("a"), value: btoa("kept") },
-    { key: btoa("a"), serializable: true },
-  ];
+  const pair = { key: btoa("a"), value: btoa("kept") };
+  const read = { key: btoa("a"), serializable: true };
 
   const members = [await spawn(0), await spawn(1)];
   await members[0]!.waitUntilHealthy(60_000);

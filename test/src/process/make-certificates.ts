@@ -31,7 +31,8 @@ export interface CertOptions {
 /** A certificate from a CA, with its key. */
 export async function makeCert(dir: string, name: string, ca: string, options: CertOptions = {}): Promise<void> {
   const { names = ownNames, days = 2, subject = `/CN=${name}` } = options;
-  const [request, extensions] = [join(dir, `${name}.csr`), join(dir, `${name}.ext`)];
+  const request = join(dir, `${name}.csr`);
+  const extensions = join(dir, `${name}.ext`);
   writeFileSync(extensions, `subjectAltName=${names}\nextendedKeyUsage=serverAuth,clientAuth\n`);
   await openssl("req", ...newKey, "-keyout", join(dir, `${name}-key.pem`), "-out", request, "-subj", subject);
   const issuer = ["-CA", join(dir, `${ca}.pem`), "-CAkey", join(dir, `${ca}-key.pem`), "-CAcreateserial"];
@@ -41,7 +42,8 @@ export async function makeCert(dir: string, name: string, ca: string, options: C
 
 /** `NAME-crl.pem`: the list of one certificate that its CA revoked. */
 export async function revokeCert(dir: string, name: string, ca: string): Promise<void> {
-  const [config, index] = [join(dir, `${name}-crl.cnf`), join(dir, `${name}-index.txt`)];
+  const config = join(dir, `${name}-crl.cnf`);
+  const index = join(dir, `${name}-index.txt`);
   writeFileSync(index, "");
   writeFileSync(config, `[ca]\ndefault_ca=own\n[own]\ndatabase=${index}\ndefault_md=sha256\ndefault_crl_days=2\n`);
   const issuer = ["-config", config, "-cert", join(dir, `${ca}.pem`), "-keyfile", join(dir, `${ca}-key.pem`)];

@@ -33,7 +33,8 @@ test("a client made from the shipped rpc.proto puts and gets a key", async (t) =
         error === null ? resolve(response) : reject(error),
       );
     });
-  const [key, value] = [Buffer.from("greeting"), Buffer.from("hello")];
+  const key = Buffer.from("greeting");
+  const value = Buffer.from("hello");
   await call("Put", { key, value });
   const { kvs } = (await call("Range", { key })) as { kvs: unknown };
   assert.deepEqual(kvs, [{ key, value, create_revision: "2", mod_revision: "2", version: "1" }]);

@@ -99,7 +99,9 @@ test("connections leaked on every listener leave room for files, peers and probe
   const flags = [...frequentSnapshots, "--election-timeout=5000"];
   const cluster = new ProcessCluster({ flags, place: () => loopback({ via: limited }) });
   t.after(() => cluster.stop());
-  const [first, second, late] = [await cluster.plan("m1"), await cluster.plan("m2"), await cluster.plan("m3")];
+  const first = await cluster.plan("m1");
+  const second = await cluster.plan("m2");
+  const late = await cluster.plan("m3");
   const [metricsPort = 0] = await freePorts(1);
   const metricsUrl = `http://127.0.0.1:${metricsPort}`;
   await Promise.all([
@@ -176,7 +178,9 @@ test("a nearly full disk refuses an incoming snapshot and a defragmentation, and
   const flags = [...frequentSnapshots, "--election-timeout=5000"];
   const cluster = new ProcessCluster({ flags, place: (name) => loopback(name === "m3" ? onDisk : {}) });
   try {
-    const [first, second, small] = [await cluster.plan("m1"), await cluster.plan("m2"), await cluster.plan("m3")];
+    const first = await cluster.plan("m1");
+    const second = await cluster.plan("m2");
+    const small = await cluster.plan("m3");
     await Promise.all(cluster.members.map((member) => cluster.run(member)));
     await cluster.lead(first);
     await small.process!.kill();
@@ -223,7 +227,8 @@ for (const command of ["gateway", "grpc-proxy"])
     const [port = 0] = await freePorts(1);
     const flags = [command, "start", `--endpoints=${endpoint}`, `--listen-addr=127.0.0.1:${port}`];
     const front = new EtcdProcess(flags, { via: limited });
-    const [before, later] = [new EtcdClient(`127.0.0.1:${port}`), new EtcdClient(`127.0.0.1:${port}`)];
+    const before = new EtcdClient(`127.0.0.1:${port}`);
+    const later = new EtcdClient(`127.0.0.1:${port}`);
     t.after(async () => {
       before.close();
       later.close();

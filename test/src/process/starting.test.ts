@@ -12,7 +12,8 @@ test("--listen-client-http-urls takes HTTP away from the other client addresses"
   skip: skipWithout("curl"),
 }, async (t) => {
   const dir = freshDirectory(t);
-  const [grpc, http] = [join(dir, "grpc.sock"), join(dir, "http.sock")];
+  const grpc = join(dir, "grpc.sock");
+  const http = join(dir, "http.sock");
   const urls = [`--listen-client-urls=unix://${grpc}`, `--listen-client-http-urls=unix://${http}`];
   const etcd = new EtcdProcess(memberFlags(join(dir, "data"), urls));
   await etcd.serving();

@@ -96,7 +96,8 @@ test("a member whose own certificate has ended says so when it starts", {
   const dir = freshDirectory(t);
   await makeCa(dir, "ca");
   await makeCert(dir, "server", "ca", { days: -1 });
-  const [certificate, key] = [join(dir, "server.pem"), join(dir, "server-key.pem")];
+  const certificate = join(dir, "server.pem");
+  const key = join(dir, "server-key.pem");
   const etcd = tlsMember(freshDirectory(t), ["--cert-file", certificate, "--key-file", key]);
   assert.equal((await etcd.logged("the certificate has expired"))["cert-file"], certificate);
   await etcd.serving();

@@ -21,7 +21,9 @@ const failingSyncs = `
 
 test("a failed fsync is not acknowledged, and ends the process with code 1, the file and the repair", async (t) => {
   const dir = freshDirectory(t);
-  const [dataDir, script, trigger] = [join(dir, "data"), join(dir, "fail.cjs"), join(dir, "fail")];
+  const dataDir = join(dir, "data");
+  const script = join(dir, "fail.cjs");
+  const trigger = join(dir, "fail");
   writeFileSync(script, failingSyncs);
   const { etcd, endpoint } = await startMember(dataDir, [], {
     NODE_OPTIONS: `--require "${script}"`,

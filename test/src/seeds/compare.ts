@@ -51,7 +51,8 @@ function compareField(
   path: string,
   { name, expected, actual, how }: { name: string; expected: Fields; actual: Fields; how: Comparing },
 ): string[] {
-  const [wanted, found] = [expected[name], actual[name]];
+  const wanted = expected[name];
+  const found = actual[name];
   if (wanted === undefined) return [`${path}: not expected, but ${JSON.stringify(found)}`];
   if (name === "expiration" && wanted !== never) return isExpiration(found) ? [] : [differs(path, wanted, found)];
   if (name === "ttl") return isNear(wanted, found) ? [] : [differs(path, wanted, found)];

@@ -627,7 +627,8 @@ const file: Chapter = {
 };
 
 function infra(name: string, port: number, needsNext = false): Start {
-  const [client, peer] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${port + 1}`];
+  const client = `http://127.0.0.1:${port}`;
+  const peer = `http://127.0.0.1:${port + 1}`;
   const cluster = [2380, 22380, 32380].map((each, i) => `infra${i + 1}=http://127.0.0.1:${each}`).join(",");
   const urls = `-listen-client-urls ${client} -advertise-client-urls ${client} -listen-peer-urls ${peer}`;
   const joining = `-initial-advertise-peer-urls ${peer} -initial-cluster '${cluster}' -initial-cluster-state new`;

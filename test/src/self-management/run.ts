@@ -30,8 +30,10 @@ interface Scenario extends ManagedOptions {
 }
 
 const leadsAgainMsMax = 30_000;
-const [usualStartMs, startMsMax] = [5_000, 60_000];
-const [crashEveryMs, crashCount] = [10_000, 4];
+const usualStartMs = 5_000;
+const startMsMax = 60_000;
+const crashEveryMs = 10_000;
+const crashCount = 4;
 
 const lifecycle: Scenario = {
   initialCount: 1,

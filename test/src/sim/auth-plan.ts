@@ -37,7 +37,8 @@ export function drawAuth({
 }): { atMs: number; what: AuthSpec }[] {
   const random = new SeededRandom(seed * 11 + 5_000_000);
   if (random.below(3) > 0) return [];
-  const [user, role] = ["root", "root"];
+  const user = "root";
+  const role = "root";
   const steps: { atMs: number; what: AuthSpec }[] = [];
   // Whoever is not there yet, or has no leader, does nothing: so it is asked for more than once.
   for (let atMs = 2_000; atMs < durationMs; atMs += 4_000) {

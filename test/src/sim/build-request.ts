@@ -39,7 +39,8 @@ export function spanOf({ key, end }: Span): { key: Uint8Array; rangeEnd: Uint8Ar
 /** The put of a step. */
 export function putOf(spec: PutSpec): PutRequest {
   const { prevKv, ignoreValue, ignoreLease } = spec;
-  const [key, value] = [bytesOf(spec.key), bytesOf(spec.value)];
+  const key = bytesOf(spec.key);
+  const value = bytesOf(spec.value);
   return PutRequest.create({ key, value, lease: leaseId(spec.lease), prevKv, ignoreValue, ignoreLease });
 }
 

@@ -148,7 +148,9 @@ class Schedule {
 
   /** Runs a clone of the database and of a server as staging, then perhaps points that server at production by mistake. */
   async #clone(source: OperatedServer): Promise<void> {
-    const [spare, staging, { journal }] = [this.#spare, this.#staging, this.#production];
+    const spare = this.#spare;
+    const staging = this.#staging;
+    const { journal } = this.#production;
     const [how, origin] = this.#pick([
       ["a dump", { tables: `staging at ${this.#nowMs}` }],
       ["a base backup", {}],

@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { simulateQuotas } from "./quota-simulation.ts";
 
 test("quotas are never exceeded, and are equal on all members after crashes and snapshots", async () => {
-  let [rejected, snapshots] = [0, 0];
+  let rejected = 0;
+  let snapshots = 0;
   for (let seed = 1; seed <= 4; seed++) {
     const outcome = await simulateQuotas(seed, 12);
     assert.deepEqual(outcome.complaints, [], `npm run suite -- sim --quotas --seed ${seed} --seconds 12`);

@@ -52,7 +52,8 @@ export class V2Log {
 
   /** The highest index anybody had been told of before a moment. */
   knownBefore(at: number): number {
-    let [low, high] = [0, this.#observations.length];
+    let low = 0;
+    let high = this.#observations.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (this.#observations[middle]!.at < at) low = middle + 1;

@@ -138,7 +138,8 @@ export class V2Replay {
     if (isLogged(call)) this.#parts.times.checkPresent(this.#model, call);
     const { event, failure } = this.#model.predict(asked, { index: index + 1, expiration: "" });
     if (call.event !== undefined) {
-      const [response, expected] = [withoutTtl(call.event), event === undefined ? failure : withoutTtl(event)];
+      const response = withoutTtl(call.event);
+      const expected = event === undefined ? failure : withoutTtl(event);
       if (!isAlike(response, expected))
         this.#complain(call, `at index ${index} was answered ${show(response)}, not ${show(expected)}`);
       return;

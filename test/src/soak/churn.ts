@@ -62,7 +62,8 @@ async function withClient(round: Round, use: (client: EtcdClient, number: number
 
 async function churnWatch(client: EtcdClient, number: number): Promise<void> {
   // Large enough to fill several WAL segments in an hour.
-  const [key, value] = [`watched/${number}`, randomBytes(32 * 1024).toString("hex")];
+  const key = `watched/${number}`;
+  const value = randomBytes(32 * 1024).toString("hex");
   const watcher = client.watch({ prefix: key });
   await watcher.started();
   const events = watcher[Symbol.asyncIterator]();

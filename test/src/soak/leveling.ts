@@ -14,7 +14,8 @@ export interface Trend {
 /** Judges evenly spaced samples. Growth of up to `noise`, in their unit, is tolerated. Too few samples are never level. */
 export function trendOf(samples: readonly number[], noise: number): Trend {
   const third = Math.floor(samples.length / 3);
-  const [middle, last] = [meanOf(samples.slice(-2 * third, -third)), meanOf(samples.slice(-third))];
+  const middle = meanOf(samples.slice(-2 * third, -third));
+  const last = meanOf(samples.slice(-third));
   const isLevel = samples.length >= fewestSamples && last - middle <= Math.max(noise, middle * toleratedGrowth);
   return { middle, last, isLevel };
 }

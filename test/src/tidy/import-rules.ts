@@ -174,7 +174,8 @@ function judgeRelative(source: Source, place: Place, specifier: string): string 
   }
   const tooling = isTooling(source, place);
   if (!tooling && isBelow(target, "testing")) return `production code imports ${specifier}, which is made for tests`;
-  const [from, to] = [moduleOf(place), moduleOf(there)];
+  const from = moduleOf(place);
+  const to = moduleOf(there);
   // The files directly in `api/` are shared by the APIs. Those in `features/` assemble the features, and are above them.
   if (from === to || (to === "api" && from.startsWith("api/"))) return undefined;
   const needsIndex = to !== "" && there.folders[0] !== "lib" && !isGenerated(source.path);

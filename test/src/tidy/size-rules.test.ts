@@ -1,5 +1,5 @@
 import { testSamples } from "./rule-samples.ts";
-import { fileSizeRule, functionSizeRule, literalSpreadRule } from "./size-rules.ts";
+import { fileSizeRule, functionSizeRule, literalSpreadRule, packedDeclarationRule } from "./size-rules.ts";
 
 const path = "packages/raft/src/log.ts";
 const body = (lines: number): string => "  a();\n".repeat(lines - 2);
@@ -56,6 +56,14 @@ testSamples("fileSizeRule() accepts", fileSizeRule, [
   { name: "a file of 500 lines", path, text: "a();\n".repeat(500), expected: [] },
   { name: "a table", path, text: `// A table.\nexport const table = [\n${rows(900)}] as const;`, expected: [] },
   { name: "a generated file", path: "packages/proto/src/generated/rpc.ts", text: "a();\n".repeat(900), expected: [] },
+]);
+
+testSamples("packedDeclarationRule()", packedDeclarationRule, [
+  { name: "rejects const", path, text: "const [a, b] = [x, y];", expected: ["1 write one declaration"] },
+  { name: "rejects let in a loop", path, text: "for (let [a, b] = [0, 1]; ; );", expected: ["1 write one"] },
+  { name: "rejects a type assertion", path, text: "const [a, b] = [x, y] as const;", expected: ["1 write one"] },
+  { name: "accepts a swap", path, text: "[a, b] = [b, a];", expected: [] },
+  { name: "accepts a computed array", path, text: "const [a] = [...set];\nconst [b] = [x, y].map(f);", expected: [] },
 ]);
 
 testSamples("literalSpreadRule()", literalSpreadRule, [

@@ -49,6 +49,24 @@ export const literalSpreadRule: Rule = (source) => {
   return findings;
 };
 
+/** Rejects `const [a, b] = [x, y]`, which packs several declarations onto one line. A swap by assignment is allowed. */
+export const packedDeclarationRule: Rule = (source) => {
+  const findings: Finding[] = [];
+  walkTree(source.tree, (node) => {
+    if (!ts.isVariableDeclaration(node) || !ts.isArrayBindingPattern(node.name)) return;
+    if (node.initializer === undefined || !isFixedList(node.initializer)) return;
+    const message = "write one declaration per line instead of destructuring an array literal";
+    findings.push(findingAt(source, node.getStart(source.tree), { rule: "packed declaration", message }));
+  });
+  return findings;
+};
+
+/** Returns true for an array literal without a spread, with or without a type assertion. */
+function isFixedList(node: ts.Expression): boolean {
+  if (ts.isAsExpression(node) || ts.isSatisfiesExpression(node)) return isFixedList(node.expression);
+  return ts.isArrayLiteralExpression(node) && !node.elements.some(ts.isSpreadElement);
+}
+
 function isFunction(node: ts.Node): node is ts.FunctionLikeDeclaration {
   return ts.isFunctionLike(node) && "body" in node && node.body !== undefined;
 }

@@ -5,7 +5,7 @@ import { defaultExportRule, documentationFindings } from "./export-rules.ts";
 import { globalRule } from "./global-rules.ts";
 import { circleFindings, importRule } from "./import-rules.ts";
 import { constantNameRule, fileNameRule } from "./name-rules.ts";
-import { fileSizeRule, functionSizeRule, literalSpreadRule } from "./size-rules.ts";
+import { fileSizeRule, functionSizeRule, literalSpreadRule, packedDeclarationRule } from "./size-rules.ts";
 import { type Finding, formatFinding, type Rule } from "./source.ts";
 import { switchedOffRule } from "./test-rules.ts";
 import { textFindings } from "./text-rules.ts";
@@ -23,6 +23,7 @@ const rules: readonly { readonly promise: string; readonly rule: Rule }[] = [
   { promise: "functions fit on a screen", rule: functionSizeRule },
   { promise: "files fit in one head", rule: fileSizeRule },
   { promise: "no object literal is spread", rule: literalSpreadRule },
+  { promise: "no declaration destructures an array literal", rule: packedDeclarationRule },
   { promise: "no comment is a reminder", rule: reminderRule },
   { promise: "no comment is code", rule: deadCodeRule },
   { promise: "files open with a comment", rule: openingRule },

@@ -9,7 +9,8 @@ import { makeCa, makeCert } from "../process/index.ts";
 import { openMinio } from "./minio.ts";
 import { expectStatus, withCluster } from "./with-cluster.ts";
 
-const [outageMsMax, probeEveryMs] = [5_000, 100];
+const outageMsMax = 5_000;
+const probeEveryMs = 100;
 
 /** A scratch folder, the network, and the output. */
 export interface Stage {
@@ -89,7 +90,8 @@ export async function runSites(stage: Stage): Promise<void> {
     const write = () => Promise.any(members.map(({ client }) => client.call("KV.Put", { key: Buffer.from("k") })));
     await expectReady(cluster);
     const leader = await cluster.leader();
-    const [first, second] = [members.slice(0, 2), members.slice(2)];
+    const first = members.slice(0, 2);
+    const second = members.slice(2);
     const faults = {
       "kill the leader's site": outage(cluster, first.includes(leader) ? first : second),
       "cut the link between the sites": partition(stage.arena, [first, second]),

@@ -63,7 +63,8 @@ export async function runMistakes(dir: string): Promise<void> {
 
 /** A restored cluster gets a witness of its own, and a lost member is replaced. */
 export async function runBackup(dir: string): Promise<void> {
-  const [url, archive] = [`file://${dir}/witness`, `file://${dir}/archive`];
+  const url = `file://${dir}/witness`;
+  const archive = `file://${dir}/archive`;
   mkdirSync(join(dir, "witness"));
   await withCluster({ flags: ["--witness-url", url, "--backup-url", archive] }, async (cluster) => {
     const [first, second] = cluster.members as [ClusterMember, ClusterMember];
@@ -123,7 +124,8 @@ export async function runJoin(dir: string): Promise<void> {
 export async function runMixed(dir: string): Promise<void> {
   const url = `file://${dir}`;
   await withCluster({ count: 0, flags: ["--strict-reconfig-check=false"] }, async (cluster) => {
-    const [first, second] = [await cluster.plan("m1"), await cluster.plan("m2")];
+    const first = await cluster.plan("m1");
+    const second = await cluster.plan("m2");
     await Promise.all([first, second].map((member) => cluster.run(member, "new", { flags: ["--compat", "3.4"] })));
     await ctl(first, `witness set ${url}`, [0, /state: ready/]);
     const go = await cluster.plan("go");

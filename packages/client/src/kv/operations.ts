@@ -180,7 +180,8 @@ function firstSet(options: unknown, names: readonly string[]): string | undefine
 export const op = {
   /** Reads one key. The result is undefined if the key does not exist. */
   get(key: Bytes, options: ReadOptions = {}): Operation<Entry | undefined> {
-    const [ownKey, checked] = [copyBytes(key, "key"), checkRangeOptions(options)];
+    const ownKey = copyBytes(key, "key");
+    const checked = checkRangeOptions(options);
     return {
       request: (keys) => RequestOp.create({ requestRange: rangeRequest(keys, ownKey, checked) }),
       read: ({ responseRange }, keys) => readPage(responseRange!, keys).entries[0],
@@ -190,7 +191,8 @@ export const op = {
 
   /** Reads the keys in a range. */
   getAll(range: KeyRange, options: RangeOptions = {}): Operation<Page> {
-    const [ownRange, checked] = [checkTarget(range, "range"), checkRangeOptions(options)];
+    const ownRange = checkTarget(range, "range");
+    const checked = checkRangeOptions(options);
     return {
       request: (keys) => RequestOp.create({ requestRange: rangeRequest(keys, ownRange, checked) }),
       read: ({ responseRange }, keys) => readPage(responseRange!, keys),
@@ -210,7 +212,8 @@ export const op = {
 
   /** Deletes a key, or all keys in a range. */
   delete(target: KeyTarget, options: DeleteOptions = {}): Operation<DeleteResult> {
-    const [ownTarget, checked] = [checkTarget(target, "target"), checkDeleteOptions(target, options)];
+    const ownTarget = checkTarget(target, "target");
+    const checked = checkDeleteOptions(target, options);
     return {
       request: (keys) => RequestOp.create({ requestDeleteRange: deleteRequest(keys, ownTarget, checked) }),
       read: ({ responseDeleteRange }, keys) => readDelete(responseDeleteRange!, keys),

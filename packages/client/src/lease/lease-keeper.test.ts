@@ -9,7 +9,8 @@ const { LeaseGrant, LeaseKeepAlive } = services.Lease;
 test("a lease that was granted after a long outage lives", async () => {
   const members = new FakeMembers();
   const grant = LeaseGrantResponse.encode(LeaseGrantResponse.create({ id: 7n, ttl: 1 }));
-  let [passedMs, attemptCount] = [0, 0];
+  let passedMs = 0;
+  let attemptCount = 0;
   let keptAlive = (): void => {};
   members.add("one", (server) => {
     server.unary(LeaseGrant.path, (call) => {

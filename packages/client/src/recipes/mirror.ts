@@ -215,7 +215,8 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
   /** Waits until the mirror has the store's current state. Resolves to false after a reload, which may be from another history. */
   async #catchUp(deadline: Deadline): Promise<boolean> {
     const { values, caller } = this.#parts;
-    const [loaded, revisionBefore] = [this.#loaded, this.#revision];
+    const loaded = this.#loaded;
+    const revisionBefore = this.#revision;
     const newest = { sortBy: "modRevision", descending: true, limit: 1, keysOnly: true } as const;
     const page = await values.getAll(this.#request.range, { ...newest, ...deadline.callOptions });
     const lastPut = page.entries[0]?.modRevision ?? 0;
@@ -338,7 +339,8 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
       const slot = update && this.#withLastValid(update, before);
       if (slot === undefined) this.#slots.delete(id);
       else this.#slots.set(id, slot);
-      const [entry, previous] = [slot?.item, before?.item];
+      const entry = slot?.item;
+      const previous = before?.item;
       this.#size += Number(entry !== undefined) - Number(previous !== undefined);
       if (entry !== previous) changes.push({ key: (slot ?? before)!.key, entry, previous });
     }
@@ -353,7 +355,8 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
 function isSameEntry(entry: Entry, known: Entry | undefined): boolean {
   if (entry.modRevision !== known?.modRevision || entry.createRevision !== known.createRevision) return false;
   if (entry.version !== known.version || entry.lease !== known.lease) return false;
-  const [value, knownValue] = [entry.valueBytes, known.valueBytes];
+  const value = entry.valueBytes;
+  const knownValue = known.valueBytes;
   return value.length === knownValue.length && value.every((byte, index) => byte === knownValue[index]);
 }
 

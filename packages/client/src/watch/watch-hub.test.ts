@@ -81,7 +81,8 @@ test("a watch goes on behind the last revision it told, whatever the answer was 
 test("a watch that is taken away before it is in place is cancelled at the member", async () => {
   const member = new WatchMember();
   using client = new EtcdClient({ endpoints: "one", ports: member.members.ports });
-  const [gone, stays] = [client.watch("a"), client.watch("b")];
+  const gone = client.watch("a");
+  const stays = client.watch("b");
   await member.until(() => member.created.length === 2);
   gone.cancel();
   member.send({ created: true, watchId: 0, header: header(1) });
@@ -94,7 +95,8 @@ test("a watch that is taken away before it is in place is cancelled at the membe
 test("a slow reader stops the member, and misses nothing", async () => {
   const member = new WatchMember();
   using client = new EtcdClient({ endpoints: "one", ports: member.members.ports });
-  const [slow, other] = [client.watch("a"), client.watch("b")];
+  const slow = client.watch("a");
+  const other = client.watch("b");
   await member.until(() => member.created.length === 2);
   for (const watchId of [0, 1]) member.send({ created: true, watchId, header: header(0) });
   await other.started();
@@ -153,7 +155,8 @@ test("releases that tell progress ahead of changes are not asked for it", () => 
 test("an unread watch is bounded in bytes, also within one fragmented response, and resumes without a gap", async () => {
   const member = new WatchMember();
   using client = new EtcdClient({ endpoints: "one", ports: member.members.ports });
-  const [unread, other] = [client.watch("a"), client.watch("b")];
+  const unread = client.watch("a");
+  const other = client.watch("b");
   await member.until(() => member.created.length === 2);
   for (const watchId of [0, 1]) member.send({ created: true, watchId, header: header(0) });
   const value = new Uint8Array(1024 * 1024);

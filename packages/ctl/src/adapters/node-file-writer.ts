@@ -15,7 +15,8 @@ export async function createFileWriter(path: string): Promise<FileWriter> {
   await rm(path, { force: true });
   const file = await open(path, "wx", ownerOnly);
   const piece = new Uint8Array(pieceBytes);
-  let [used, unsyncedBytes] = [0, 0];
+  let used = 0;
+  let unsyncedBytes = 0;
   let syncing = Promise.resolve();
   const flush = async () => {
     for (let at = 0; at < used; ) at += (await file.write(piece, at, used - at)).bytesWritten;

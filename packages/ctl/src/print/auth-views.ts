@@ -72,7 +72,8 @@ export function roleView(role: string, response: AuthRoleGetResponse): View {
 }
 
 function spellRange({ key, rangeEnd }: authpb.Permission): string {
-  const [first, end] = [textOf(key), textOf(rangeEnd)];
+  const first = textOf(key);
+  const end = textOf(rangeEnd);
   if (end === "") return first;
   const range = end === "\0" ? `[${first}, <open ended>` : `[${first}, ${end})`;
   return first !== "" && textOf(prefixEnd(key)) === end ? `${range} (prefix ${first})` : range;

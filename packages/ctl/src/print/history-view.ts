@@ -19,7 +19,8 @@ export function historyView(
     ...(authors === undefined ? [] : authorCells(authorOf(event))),
   ];
   const jsonOf = (event: mvccpb.Event): string => {
-    const [json, author] = [messageJson(mvccpb.Event, event), authorOf(event)];
+    const json = messageJson(mvccpb.Event, event);
+    const author = authorOf(event);
     return author === undefined
       ? json
       : `${json.slice(0, -1)},"audit":${messageJson(inspectpb.AuditedChange, author)}}`;

@@ -45,7 +45,8 @@ export interface DatabaseStatus {
 /** Reads a whole file, and checks it on the way. */
 export async function statusOf(database: BoltFile): Promise<DatabaseStatus> {
   await database.check();
-  let [hash, revision] = [0, 0];
+  let hash = 0;
+  let revision = 0;
   const live = new Set<string>();
   for await (const buckets of database.root.slices()) {
     for (const bucket of buckets) {

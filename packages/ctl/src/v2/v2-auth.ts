@@ -152,7 +152,9 @@ function permissionCommand(name: "grant" | "revoke", usage: string): V2Command {
       if (path === "") session.refuse("No path specified; please use `--path`");
       const canonical = canonicalPath(path);
       if (canonical !== path) session.refuse(`Not canonical path; please use \`--path=${canonical}\``);
-      const [isRead, isWrite, isBoth] = [flags.isOn("read"), flags.isOn("write"), flags.isOn("readwrite")];
+      const isRead = flags.isOn("read");
+      const isWrite = flags.isOn("write");
+      const isBoth = flags.isOn("readwrite");
       if ([isRead, isWrite, isBoth].filter(Boolean).length !== 1) {
         session.refuse("Please specify exactly one of --read, --write or --readwrite");
       }

@@ -248,7 +248,8 @@ export const v2KeyCommands: readonly V2Command[] = [
       "Sets the value of a key. A value that begins with '-' is parsed as a flag unless you put '--' before the key:\n\n$ set -- <key> <value>",
     flags: [ttlFlag, v2Text("swap-with-value", "previous value"), v2Number("swap-with-index", "previous index")],
     query({ flags }) {
-      const [value, index] = [flags.text("swap-with-value"), flags.integer("swap-with-index")];
+      const value = flags.text("swap-with-value");
+      const index = flags.integer("swap-with-index");
       return { ...(value !== "" && { prevValue: value }), ...(index !== 0n && { prevIndex: String(index) }) };
     },
   }),

@@ -75,7 +75,8 @@ function permissionRange(
   { flags }: Session,
   [first = "", end]: readonly string[],
 ): { key: Uint8Array; rangeEnd: Uint8Array } {
-  const [isPrefix, isFromKey] = [flags.isOn("prefix"), flags.isOn("from-key")];
+  const isPrefix = flags.isOn("prefix");
+  const isFromKey = flags.isOn("from-key");
   const openEnd = new Uint8Array(1);
   if (isPrefix && isFromKey && end === undefined) throw refuse("--from-key and --prefix flags are mutually exclusive");
   if (first === "") return { key: openEnd, rangeEnd: isPrefix || isFromKey ? openEnd : new Uint8Array() };

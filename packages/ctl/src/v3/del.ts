@@ -28,7 +28,8 @@ export async function deleteRequest(
   shell: Shell,
 ): Promise<Partial<DeleteRangeRequest>> {
   const [first, end] = args;
-  const [isPrefix, isFromKey] = [flags.isOn("prefix"), flags.isOn("from-key")];
+  const isPrefix = flags.isOn("prefix");
+  const isFromKey = flags.isOn("from-key");
   const refuse = (message: string): never => {
     throw new ExitError(exitCodes.badArgs, message);
   };

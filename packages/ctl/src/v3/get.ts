@@ -61,8 +61,10 @@ const refuse = (message: string): never => {
 /** Returns the request that flags and arguments of `get` describe. */
 export function rangeRequest(flags: FlagValues, args: readonly string[]): Partial<RangeRequest> {
   const [first, end] = args;
-  const [isPrefix, isFromKey] = [flags.isOn("prefix"), flags.isOn("from-key")];
-  const [keysOnly, countOnly] = [flags.isOn("keys-only"), flags.isOn("count-only")];
+  const isPrefix = flags.isOn("prefix");
+  const isFromKey = flags.isOn("from-key");
+  const keysOnly = flags.isOn("keys-only");
+  const countOnly = flags.isOn("count-only");
   if (first === undefined) return refuse("get command needs one argument as key and an optional argument as range_end");
   if (isPrefix && isFromKey) refuse("`--prefix` and `--from-key` cannot be set at the same time, choose one");
   if (keysOnly && countOnly) refuse("`--keys-only` and `--count-only` cannot be set at the same time, choose one");
@@ -71,8 +73,10 @@ export function rangeRequest(flags: FlagValues, args: readonly string[]): Partia
     refuse("too many arguments, only accept one argument when `--prefix` or `--from-key` is set");
   }
   const positive = (name: string): number => Math.max(0, flags.number(name));
-  const [minCreateRevision, maxCreateRevision] = [positive("min-create-rev"), positive("max-create-rev")];
-  const [minModRevision, maxModRevision] = [positive("min-mod-rev"), positive("max-mod-rev")];
+  const minCreateRevision = positive("min-create-rev");
+  const maxCreateRevision = positive("max-create-rev");
+  const minModRevision = positive("min-mod-rev");
+  const maxModRevision = positive("max-mod-rev");
   const { sortOrder, sortTarget } = sortingOf(flags);
   const orderProblem = (kind: string, [least, most]: readonly [number, number]): void => {
     if (most > 0 && least > most) {
@@ -98,7 +102,8 @@ export function rangeRequest(flags: FlagValues, args: readonly string[]): Partia
 }
 
 function sortingOf(flags: FlagValues): { sortOrder: SortOrder; sortTarget: SortTarget } {
-  const [order, target] = [flags.text("order"), flags.text("sort-by")];
+  const order = flags.text("order");
+  const target = flags.text("sort-by");
   const sortOrder = order === "" ? SortOrder.NONE : sortOrders[order.toUpperCase()];
   if (sortOrder === undefined) throw new ExitError(exitCodes.badFeature, `bad sort order ${order}`);
   const sortTarget = target === "" ? SortTarget.KEY : sortTargets[target.toUpperCase()];

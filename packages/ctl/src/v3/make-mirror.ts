@@ -57,7 +57,8 @@ export const makeMirrorCommand: Command<Session> = {
       throw new ExitError(exitCodes.badArgs, "make-mirror takes one destination argument");
     }
     const prefix = flags.text("prefix");
-    const [given, isRoot] = [flags.text("dest-prefix"), flags.isOn("no-dest-prefix")];
+    const given = flags.text("dest-prefix");
+    const isRoot = flags.isOn("no-dest-prefix");
     if (isRoot && given !== "") {
       const reason = "`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one";
       throw new ExitError(exitCodes.badArgs, reason);
@@ -121,7 +122,8 @@ class Mirror {
   /** Copies all keys as they are at one revision; returns the revision to go on from. */
   async copyAll(): Promise<number> {
     const line = new ProgressLine(this.#session.shell, { title: "copying keys" });
-    let [key, revision] = [this.#key, 0];
+    let key = this.#key;
+    let revision = 0;
     for (let more = true; more; ) {
       const request = { key, rangeEnd: this.#rangeEnd, limit: pageKeys, revision };
       const page = await this.#call(this.#options.source, { method: services.KV.Range, request });
@@ -142,7 +144,8 @@ class Mirror {
     const request = { key: this.#key, rangeEnd: this.#rangeEnd, startRevision };
     for await (const response of new ResumedWatch(source, { request, shell: this.#session.shell })) {
       refuseLoss(response);
-      let [batch, revision]: [RequestOp[], number] = [[], 0];
+      let batch: RequestOp[] = [];
+      let revision = 0;
       for (const { type, kv } of response.events) {
         if (kv === undefined) continue;
         if (batch.length > 0 && (kv.modRevision !== revision || batch.length >= operationsMax)) {
@@ -157,7 +160,8 @@ class Mirror {
   }
 
   *#batches(kvs: readonly KeyValue[]): Generator<RequestOp[]> {
-    let [batch, bytes]: [RequestOp[], number] = [[], 0];
+    let batch: RequestOp[] = [];
+    let bytes = 0;
     for (const kv of kvs) {
       const size = kv.key.length + kv.value.length;
       if (batch.length >= this.#options.operationsMax || (batch.length > 0 && bytes + size > batchBytesMax)) {

@@ -37,7 +37,8 @@ export async function putRequest(
   }
   const lease = parseInteger(flags.text("lease"), { base: 16, signed: true });
   if (!lease.ok) throw new ExitError(exitCodes.badArgs, `bad lease ID (${lease.error}), expecting ID in Hex`);
-  const [prevKv, ignoreLease] = [flags.isOn("prev-kv"), flags.isOn("ignore-lease")];
+  const prevKv = flags.isOn("prev-kv");
+  const ignoreLease = flags.isOn("ignore-lease");
   return { key: bytesOf(key), value, lease: lease.value, prevKv, ignoreValue, ignoreLease };
 }
 

@@ -32,7 +32,8 @@ versions and deleted keys, which a compaction frees. A prefix includes the prefi
     const separator = bytesOf(flags.text("separator"));
     if (separator.length !== 1) throw refuse("--separator must be one ASCII character");
     const bounded = (value: number) => Math.min(value, 2 ** 32 - 1);
-    const [depth, limit] = [bounded(flags.number("depth")), bounded(flags.number("limit") || Number.MAX_VALUE)];
+    const depth = bounded(flags.number("depth"));
+    const limit = bounded(flags.number("limit") || Number.MAX_VALUE);
     session.show(
       usageView(await call(session, Quota.Usage, { prefix: bytesOf(args[0] ?? ""), depth, separator, limit })),
     );
@@ -60,7 +61,8 @@ export const quotaCommand: Command<Session> = {
       ],
       async run(session) {
         const prefix = bytesOf(onlyArgument(session, "quota set command needs one prefix"));
-        const [maxBytes, maxKeys] = [sizeOf(session, "max-bytes"), session.flags.number("max-keys")];
+        const maxBytes = sizeOf(session, "max-bytes");
+        const maxKeys = session.flags.number("max-keys");
         if (maxBytes + maxKeys === 0) throw refuse("quota set command needs --max-bytes or --max-keys above 0");
         const response = await call(session, Quota.QuotaSet, { prefix, maxBytes, maxKeys });
         session.show(quotaListView(response));
@@ -120,8 +122,11 @@ to match only one of these. The limit named "default" applies to each other clie
           'rate-limit set command needs one name: a user, common name, address or "default"',
         );
         const { flags } = session;
-        const [writes, reads, watches] = [flags.number("writes"), flags.number("reads"), flags.number("watches")];
-        const [readBytes, writeBytes] = [sizeOf(session, "read-bytes"), sizeOf(session, "write-bytes")];
+        const writes = flags.number("writes");
+        const reads = flags.number("reads");
+        const watches = flags.number("watches");
+        const readBytes = sizeOf(session, "read-bytes");
+        const writeBytes = sizeOf(session, "write-bytes");
         if (writes + writeBytes + reads + readBytes + watches === 0)
           throw refuse(
             "rate-limit set command needs --writes, --write-bytes, --reads, --read-bytes or --watches above 0",

@@ -50,7 +50,8 @@ async function saveSnapshot(session: Session, path: string): Promise<string> {
   });
   const line = new ProgressLine(shell, { title: "saving", isBytes: true });
   const timeoutMs = flags.isSet("command-timeout") ? session.timeoutMs : undefined;
-  let [done, version] = [0, ""];
+  let done = 0;
+  let version = "";
   try {
     const stream = (await session.client()).stream(services.Maintenance.Snapshot, { timeoutMs });
     void stream.send({});

@@ -134,7 +134,8 @@ class KeySpace {
   /** Goes from the first key of one part to the first of the next; returns the revision that was counted at. */
   async count(): Promise<number> {
     const end = this.#prefix.length === 0 ? new Uint8Array(1) : prefixEnd(this.#prefix);
-    let [key, revision] = [this.#prefix.length === 0 ? new Uint8Array(1) : this.#prefix, 0];
+    let key = this.#prefix.length === 0 ? new Uint8Array(1) : this.#prefix;
+    let revision = 0;
     while (this.#parts.size < prefixesMax) {
       const first = await this.#session.call(services.KV.Range, {
         key,

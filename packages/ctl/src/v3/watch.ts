@@ -33,7 +33,8 @@ export const watchCommand: Command<Session> = {
   flags: [...watchFlags, ...decodeFlags],
   async run(session) {
     const { env } = session.shell;
-    const [key = "", end = ""] = [env["ETCDCTL_WATCH_KEY"], env["ETCDCTL_WATCH_RANGE_END"]];
+    const key = env["ETCDCTL_WATCH_KEY"] ?? "";
+    const end = env["ETCDCTL_WATCH_RANGE_END"] ?? "";
     if (key === "" && end !== "")
       throw refuse(`ETCDCTL_WATCH_KEY is empty but got ETCDCTL_WATCH_RANGE_END=${goQuote(end)}`);
     await decoderOf(session);

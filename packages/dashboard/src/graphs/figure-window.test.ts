@@ -43,7 +43,8 @@ test("a clock that was put back begins a new window", () => {
 });
 
 test("members that were started at different times are drawn at the same moments", () => {
-  const [old, young] = [new FigureWindow("hour"), new FigureWindow("hour")];
+  const old = new FigureWindow("hour");
+  const young = new FigureWindow("hour");
   old.add(answer(10_000, 5000, [1, 2, 3, 4]));
   young.add(answer(20_000, 5000, [8, 9, 10]));
   const timesMs = timesOfAll([old, young, new FigureWindow("hour")], "hour");

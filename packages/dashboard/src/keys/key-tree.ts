@@ -238,7 +238,8 @@ function walk(folder: Folder, way: Walk): void {
   for (const part of folder.list.parts) {
     if (way.at >= way.to) return;
     if ("keys" in part) {
-      const [first, end] = [Math.max(way.from, way.at), Math.min(way.to, way.at + part.rows)];
+      const first = Math.max(way.from, way.at);
+      const end = Math.min(way.to, way.at + part.rows);
       for (let row = first; row < end; row++) way.visit(folder, { gap: part, gapRow: row - way.at, row });
       way.at += part.rows;
       continue;
@@ -257,14 +258,16 @@ function walk(folder: Folder, way: Walk): void {
 }
 
 function walkNames(folder: Folder, children: readonly Child[], way: Walk): void {
-  const [first, end] = [Math.max(0, way.from - way.at), Math.min(children.length, way.to - way.at)];
+  const first = Math.max(0, way.from - way.at);
+  const end = Math.min(children.length, way.to - way.at);
   for (let at = first; at < end; at++) way.visit(folder, { child: children[at]!, gapRow: 0, row: way.at + at });
   way.at += children.length;
 }
 
 /** Looks for a name in an ordered list, by halves. */
 function placeOf(children: readonly Child[], name: ByteString): number | undefined {
-  let [low, high] = [0, children.length];
+  let low = 0;
+  let high = children.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (children[middle]!.name < name) low = middle + 1;

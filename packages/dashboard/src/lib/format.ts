@@ -17,7 +17,8 @@ export function formatCount(count: number | null | undefined): string {
 /** Returns a size in bytes with three digits that count: `1.5 GiB`. */
 export function formatBytes(bytes: number | null | undefined): string {
   if (bytes == null) return dash;
-  let [amount, unit] = [bytes, 0];
+  let amount = bytes;
+  let unit = 0;
   while (Math.round(amount) >= 1000 && unit < units.length - 1) {
     amount /= 1024;
     unit++;
@@ -44,7 +45,8 @@ export function formatSpan(ms: number, form: "long" | "short" = "long"): string 
   if (ms < minuteMs) return `${form === "short" ? threeDigits(ms / secondMs) : Math.floor(ms / secondMs)} s`;
   if (ms < hourMs) return `${Math.floor(ms / minuteMs)} min`;
   const [whole, part] = ms < dayMs ? ([hourMs, minuteMs] as const) : ([dayMs, hourMs] as const);
-  const [wholes, parts] = [Math.floor(ms / whole), Math.floor((ms % whole) / part)];
+  const wholes = Math.floor(ms / whole);
+  const parts = Math.floor((ms % whole) / part);
   const [large, small] = ms < dayMs ? ["h", "min"] : ["d", "h"];
   return parts === 0 ? `${wholes} ${large}` : `${wholes} ${large} ${parts} ${small}`;
 }

@@ -99,7 +99,8 @@ function rowsOf<T>(reports: readonly Reported<readonly T[]>[]): OfMember<T>[] {
 /** Names a range as people would: a prefix by its beginning. */
 function Keys({ from, to }: { readonly from: string | null; readonly to: string | null }) {
   if (from === null) return <span class="hint">–</span>;
-  const [first, end] = [atob(from), to === null ? undefined : atob(to)];
+  const first = atob(from);
+  const end = to === null ? undefined : atob(to);
   if (end === undefined) return <KeyText bytes={first} />;
   if (end === "\0" && first === "\0") return <span class="hint">all keys</span>;
   const isPrefix = end !== "\0" && endOfPrefix(first) === end;

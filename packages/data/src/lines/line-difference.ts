@@ -12,7 +12,8 @@ const pairsMax = 4_000_000;
 
 /** Returns the lines of both texts; those that went stand before those that came in their place. */
 export function compareLines(before: string, after: string): ComparedLine[] {
-  const [old, fresh] = [before.split("\n"), after.split("\n")];
+  const old = before.split("\n");
+  const fresh = after.split("\n");
   const least = Math.min(old.length, fresh.length);
   let start = 0;
   while (start < least && old[start] === fresh[start]) start++;
@@ -30,7 +31,8 @@ function compareMiddle(old: readonly string[], fresh: readonly string[]): Compar
   const lines: ComparedLine[] = [];
   const lengths = old.length * fresh.length > pairsMax ? undefined : commonLengths(old, fresh);
   const width = fresh.length + 1;
-  let [left, right] = [0, 0];
+  let left = 0;
+  let right = 0;
   while (left < old.length || right < fresh.length) {
     const isSame = lengths !== undefined && left < old.length && right < fresh.length && old[left] === fresh[right];
     if (isSame) {

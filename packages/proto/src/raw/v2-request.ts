@@ -4,7 +4,8 @@ import { Reader, readUid64 } from "../codec/index.ts";
 
 const idTag = 0x08;
 const methodTag = 0x12;
-const [letterA, letterZ] = [0x41, 0x5a];
+const letterA = 0x41;
+const letterZ = 0x5a;
 
 /**
  * Returns the ID of an entry that starts like a v2 request (an ID, then an uppercase method name), and otherwise
@@ -14,7 +15,9 @@ export function peekV2RequestId(data: Uint8Array): bigint | undefined {
   if (data[0] !== idTag) return undefined;
   let at = 1;
   while (data[at]! >= 0x80) at++;
-  const [tag, length, first] = [data[at + 1], data[at + 2]!, data[at + 3]!];
+  const tag = data[at + 1];
+  const length = data[at + 2]!;
+  const first = data[at + 3]!;
   if (tag !== methodTag || !(length >= 3 && length <= 6 && first >= letterA && first <= letterZ)) return undefined;
   const reader = new Reader(data);
   reader.pos = 1;

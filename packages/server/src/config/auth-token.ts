@@ -31,7 +31,8 @@ export function parseAuthToken(text: string): Parsed<AuthTokenConfig> {
   if (kind === "simple" || kind === "") return { ok: true, value: { kind: kind === "" ? "none" : kind } };
   if (kind !== "jwt") return refuse(`unknown token type ${JSON.stringify(kind)}`);
   const option = (name: string) => options.get(name) ?? "";
-  const [method, ttl] = [option("sign-method"), option("ttl")];
+  const method = option("sign-method");
+  const ttl = option("ttl");
   const ttlMs = ttl === "" ? ttlMsDefault : parseGoDuration(ttl);
   if (ttlMs === undefined) return refuse(`invalid duration ${JSON.stringify(ttl)}`);
   if (!methods.has(method)) return refuse(`unknown sign-method ${JSON.stringify(method)}`);

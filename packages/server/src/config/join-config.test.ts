@@ -43,7 +43,8 @@ test("contradictory flags are errors", () => {
 test("peer mTLS counts only if every peer listener verifies certificates", () => {
   const tls = ["--peer-cert-file=c", "--peer-key-file=k"];
   const hasMutualTls = (...argv: string[]) => configOf([...tls, ...argv]).peerAuth.hasMutualTls;
-  const [secure, ca] = ["--listen-peer-urls=https://127.0.0.1:1", "--peer-trusted-ca-file=ca"];
+  const secure = "--listen-peer-urls=https://127.0.0.1:1";
+  const ca = "--peer-trusted-ca-file=ca";
   assert.equal(hasMutualTls(secure, ca), true);
   assert.equal(hasMutualTls(secure), false);
   assert.equal(hasMutualTls(`${secure},http://127.0.0.1:2`, ca), false);

@@ -15,7 +15,8 @@ const refuse = (error: string) => ({ ok: false, error }) as const;
 
 /** Returns the archive to follow, or undefined without `--replica-of`. */
 export function readReplica(settings: Settings): Parsed<ReplicaConfig | undefined> {
-  const [url, timeline] = [settings.text("replica-of"), settings.text("replica-timeline") || undefined];
+  const url = settings.text("replica-of");
+  const timeline = settings.text("replica-timeline") || undefined;
   if (url === "")
     return timeline === undefined ? { ok: true, value: undefined } : refuse("--replica-timeline needs --replica-of");
   if (settings.text("journal-url") !== "")

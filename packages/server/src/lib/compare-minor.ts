@@ -1,6 +1,7 @@
 /** Orders releases (`3.7.1`) by major and minor number; a text that is no release comes before all. */
 export function compareMinor(left: string, right: string): number {
-  const [a, b] = [minorOf(left), minorOf(right)];
+  const a = minorOf(left);
+  const b = minorOf(right);
   return a.major === b.major ? a.minor - b.minor : a.major - b.major;
 }
 

@@ -14,7 +14,8 @@ test("key strings sort as their bytes do", () => {
   fc.assert(
     fc.property(bytes, bytes, (a, b) => {
       const order = Math.sign(Buffer.compare(a, b));
-      const [left, right] = [keyString(a), keyString(b)];
+      const left = keyString(a);
+      const right = keyString(b);
       assert.equal(left < right ? -1 : left > right ? 1 : 0, order);
     }),
   );

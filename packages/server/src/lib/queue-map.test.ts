@@ -21,7 +21,8 @@ test("a queue map holds, finds and orders what a Map does", () => {
   );
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), id), { maxLength: 2_000 }), (steps) => {
-      const [map, model] = [new QueueMap<Entry>(), new Map<bigint, Entry>()];
+      const map = new QueueMap<Entry>();
+      const model = new Map<bigint, Entry>();
       for (const [at, [adds, id]] of steps.entries()) {
         const present = map.get(id);
         assert.equal(present, model.get(id));

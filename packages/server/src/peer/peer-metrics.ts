@@ -30,7 +30,8 @@ export interface SnapshotMetrics {
 
 /** Declares the series of one peer. */
 export function peerMetrics(metrics: Metrics, ends: { readonly local: bigint; readonly remote: bigint }): PeerMetrics {
-  const [local, remote] = [formatId(ends.local), formatId(ends.remote)];
+  const local = formatId(ends.local);
+  const remote = formatId(ends.remote);
   const both = { Local: local, Remote: remote };
   const name = (text: string) => `etcd_network_${text}`;
   const counter = (text: string, help: string, labels: Record<string, string>) =>

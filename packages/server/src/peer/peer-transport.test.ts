@@ -37,7 +37,8 @@ function fixture(connector = nobody) {
     const request = { method: "GET", path: "/raft/stream/msgapp/2", headers, remoteAddress: "m2" };
     const response = network.endpoint.onStream(request);
     assert.ok("attach" in response);
-    const [decoder, read]: [AppendDecoder, Message[]] = [new AppendDecoder({ local: 2n, remote: 1n }), []];
+    const decoder = new AppendDecoder({ local: 2n, remote: 1n });
+    const read: Message[] = [];
     const disconnect = response.attach({
       write: (pieces) => decoder.push(joined(pieces), read),
       queuedBytes: 0,
@@ -54,7 +55,8 @@ function fixture(connector = nobody) {
 }
 
 const entry = (digits: string): Entry => ({ term: 1, index: 1, type: EntryType.normal, data: fromHex(digits) });
-const [old, young] = [recordedEntries["3.4.23"], recordedEntries["3.7.1"]];
+const old = recordedEntries["3.4.23"];
+const young = recordedEntries["3.7.1"];
 const dataIn = (messages: readonly Message[]) =>
   messages.flatMap(({ entries }) => entries.map(({ data }) => toHex(data)));
 
@@ -143,7 +145,8 @@ test("a peer that went away may come back as another release: until it tells, no
 });
 
 test("a peer whose calendar jumps away from ours is told of once, and again only after it was put right", async () => {
-  const [clock, theirs] = [new FakeClock(), new FakeClock()];
+  const clock = new FakeClock();
+  const theirs = new FakeClock();
   const told: LogFields[] = [];
   const log = {
     ...silentLogger,

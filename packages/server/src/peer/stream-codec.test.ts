@@ -18,7 +18,8 @@ import {
   writeUint64,
 } from "./stream-codec.ts";
 
-const [leader, follower] = [7n, 0xffff_ffff_ffff_fff0n];
+const leader = 7n;
+const follower = 0xffff_ffff_ffff_fff0n;
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");
 
 function append(of: {

@@ -47,7 +47,8 @@ export class MemoryObjectStore implements ObjectStore {
     return this.#run({ kind: "get", name }, () => {
       const bytes = this.objects.get(name);
       if (bytes === undefined) throw new ObjectStoreError("missing", `object ${name} is missing`);
-      const [keyId, keyIds] = [sealedWith.get(bytes), this.#keysFor(name)];
+      const keyId = sealedWith.get(bytes);
+      const keyIds = this.#keysFor(name);
       if (keyId === undefined ? keyIds.length > 0 : !keyIds.includes(keyId))
         throw new ObjectStoreError(
           "wrongKey",

@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { EntryType, type Message, MessageType, newMessage } from "@etcd-ts/raft";
 import { WireLinks } from "./wire-links.ts";
 
-const [from, to] = [0xa1n, 0xf00dn];
+const from = 0xa1n;
+const to = 0xf00dn;
 
 function append(index: number, { term, count }: { term: number; count: number }): Message {
   const message = newMessage(MessageType.app, to);

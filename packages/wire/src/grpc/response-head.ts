@@ -21,7 +21,11 @@ export interface ResponseFields {
 /** Parses response headers or trailers; returns undefined if they are malformed. */
 export function readResponse(block: HeaderBlock): ResponseFields | undefined {
   if (block.isTooLarge) return undefined;
-  let [httpStatus, contentType, code, message, encoding] = ["", "", -1, "", ""];
+  let httpStatus = "";
+  let contentType = "";
+  let code = -1;
+  let message = "";
+  let encoding = "";
   const metadata = new Metadata();
   for (const { kind, name, value } of block.fields) {
     if (kind === FieldKind.malformed || (kind >= FieldKind.method && kind <= FieldKind.authority)) return undefined;

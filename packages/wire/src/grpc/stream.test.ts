@@ -98,7 +98,8 @@ describe("a streaming call", () => {
 
   it("ends with a status after messages, and before any", () => {
     const { link, calls } = serving();
-    const [late, early] = [open(link, "/t.T/Open"), open(link, "/t.T/Open")];
+    const late = open(link, "/t.T/Open");
+    const early = open(link, "/t.T/Open");
     link.settle();
     calls[0]!.send(bytes("m"));
     for (const call of calls) call.end({ code: 11, message: "compacted" });
@@ -187,10 +188,13 @@ describe("a streaming call", () => {
     assert.deepEqual([heard.end?.code, calls[0]!.cancelled, cancels], [1, true, 1]);
     assert.equal(calls[0]!.send(bytes("x")), false);
   });
+});
 
+describe("sending on a streaming call", () => {
   it("sends large messages through small windows, streams taking turns", () => {
     const { link, calls } = serving({ client: { limits: { streamWindowSize: 70_000 } } });
-    const [one, two] = [open(link, "/t.T/Open"), open(link, "/t.T/Open")];
+    const one = open(link, "/t.T/Open");
+    const two = open(link, "/t.T/Open");
     link.settle();
     for (const call of calls) {
       call.send(new Uint8Array(1_000_000));
@@ -199,9 +203,7 @@ describe("a streaming call", () => {
     link.settle();
     assert.deepEqual([one.sizeBytes, two.sizeBytes, one.end?.code, two.end?.code], [1_000_000, 1_000_000, 0, 0]);
   });
-});
 
-describe("sending on a streaming call", () => {
   it("takes several messages at once behind their prefixes", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");

@@ -50,7 +50,8 @@ describe("HPACK", () => {
       return decoder.decode(output.view().slice(), 0, output.length)!;
     };
     for (const value of ["1", "1"]) block(value, false);
-    const [first, second] = [block("1", false), block("1", false)];
+    const first = block("1", false);
+    const second = block("1", false);
     assert.equal(first, second);
     block("2", true);
     const third = block("1", false);

@@ -19,7 +19,9 @@ const targetForm = /^(?:\/[\x21-\x7e\x80-\xff]*|\*)$/;
 /** Parses the head of a well-formed HTTP/2 request; returns undefined if its path is invalid. */
 export function readHttpHead(block: HeaderBlock): HttpHead | undefined {
   const headers: Record<string, string | undefined> = Object.create(null) as Record<string, string | undefined>;
-  let [method, target, authority] = ["", "", ""];
+  let method = "";
+  let target = "";
+  let authority = "";
   for (const { kind, name, value } of block.fields) {
     if (kind === FieldKind.method) method = value;
     else if (kind === FieldKind.path) target = value;

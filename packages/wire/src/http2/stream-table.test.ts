@@ -12,7 +12,8 @@ test("a stream table holds and finds what a Map does, and lists it in the order 
   const id = fc.integer({ min: 0, max: 300 }).map((n) => 2 * n + 1);
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.integer({ min: 0, max: 2 }), id), { maxLength: 1_000 }), (steps) => {
-      const [table, model] = [new StreamTable(), new Map<number, Http2Stream>()];
+      const table = new StreamTable();
+      const model = new Map<number, Http2Stream>();
       for (const [kind, id] of steps) {
         const present = table.get(id);
         assert.equal(present, model.get(id));

@@ -33,7 +33,8 @@ describe("the connection's receive window", () => {
   });
 
   it("doubles for a peer that fills it quickly, up to its bound, and not for a slow one", () => {
-    const [fast, slow] = [new ReceiveWindow(400_000), new ReceiveWindow(400_000)];
+    const fast = new ReceiveWindow(400_000);
+    const slow = new ReceiveWindow(400_000);
     for (let count = 1; count <= 100; count++) {
       fast.take(50_000);
       fast.credit(count, 0);

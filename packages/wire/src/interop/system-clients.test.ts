@@ -26,7 +26,8 @@ function run(command: string, args: readonly string[], input = Buffer.alloc(0)):
   return new Promise((resolve, reject) => {
     // The option `timeout` would keep this process alive after a failed start.
     const child = spawn(command, args, { signal: AbortSignal.timeout(30_000) });
-    let [stdout, stderr] = ["", ""];
+    let stdout = "";
+    let stderr = "";
     child.stdout.setEncoding("latin1").on("data", (chunk: string) => {
       stdout += chunk;
     });

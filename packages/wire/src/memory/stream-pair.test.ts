@@ -15,9 +15,10 @@ function recorder(events: string[]) {
 test("bytes, the end and the close reach the other end in order, behind the turn in which they were sent", () => {
   const clock = new ManualClock();
   const [near, far] = streamPair(clock);
-  const [nearEvents, farEvents]: string[][] = [[], []];
-  far.attach(recorder(farEvents!));
-  near.attach(recorder(nearEvents!));
+  const nearEvents: string[] = [];
+  const farEvents: string[] = [];
+  far.attach(recorder(farEvents));
+  near.attach(recorder(nearEvents));
   assert.equal(near.write(new Uint8Array(3)), true);
   assert.equal(near.write(new Uint8Array(300_000)), false);
   near.end();

@@ -9,7 +9,8 @@ const highWaterSize = 256 * 1024;
 
 /** Returns the two ends of an in-memory connection. Each reports `address` as its peer address. */
 export function streamPair(clock: Pick<WireClock, "endOfTurn">, address = "memory"): [ByteStream, ByteStream] {
-  const [one, two] = [new MemoryEnd(clock, address), new MemoryEnd(clock, address)];
+  const one = new MemoryEnd(clock, address);
+  const two = new MemoryEnd(clock, address);
   one.other = two;
   two.other = one;
   return [one, two];

@@ -34,7 +34,8 @@ async function expectRefusal({ name, process }: ClusterMember): Promise<void> {
  * not, and one that starts with an empty disk afterwards.
  */
 export async function checkLossIsDetected({ arena, seed, print }: LostTailParts): Promise<void> {
-  const [recorder, random] = [new Recorder(), new SeededRandom(seed)];
+  const recorder = new Recorder();
+  const random = new SeededRandom(seed);
   const stage = new Stage({ arena, random, recorder, programOf: () => undefined });
   let load: Load | undefined;
   try {

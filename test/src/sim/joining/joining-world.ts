@@ -124,7 +124,8 @@ export class JoiningWorld implements HostSurroundings {
       if (error === undefined) this.actions[action] = (this.actions[action] ?? 0) + 1;
     });
     const { changes } = member.cluster;
-    const [remove, promote] = [changes.remove.bind(changes), changes.promote.bind(changes)];
+    const remove = changes.remove.bind(changes);
+    const promote = changes.promote.bind(changes);
     Object.assign(changes, {
       remove: (...args: Parameters<typeof remove>) => {
         this.#checkChange(member, { removed: args[0] });

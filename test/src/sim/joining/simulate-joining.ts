@@ -100,7 +100,8 @@ async function runSchedule(world: JoiningWorld, seed: number): Promise<void> {
   // Half of the seeds begin with an undisturbed bootstrap.
   if (seed % 2 === 0) await world.until(() => world.isConverged(), 20_000);
   for (let count = 0; count < faultCount; count++) {
-    const [name, host] = [world.pick(Object.keys(faults)), world.pick(world.hosts)];
+    const name = world.pick(Object.keys(faults));
+    const host = world.pick(world.hosts);
     world.note(`FAULT ${name} ${host.name}`);
     faults[name]!(world, host);
     await world.pass(random.below(world.pick([500, 500, 3_000, 3_000, 12_000, 12_000, 45_000])));

@@ -10,7 +10,8 @@ export function isAlike(left: unknown, right: unknown): boolean {
 function isSame(left: unknown, right: unknown): boolean {
   if (left === right) return true;
   if (typeof left !== "object" || typeof right !== "object" || left === null || right === null) return false;
-  const [own, other] = [Object.keys(left), Object.keys(right)];
+  const own = Object.keys(left);
+  const other = Object.keys(right);
   if (own.length !== other.length || Object.getPrototypeOf(left) !== Object.getPrototypeOf(right)) return false;
   return own.every((name, i) => name === other[i] && isSame(fieldOf(left, name), fieldOf(right, name)));
 }

@@ -40,7 +40,8 @@ function judgeRange(call: Call<"range">, { model, compactions }: ReadFacts): str
   if (!request.serializable && request.revision > 0 && request.revision < compactions.certain(call.calledAt))
     return "read below the compacted revision";
   const state = model.at(request.revision > 0 ? request.revision : current);
-  const [found, expected] = [rangeAnswer(response!), evaluateRange(state, request)];
+  const found = rangeAnswer(response!);
+  const expected = evaluateRange(state, request);
   if (isAlike(found, expected)) return undefined;
   return `at revision ${current} answered ${show(found)}, expected ${show(expected)}`;
 }

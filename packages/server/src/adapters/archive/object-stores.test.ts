@@ -106,7 +106,8 @@ test("memory does not grow with the bytes that are sealed and opened", async () 
 
 test("of several key files the first encrypts and all decrypt, and a reload keeps the keys if a file is gone", async (t) => {
   const dir = scratch(t);
-  const [current, previous] = [`${dir}/current.key`, `${dir}/previous.key`];
+  const current = `${dir}/current.key`;
+  const previous = `${dir}/previous.key`;
   for (const path of [current, previous]) writeFileSync(path, "a".repeat(32));
   const open = (keyFile?: string) => openArchive({ url: `file://${dir}/archive`, keyFile });
   const store = await open(`${current}, ${previous}`);

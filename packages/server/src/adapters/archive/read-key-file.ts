@@ -2,7 +2,8 @@
 import { open, stat } from "node:fs/promises";
 import type { ArchiveKeys } from "./sealed-store.ts";
 
-const [keyBytesMin, keyBytesMax] = [32, 16_384];
+const keyBytesMin = 32;
+const keyBytesMax = 16_384;
 const advice = 'create one with "openssl rand -hex 32"';
 
 /** Reads one key file, or several whose paths are separated by commas. A pipe is read only once; other files are reloaded. */

@@ -16,8 +16,12 @@ import { isHeartbeatName } from "../../features/backup/archive/index.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
 
 const magic = Buffer.from("etcdarc");
-const [plainKind, encryptedKind] = [1, 2];
-const [keyIdBytes, saltBytes, tagBytes, checksumBytes] = [8, 32, 16, 32];
+const plainKind = 1;
+const encryptedKind = 2;
+const keyIdBytes = 8;
+const saltBytes = 32;
+const tagBytes = 16;
+const checksumBytes = 32;
 const kindEnd = magic.length + 1;
 const headerBytes = kindEnd + keyIdBytes + saltBytes;
 const nonce = Buffer.alloc(12);

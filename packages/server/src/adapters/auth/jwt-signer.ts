@@ -109,7 +109,8 @@ function fingerprintOf({ publicKeyFile, privateKeyFile }: SigningConfig): string
 
 function readKeys({ method, publicKeyFile, privateKeyFile }: SigningConfig): Keys {
   const content = (file: string) => (file === "" ? undefined : readFileSync(file));
-  const [publicKey, privateKey] = [content(publicKeyFile), content(privateKeyFile)];
+  const publicKey = content(publicKeyFile);
+  const privateKey = content(privateKeyFile);
   if (method.startsWith("HS")) {
     if (privateKey === undefined || privateKey.length === 0) throw etcdError("authMissingKey");
     return { signing: privateKey, verifying: privateKey };

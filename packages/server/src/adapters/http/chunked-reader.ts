@@ -1,6 +1,7 @@
 /** Incremental decoder for the chunked transfer coding of an HTTP/1.1 response (RFC 9112, section 7.1). */
 
-const [lineFeed, carriageReturn] = [10, 13];
+const lineFeed = 10;
+const carriageReturn = 13;
 /** Maximum number of hexadecimal digits in a chunk size. */
 const digitsMax = 12;
 

@@ -72,7 +72,8 @@ test("close() leaves a connection that was handed on over TLS to whoever has it,
 
 test("connections beyond the descriptors are closed at once, and taken again when others have ended", async () => {
   const { listener, port } = await open({ descriptors: 4 });
-  const [first, second] = [dial(port), dial(port)];
+  const first = dial(port);
+  const second = dial(port);
   assert.deepEqual(await Promise.all([greeting(first), greeting(second)]), ["hello", "hello"]);
   assert.equal(await greeting(dial(port)), "");
   first.destroy();

@@ -49,7 +49,8 @@ export class ConnectionRouter {
 
   /** Takes over a socket from which nothing has been read. It may be paused. */
   accept(socket: Socket): void {
-    const [tls, { clock, targets, plainTargets }] = [this.#tls, this.#options];
+    const tls = this.#tls;
+    const { clock, targets, plainTargets } = this.#options;
     this.#hold(socket);
     if (tls !== undefined && plainTargets === undefined) return tls.accept(socket);
     if (tls === undefined) this.#route({ socket, raw: socket }, targets);

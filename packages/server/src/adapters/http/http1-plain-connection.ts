@@ -192,7 +192,8 @@ export class Http1PlainConnection {
   }
 
   readonly #flush = (): void => {
-    const [out, outBytes] = [this.#out, this.#outBytes];
+    const out = this.#out;
+    const outBytes = this.#outBytes;
     if (out.length === 0) return;
     this.#out = [];
     this.#outBytes = 0;
@@ -224,7 +225,8 @@ export class Http1PlainConnection {
   }
 
   #finish(): void {
-    const [socket, next] = [this.#socket, this.#next];
+    const socket = this.#socket;
+    const next = this.#next;
     this.#next = "nothing";
     if (next === "nothing") return;
     if (next === "end") {

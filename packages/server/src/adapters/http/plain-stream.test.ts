@@ -31,7 +31,8 @@ async function hear(respond: (socket: Socket) => void, silenceMs = 60_000): Prom
   });
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
-  let [headers, text]: [LinkHeaders | undefined, string] = [undefined, ""];
+  let headers: LinkHeaders | undefined;
+  let text = "";
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const end = await new Promise<Heard["end"]>((resolve) => {
     connector.openStream(

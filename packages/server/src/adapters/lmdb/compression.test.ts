@@ -10,7 +10,8 @@ function workspace() {
 }
 
 test("decompress() returns what was compressed, for patterns of every length, and leaves earlier bytes alone", () => {
-  const [source, target] = [workspace(), workspace()];
+  const source = workspace();
+  const target = workspace();
   const run = fc.record({
     pattern: fc.array(fc.nat(40), { minLength: 1, maxLength: 600, size: "medium" }),
     bytes: fc.integer({ min: 1, max: 3000 }),

@@ -136,7 +136,8 @@ export async function assertSpace(
  * of the cost of copies. Opening takes LMDB's write lock.
  */
 function openLending(root: RootDatabase<Uint8Array, Uint8Array>, name: string): Database<Uint8Array, Uint8Array> {
-  const [keys, values] = [new Lender(), new Lender()];
+  const keys = new Lender();
+  const values = new Lender();
   return root.openDB<Uint8Array, Uint8Array>(name, {
     keyEncoder: {
       readKey: (source: Uint8Array, start: number, end: number) => keys.view(source, start, end - start),

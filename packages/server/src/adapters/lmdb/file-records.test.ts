@@ -30,7 +30,8 @@ test("records of every layout are read as LMDB reads them, through later commits
     const shared = backend.sharing.open();
     changeAtRandom(backend, random);
     await backend.commit();
-    const [records, expected] = [new FileRecords(shared.file), contentOf(backend)];
+    const records = new FileRecords(shared.file);
+    const expected = contentOf(backend);
     records.read(keys[0]!);
     for (let round = 0; round < 10; round++) {
       changeAtRandom(backend, random);
@@ -48,7 +49,9 @@ test("a damaged or missing file gives no record rather than a wrong one", async 
   const random = new SeededRandom(4);
   const backend = await filledStore(context, random);
   const shared = backend.sharing.open();
-  const [expected, intact, copy] = [contentOf(backend), readFileSync(shared.file), `${shared.file}.copy`];
+  const expected = contentOf(backend);
+  const intact = readFileSync(shared.file);
+  const copy = `${shared.file}.copy`;
   shared.close();
   assert.equal(new FileRecords(copy).read(keys[0]!), undefined);
   let lost = 0;

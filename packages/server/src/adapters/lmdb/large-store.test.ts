@@ -46,7 +46,8 @@ test("records of every size come back unchanged, and a scan without values still
   assert.deepEqual(kept, records);
   let omittedCount = 0;
   const check = (key: Uint8Array, outline: Uint8Array, omittedBytes = 0) => {
-    const [found, expected] = [KeyValue.decode(outline), KeyValue.decode(records[key[3]!]!)];
+    const found = KeyValue.decode(outline);
+    const expected = KeyValue.decode(records[key[3]!]!);
     assert.deepEqual(
       { ...found, value: found.value.length + omittedBytes },
       { ...expected, value: expected.value.length },
@@ -126,7 +127,8 @@ test("a commit of very many records is atomic for views and across a crash", asy
 });
 
 test("commits go on during a defragmentation, and all of them are in the new file", async () => {
-  const [backend, model] = [open("online"), new MemoryBackend()];
+  const backend = open("online");
+  const model = new MemoryBackend();
   const both = {
     put: (...write: Parameters<LmdbBackend["put"]>) => {
       for (const store of [backend, model]) store.put(...write);

@@ -34,7 +34,8 @@ async function storeOf(t: TestContext, valueBytes: number) {
 /** Scans the outlines in slices. Returns the keys that were visited before their leaf was read, and the counts of reads and pages. */
 function scanOutlines(t: TestContext, backend: LmdbBackend) {
   const { read } = PageFile.prototype;
-  const [loadedKeys, positions] = [new Set<string>(), new Set<number>()];
+  const loadedKeys = new Set<string>();
+  const positions = new Set<number>();
   const { mock } = t.mock.method(PageFile.prototype, "read", function (this: PageFile, into: Uint8Array, at: number) {
     read.call(this, into, at);
     positions.add(at);

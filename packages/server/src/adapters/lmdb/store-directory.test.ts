@@ -144,7 +144,8 @@ test("a truncated store of format 1 is reported and kept", async () => {
 });
 
 test("a missing data file is not taken for an empty store, and a newer format is refused", () => {
-  const [missing, newer] = [join(root, "missing"), join(root, "newer")];
+  const missing = join(root, "missing");
+  const newer = join(root, "newer");
   mkdirSync(join(missing, "format2.4"), { recursive: true });
   assert.throws(() => LmdbBackend.open(missing), /data\.mdb is corrupt: the file is missing/);
   mkdirSync(join(newer, "format3.1"), { recursive: true });

@@ -120,7 +120,8 @@ async function loadReplacedHeads({ databases }: Environment, writes: Writes, end
 
 /** Returns the first key that does not fit into a transaction that begins at `start`; undefined when all do. */
 function endOfBatch(writes: Writes, start: Uint8Array, entriesMax: number): Uint8Array | undefined {
-  let [entries, bytes] = [0, 0];
+  let entries = 0;
+  let bytes = 0;
   let end: Uint8Array | undefined;
   writes.scan({ start }, (key, value) => {
     if (entries++ >= entriesMax || bytes >= appendedMax.bytes) end = key;
@@ -145,7 +146,8 @@ class Transaction {
 
   write(bucket: Bucket, writes: Writes, range: KeyRange): void {
     const { databases } = this.#environment;
-    const [heads, bodies] = [databases.get(bucket)!, databases.get(bodyDatabases[bucket])!];
+    const heads = databases.get(bucket)!;
+    const bodies = databases.get(bodyDatabases[bucket])!;
     const lastKey = lastKeyOf(this.#environment, bucket);
     let sum = this.#sums[bucket];
     writes.scan(range, (key, value) => {

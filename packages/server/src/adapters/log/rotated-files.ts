@@ -13,7 +13,9 @@ const beforeExtension = /^(\.\d+|-\d{4}[\d.T-]{4,})$/;
 
 /** Returns the paths of the rotated files in the log's directory, newest first. */
 export async function rotatedFilesOf(path: string): Promise<string[]> {
-  const [folder, name, extension] = [dirname(path), basename(path), extname(path)];
+  const folder = dirname(path);
+  const name = basename(path);
+  const extension = extname(path);
   const stem = basename(path, extension);
   const isRotated = (other: string) =>
     (other.startsWith(name) && afterName.test(other.slice(name.length))) ||

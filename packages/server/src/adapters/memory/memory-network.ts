@@ -89,7 +89,8 @@ export class MemoryNetwork {
 
   /** Returns the time since which two members have been connected in both directions; undefined if they are not. */
   connectedSinceMs(from: bigint, to: bigint): number | undefined {
-    const [a, b] = [this.#ends.get(from), this.#ends.get(to)];
+    const a = this.#ends.get(from);
+    const b = this.#ends.get(to);
     if (a?.joinedMs === undefined || b?.joinedMs === undefined || this.isCut(from, to) || this.isCut(to, from))
       return undefined;
     const healed = [`${from} ${to}`, `${to} ${from}`].map((direction) => this.#healedMs.get(direction) ?? 0);

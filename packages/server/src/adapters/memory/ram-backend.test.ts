@@ -21,7 +21,8 @@ test("two RamBackends that begin with the same content do not see each other's w
   const first = new RamBackend();
   first.put(buckets.key, key, Uint8Array.of(1));
   await first.commit();
-  const [second, third] = [new RamBackend(first.durable), new RamBackend(first.durable)];
+  const second = new RamBackend(first.durable);
+  const third = new RamBackend(first.durable);
   second.put(buckets.key, key, Uint8Array.of(2));
   third.delete(buckets.key, key);
   await Promise.all([second.commit(), third.commit()]);

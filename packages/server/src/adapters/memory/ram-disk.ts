@@ -57,7 +57,8 @@ export class RamDisk implements Disk {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    const [source, target] = [normal(from), normal(to)];
+    const source = normal(from);
+    const target = normal(to);
     if (!this.#nodes.has(source)) throw failure("notFound", "rename", from);
     if (!this.#isDirectory(parentOf(target))) throw failure("notFound", "rename", to);
     const moved = this.#tree(source).map((path) => [path, this.#nodes.get(path)] as const);

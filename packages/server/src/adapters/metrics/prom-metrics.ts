@@ -293,7 +293,8 @@ class HistogramSeries implements Histogram, Series {
       ),
     };
     const { whole, buckets } = this.#labelsTexts;
-    let [text, total] = ["", 0];
+    let text = "";
+    let total = 0;
     for (let i = 0; i < buckets.length; i++) {
       total += this.#counts[i]!;
       text += `${name}_bucket${buckets[i]} ${total}\n`;

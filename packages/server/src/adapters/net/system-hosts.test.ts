@@ -24,7 +24,8 @@ function machine({ hosts = "", resolv = "", records = {}, timeoutMs = 10_000 }: 
   asked: string[];
   hosts: SystemHosts;
 } {
-  const [hostsFile, resolverFile] = [join(dir, "hosts"), join(dir, "resolv.conf")];
+  const hostsFile = join(dir, "hosts");
+  const resolverFile = join(dir, "resolv.conf");
   writeFileSync(hostsFile, hosts);
   writeFileSync(resolverFile, resolv);
   const asked: string[] = [];

@@ -35,7 +35,8 @@ async function ask(address: string, text: string): Promise<string> {
 }
 
 test("connections go to members that answer; one that comes back is used again", async (t) => {
-  const [first, second] = [await member("first"), await member("second")];
+  const first = await member("first");
+  const second = await member("second");
   const ports = [portOf(first), portOf(second)];
   const clock = new FakeClock();
   const pool = new EndpointPool(

@@ -72,7 +72,8 @@ export class NodeMemory implements ProcessMemory {
 
   measure(): MemoryUse {
     const heap = getHeapStatistics();
-    let [youngBytes, oldBytes] = [0, 0];
+    let youngBytes = 0;
+    let oldBytes = 0;
     for (const space of getHeapSpaceStatistics()) {
       if (space.space_name === "new_space") youngBytes = space.space_size;
       else oldBytes += space.space_used_size;

@@ -9,7 +9,8 @@ const timeoutMs = 3_000;
 export async function readStatefulSetSize(pod: { scaleUrl: string; serviceAccountDir: string }): Promise<number> {
   const [{ get }, { json }] = await Promise.all([import("node:https"), import("node:stream/consumers")]);
   const secret = (file: string) => readFile(`${pod.serviceAccountDir}/${file}`, "utf8");
-  const [headers, ca] = [{ authorization: `Bearer ${(await secret("token")).trim()}` }, await secret("ca.crt")];
+  const headers = { authorization: `Bearer ${(await secret("token")).trim()}` };
+  const ca = await secret("ca.crt");
   const request = get(pod.scaleUrl, { headers, ca, agent: false, signal: AbortSignal.timeout(timeoutMs) });
   // A timeout during the body fails the response too.
   request.on("error", () => {});

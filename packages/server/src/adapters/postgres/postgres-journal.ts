@@ -223,7 +223,8 @@ export class PostgresJournal implements JournalDatabase {
     const [head] = await this.#queryBulk<HeadRow>(this.#sql.head);
     const [first] = await this.#queryBulk<{ last_index: string | null }>(this.#sql.firstBatch);
     if (head === undefined) return;
-    const [from, to] = [Number(first?.last_index ?? Number.POSITIVE_INFINITY), Number(head.trimmed_index)];
+    const from = Number(first?.last_index ?? Number.POSITIVE_INFINITY);
+    const to = Number(head.trimmed_index);
     for (let index = from; index <= to; index += trimStep)
       await this.#queryBulk(this.#sql.deleteBatches, [index + trimStep]);
     await this.#queryBulk(this.#sql.deleteChunks, [head.checkpoint_id, head.checkpoint_id]);

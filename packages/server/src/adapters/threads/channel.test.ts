@@ -18,7 +18,8 @@ function recordsOf(seed: number, count: number, ringBytes: number): ThreadRecord
 }
 
 function pairOf(ringBytes: number) {
-  const [incoming, outgoing] = [Ring.allocate(ringBytes), Ring.allocate(ringBytes)];
+  const incoming = Ring.allocate(ringBytes);
+  const outgoing = Ring.allocate(ringBytes);
   const received: ThreadRecord[] = [];
   const notifications = { count: 0 };
   const notify = () => {
@@ -90,7 +91,8 @@ test("no record and no notification is lost between two real threads", async (co
       const channel = new Channel(workerData.memory, { onRecord, notify: () => parentPort.postMessage(0) });
       parentPort.on("message", () => channel.poll());
     });`;
-  const [incoming, outgoing] = [Ring.allocate(1024), Ring.allocate(1024)];
+  const incoming = Ring.allocate(1024);
+  const outgoing = Ring.allocate(1024);
   const workerData = {
     module: new URL("channel.js", import.meta.url).href,
     memory: { incoming: outgoing, outgoing: incoming },

@@ -84,7 +84,8 @@ export class Channel {
   };
 
   #send(record: ThreadRecord, isLent: boolean): void {
-    const [{ payload }, { payloadBytesMax }] = [record, this.#outgoing];
+    const { payload } = record;
+    const { payloadBytesMax } = this.#outgoing;
     let at = 0;
     for (; payload.length - at > payloadBytesMax; at += payloadBytesMax) {
       const part = payload.subarray(at, at + payloadBytesMax);

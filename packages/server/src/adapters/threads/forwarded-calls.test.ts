@@ -8,8 +8,10 @@ import { responseKinds } from "./protocol.ts";
 import { ThreadReads } from "./thread-kvs.ts";
 
 test("large responses take turns, and leave each turn of the thread to other calls", () => {
-  const [written, turns] = [[] as string[], [] as (() => void)[]];
-  let [nowMs, confirmations] = [0, 0];
+  const written = [] as string[];
+  const turns = [] as (() => void)[];
+  let nowMs = 0;
+  let confirmations = 0;
   const clock = { nowMs: () => nowMs, endOfTurn: (run: () => void) => void turns.push(run) } as Clock;
   const channel = { send: () => void confirmations++ } as unknown as Channel;
   const reads = new ThreadReads(channel, { clock, responseBytes: 2 ** 30 });

@@ -94,7 +94,8 @@ export class ForwardedUnary extends Forwarded {
   }
 
   protected override carryOut(record: ThreadRecord): void {
-    const [call, { kind, payload, args }] = [this.#call, record];
+    const call = this.#call;
+    const { kind, payload, args } = record;
     if (kind === kvsKinds.send) return this.#add(this.#kvs!.buffer.sizeBytes, this.#kvs!.buffer.drain());
     if (kind >= kvsKinds.begin) {
       this.#kvs ??= new ThreadKvs(this.#reads);

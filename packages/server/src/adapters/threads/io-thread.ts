@@ -112,7 +112,8 @@ export class IoThread implements RequestOwner {
   #onDrained: (() => void) | undefined;
 
   constructor(host: ThreadHost, settings: ThreadSettings) {
-    const [requests, responses] = [Ring.allocate(mebibyte), Ring.allocate(4 * mebibyte)];
+    const requests = Ring.allocate(mebibyte);
+    const responses = Ring.allocate(4 * mebibyte);
     const handle = host.start({ memory: { incoming: responses, outgoing: requests }, settings });
     this.#host = host;
     this.#handle = handle;
@@ -182,7 +183,8 @@ export class IoThread implements RequestOwner {
     known ??= { id: this.#listeners.size, listener, context, isClosed: false };
     known.context = context;
     this.#listeners.set(listener, known);
-    const [allowsPlain, bodySizeMax] = [listener.plainTargets !== undefined, listener.targets.http2?.bodySizeMax];
+    const allowsPlain = listener.plainTargets !== undefined;
+    const bodySizeMax = listener.targets.http2?.bodySizeMax;
     this.#handle.postMessage({ listener: known.id, settings: { tls: context?.snapshot, allowsPlain, bodySizeMax } });
     return known;
   }
@@ -234,7 +236,8 @@ export class IoThread implements RequestOwner {
 
   #headOf([connectionId, routeIndex, timeoutMs = -1]: readonly number[]): CallHead {
     const { metadata, peer } = this.#connections.get(connectionId!)!;
-    const [{ path }, startedMs] = [this.#host.routes[routeIndex!]!, this.#host.clock.nowMs()];
+    const { path } = this.#host.routes[routeIndex!]!;
+    const startedMs = this.#host.clock.nowMs();
     this.observer.onCallStarted(path, metadata);
     return {
       path,
@@ -246,7 +249,8 @@ export class IoThread implements RequestOwner {
   }
 
   #onCall(record: ThreadRecord): void {
-    const [route, head] = [this.#host.routes[record.args[1]!]!, this.#headOf(record.args)];
+    const route = this.#host.routes[record.args[1]!]!;
+    const head = this.#headOf(record.args);
     if (route.kind === "stream") return route.handler(new RemoteStreamCall(this, record.id, head));
     this.observer.onMessageReceived(head.path);
     route.handler(new RemoteUnaryCall(this, record, head));

@@ -52,7 +52,8 @@ class ClockWithoutTimers extends NodeClock {
 
 /** Runs the program of a thread on this one, so that every release of Node tests it. */
 function startHere(data: ThreadData): ThreadHandle {
-  const [events, sockets] = [new EventEmitter(), new Set<Socket>()];
+  const events = new EventEmitter();
+  const sockets = new Set<Socket>();
   const thread = new ThreadSockets(data, {
     clock,
     log,
@@ -108,10 +109,8 @@ async function serve(
   const options = { count: 2, grpc, limits: {}, observer, memory, clock, log };
   const threads = new IoThreads(options, (data) => handles[handles.push(start(data)) - 1]!);
   await threads.started();
-  const [pages, limit] = [
-    new PageServer({ handler: page, clock, log, grpc }),
-    new ConnectionLimit({ descriptors: 1000 }),
-  ];
+  const pages = new PageServer({ handler: page, clock, log, grpc });
+  const limit = new ConnectionLimit({ descriptors: 1000 });
   const where = { host: "127.0.0.1", port: 0 };
   const listener = await ClientListener.open({ where, tls, targets: pages, limit, ioThreads: threads, clock, log });
   context.after(async () => {
@@ -199,7 +198,8 @@ testBoth(
 testBoth("a response in pieces has backpressure, and its writer may reuse its memory", async (context, start) => {
   const { seen, dial, next } = await serve(context, start);
   const result = (await dial()).call();
-  const [piece, count] = [new Uint8Array(100_000), 100];
+  const piece = new Uint8Array(100_000);
+  const count = 100;
   const pieces = (await next(seen.unary)).replyInPieces(count * piece.length);
   let waits = 0;
   for (let i = 0; i < count; i++) {
@@ -295,7 +295,8 @@ testBoth(
   "when a thread ends, its calls are cancelled and its connections uncounted, and the rest go on",
   async (context, start) => {
     const { seen, dial, next, threads, handles, limit, grpc } = await serve(context, start);
-    const [first, second] = [await dial(), await dial()];
+    const first = await dial();
+    const second = await dial();
     const lost = first.open();
     const lostCall = await next(seen.streams);
     const result = second.call();
@@ -332,8 +333,10 @@ testBoth(
   async (context, start) => {
     const folder = mkdtempSync(join(tmpdir(), "threads-"));
     context.after(() => rmSync(folder, { recursive: true }));
-    const [ca, otherCa] = [await Authority.create("CN=ca"), await Authority.create("CN=ca")];
-    const [own, ann] = [await ca.issue("CN=s", { hosts: ["127.0.0.1"] }), await ca.issue("CN=ann", { serial: "0a" })];
+    const ca = await Authority.create("CN=ca");
+    const otherCa = await Authority.create("CN=ca");
+    const own = await ca.issue("CN=s", { hosts: ["127.0.0.1"] });
+    const ann = await ca.issue("CN=ann", { serial: "0a" });
     const file = (name: string, content: string | Uint8Array) => {
       writeFileSync(join(folder, name), content);
       return join(folder, name);

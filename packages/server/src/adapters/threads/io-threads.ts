@@ -72,7 +72,8 @@ export function usableCores(): number {
 
 /** Returns whether Node can transfer sockets to threads: it then objects only to the state of an unconnected one. */
 export function canTransferSockets(): boolean {
-  const [socket, { port1 }] = [new Socket(), new MessageChannel()];
+  const socket = new Socket();
+  const { port1 } = new MessageChannel();
   try {
     port1.postMessage(socket, [socket as never]);
     return false;
@@ -166,7 +167,8 @@ export class IoThreads {
   /** Tells the threads the state of the memory: after each turn with requests, and at intervals while it is short. */
   readonly #publish = (): void => {
     const { memory, clock } = this.#options;
-    const [refusesUploads, isUnderPressure] = [!memory.takesUploads(), memory.isUnderPressure()];
+    const refusesUploads = !memory.takesUploads();
+    const isUnderPressure = memory.isUnderPressure();
     Atomics.store(this.#shared, sharedWords.refusesUploads, Number(refusesUploads));
     Atomics.store(this.#shared, sharedWords.isUnderPressure, Number(isUnderPressure));
     if (isUnderPressure && clock.nowMs() >= this.#collectedMs + collectMs) {

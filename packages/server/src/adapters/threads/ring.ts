@@ -5,10 +5,16 @@
 import { assert } from "../../lib/assert.ts";
 
 /** Words at the start of the memory. Each thread writes its position to a cache line of its own. */
-const [writtenWord, readWord, readerWaitsWord, writerWaitsWord, controlWords] = [0, 16, 32, 33, 48];
+const writtenWord = 0;
+const readWord = 16;
+const readerWaitsWord = 32;
+const writerWaitsWord = 33;
+const controlWords = 48;
 /** Records begin at multiples of this, so that a header always fits before the end. */
 const headerBytes = 32;
-const [idWord, sizeWord, argumentWord] = [1, 2, 3];
+const idWord = 1;
+const sizeWord = 2;
+const argumentWord = 3;
 /** The kind of a record that fills the rest of the ring. */
 const padding = -1;
 
@@ -77,9 +83,11 @@ export class Ring {
   read(onRecord: (record: ThreadRecord) => void): void {
     const end = Atomics.load(this.#control, writtenWord);
     for (let position = this.#control[readWord]!; position !== end; ) {
-      const [words, start] = [this.#words, this.#offsetOf(position) + headerBytes];
+      const words = this.#words;
+      const start = this.#offsetOf(position) + headerBytes;
       const at = (start - headerBytes) >> 2;
-      const [kind, size] = [words[at]!, words[at + sizeWord]!];
+      const kind = words[at]!;
+      const size = words[at + sizeWord]!;
       if (kind !== padding) {
         const args = [words[at + argumentWord]!, words[at + argumentWord + 1]!, words[at + argumentWord + 2]!];
         onRecord({ kind, id: words[at + idWord]!, payload: this.#bytes.subarray(start, start + size), args });

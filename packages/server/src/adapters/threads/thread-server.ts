@@ -228,8 +228,10 @@ export class ThreadServer {
   }
 
   #onExchange(exchange: HttpExchange): void {
-    const [id, connection] = [this.#nextId(), this.#connections.get(exchange.peer)!];
-    const [head, body] = [encodeJson(exchange.head), exchange.body === "too large" ? undefined : exchange.body];
+    const id = this.#nextId();
+    const connection = this.#connections.get(exchange.peer)!;
+    const head = encodeJson(exchange.head);
+    const body = exchange.body === "too large" ? undefined : exchange.body;
     this.#byId.set(id, new ForwardedExchange(this.#channel, id, exchange));
     exchange.onCancel(
       () => this.#byId.delete(id) && this.#channel.send(requestKinds.cancel, id, undefined, [GrpcCode.cancelled]),
@@ -243,10 +245,8 @@ export class ThreadServer {
   #onHandled(path: string, code: number, call: HandledCall): void {
     const forwarded = this.#byCall.get(call);
     if (forwarded === undefined) {
-      const [connection, route] = [
-        this.#connectionOf(call),
-        this.#settings.routes.findIndex((one) => one.path === path),
-      ];
+      const connection = this.#connectionOf(call);
+      const route = this.#settings.routes.findIndex((one) => one.path === path);
       this.#channel.send(requestKinds.rejected, 0, undefined, [connection.id, route, code]);
       return connection.spend(0);
     }
@@ -288,7 +288,8 @@ export class ThreadServer {
     const { budgets, shared, index } = this.#settings;
     if (!Number.isFinite(budgets.connectionBytes)) return 0;
     const own = sharedWords.held + index;
-    let [heldBytes, othersBytes] = [this.#grpc.heldBytes, 0];
+    let heldBytes = this.#grpc.heldBytes;
+    let othersBytes = 0;
     for (const unary of this.#inPieces) heldBytes += unary.waitingBytes;
     Atomics.store(shared, own, Math.ceil(heldBytes / 1024));
     if (heldBytes > 0) this.#checkLater();

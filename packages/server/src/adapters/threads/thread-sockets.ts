@@ -99,7 +99,8 @@ export class ThreadSockets {
   }
 
   #relay(socket: Socket, { raw, isPlain }: { raw: Socket; isPlain: boolean }): void {
-    const [channel, stream] = [this.#channel, new NodeByteStream(socket, { isDirect: true })];
+    const channel = this.#channel;
+    const stream = new NodeByteStream(socket, { isDirect: true });
     const id = this.#open(raw, { protocol: "http1", isPlain, peer: stream.peer });
     if (id === undefined) return stream.destroy();
     // The main thread decides what follows the end of the input.

@@ -115,7 +115,9 @@ const cutOff = /^(read ECONNRESET|socket hang up|write EPIPE|.* closed .*)$/;
 test("members with certificates of one authority reach each other; one that speaks the wrong scheme is refused at once, either way", async () => {
   await issue("m1");
   await issue("m2");
-  const [one, two, plain] = [await member(mutual("m1")), await member(mutual("m2")), await member(undefined)];
+  const one = await member(mutual("m1"));
+  const two = await member(mutual("m2"));
+  const plain = await member(undefined);
   assert.deepEqual(await asks(one, two), reached);
   for (const reason of await asks(plain, one, "http")) assert.match(reason, cutOff);
   assert.equal(one.told.length, 1, "a member without TLS is told of once");
@@ -131,10 +133,8 @@ test("whatever stands in --peer-trusted-ca-file is an anchor for members that ar
   await issue("below", { from: issuing });
   await issue("twin", { from: twins[1] });
   const trustedCaFile = save("bundle.pem", issuing.cert + twins[0].cert + twins[1].cert);
-  const [one, two] = [
-    await member(mutual("below", { trustedCaFile })),
-    await member(mutual("twin", { trustedCaFile })),
-  ];
+  const one = await member(mutual("below", { trustedCaFile }));
+  const two = await member(mutual("twin", { trustedCaFile }));
   assert.deepEqual([await asks(one, two), await asks(two, one)], [reached, reached]);
   const strict = await member(mutual("below"));
   assert.deepEqual(await asks(strict, two), [unknown, unknown]);
@@ -160,7 +160,8 @@ test("a server that is no member gets nothing of what it was to be told", async 
 test("an expired certificate is refused by whoever it is shown to, and its successor counts without a restart", async () => {
   await issue("good");
   await issue("late", { notAfter: new Date(Date.now() - 60_000) });
-  const [good, late] = [await member(mutual("good")), await member(mutual("late"))];
+  const good = await member(mutual("good"));
+  const late = await member(mutual("late"));
   assert.deepEqual(await asks(good, late), [expired, expired]);
   for (const reason of await asks(late, good)) assert.match(reason, cutOff);
   assert.equal(good.told[0]?.["error"], expired);
@@ -174,7 +175,8 @@ test("a member whose certificate was revoked is refused, also by those who conne
   await issue("kept", { serial: "31" });
   await issue("gone", { serial: "32" });
   const crlFile = await revoke(["99"]);
-  const [kept, gone] = [await member(mutual("kept", { crlFile })), await member(mutual("gone"))];
+  const kept = await member(mutual("kept", { crlFile }));
+  const gone = await member(mutual("gone"));
   assert.deepEqual([await asks(gone, kept), await asks(kept, gone)], [reached, reached]);
   await revoke(["99", "32"]);
   kept.materialClock.advance(1_000);
@@ -193,14 +195,16 @@ test("allowed common and host names hold for members that are connected to as we
     const text = "client certificate authentication failed";
     assert.deepEqual(await asks(right, wrong), [text, text]);
   }
-  const [one, two] = [await member(mutual("right", { allowedCommonNames: ["web", "etcd"] })), wrong];
+  const one = await member(mutual("right", { allowedCommonNames: ["web", "etcd"] }));
+  const two = wrong;
   assert.deepEqual([await asks(one, two), await asks(two, one)], [reached, reached]);
 });
 
 test("members that made their own certificates reach each other, and no member that verifies", async () => {
   const own = { certFile: "", keyFile: "", trustedCaFile: "", clientCertAuth: false, autoTls: true };
   await issue("strict");
-  const [one, two] = [await member(mutual("own1", own)), await member(mutual("own2", own))];
+  const one = await member(mutual("own1", own));
+  const two = await member(mutual("own2", own));
   const strict = await member(mutual("strict"));
   assert.deepEqual([await asks(one, two), await asks(two, one)], [reached, reached]);
   for (const reason of await asks(one, strict)) assert.match(reason, cutOff);
@@ -209,10 +213,8 @@ test("members that made their own certificates reach each other, and no member t
 
 test("--tls-min-version and --cipher-suites hold between members", async () => {
   await issue("m3");
-  const [old, fresh] = [
-    await member(mutual("m3", { maxVersion: "TLSv1.2" })),
-    await member(mutual("m3", { minVersion: "TLSv1.3" })),
-  ];
+  const old = await member(mutual("m3", { maxVersion: "TLSv1.2" }));
+  const fresh = await member(mutual("m3", { minVersion: "TLSv1.3" }));
   const refused = /^(remote error: )?tls: |ECONNRESET/;
   for (const reason of await asks(old, fresh)) assert.match(reason, refused);
   for (const reason of await asks(fresh, old)) assert.match(reason, refused);

@@ -288,7 +288,8 @@ test("a self-made certificate is made anew while the member runs, before it runs
 test("what a member would show as a client is checked at the start, as in etcd", async () => {
   const open = (overrides: Partial<TlsConfig>) =>
     openTlsMaterial({ config: configOf(overrides), hosts: [], clock: new FakeClock(), log: silentLogger });
-  const [clientCertFile, clientKeyFile] = [save("alice.pem", alice.cert), save("alice.key", alice.key)];
+  const clientCertFile = save("alice.pem", alice.cert);
+  const clientKeyFile = save("alice.key", alice.key);
   assert.ok(await open({ clientCertFile, clientKeyFile }));
   await assert.rejects(open({ clientCertFile }), /must both be present or both absent/);
   await assert.rejects(open({ clientCertFile, clientKeyFile: save("other.key", server.key) }), /does not match/);

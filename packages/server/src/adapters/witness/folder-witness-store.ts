@@ -73,7 +73,8 @@ export class FolderWitnessStore implements WitnessStore {
     // The root is never created: a missing one is a typo, or a share that is not mounted.
     if ((await unlessMissing(fs.stat(root))) === undefined) throw new Error("the folder does not exist");
     await this.#makeParents(fs, name);
-    const [folder, version] = [`${root}/${name}`, newVersion(1)];
+    const folder = `${root}/${name}`;
+    const version = newVersion(1);
     const temporary = `${folder}.${version}.tmp`;
     try {
       await fs.makeFolder(temporary, mode);

@@ -23,7 +23,8 @@ function createWriter(onFailure: AuditFailurePolicy) {
     files: () => undefined,
     close() {},
   };
-  const [clock, metrics] = [new FakeClock(), new RecordedMetrics()];
+  const clock = new FakeClock();
+  const metrics = new RecordedMetrics();
   const pass = async (ms: number) => {
     for (let passed = 0; passed <= ms; passed++) {
       for (let i = 0; i < 10; i++) await Promise.resolve();

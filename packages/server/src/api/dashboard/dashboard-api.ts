@@ -183,7 +183,8 @@ export class DashboardApi {
 
   async #children(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
     const [prefix, after] = ["prefix", "after"].map((name) => bytesFromBase64(query.get(name) ?? ""));
-    const [limit, offset] = [Number(query.get("limit") ?? 200), Number(query.get("offset") ?? 0)];
+    const limit = Number(query.get("limit") ?? 200);
+    const offset = Number(query.get("offset") ?? 0);
     if (prefix === undefined || after === undefined) return invalid("prefix and after must be base64");
     if (!(Number.isInteger(limit) && limit > 0 && limit <= childrenMax))
       return invalid(`limit must be a number from 1 to ${childrenMax}`);

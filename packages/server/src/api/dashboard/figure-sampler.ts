@@ -54,10 +54,8 @@ export class FigureSampler {
     const requests = (...types: string[]) => grouped("etcd_server_request_duration_seconds", "type", ...types);
     const ofV2 = (...methods: string[]) => grouped("etcd_http_successful_duration_seconds", "method", ...methods);
     const received = (...methods: string[]) => grouped("etcd_http_received_total", "method", ...methods);
-    const [v2Reads, v2Changes] = [
-      ["GET", "QGET"],
-      ["PUT", "POST", "DELETE"],
-    ] as const;
+    const v2Reads = ["GET", "QGET"];
+    const v2Changes = ["PUT", "POST", "DELETE"];
     const isRefused = ({ grpc_code: code }: Readonly<Record<string, string>>) => !unrefused.has(code);
     const counted: readonly (readonly [FigureName, SeriesGroup])[] = [
       ["put", requests("Put")],

@@ -48,7 +48,8 @@ function readValue(field: FieldInfo, value: RawValue, depth: number): unknown {
       throw misfit(value.kind, "bool");
     case "enum": {
       if (value.kind !== "string") return Number(readNumber(value, { goType: field.enumName!, bits: 32 }));
-      const [name, numbers] = [value.text.slice(1, -1), field.enumValues!];
+      const name = value.text.slice(1, -1);
+      const numbers = field.enumValues!;
       if (Object.hasOwn(numbers, name)) return numbers[name];
       throw new JsonFieldError(`unknown value ${JSON.stringify(name)} for enum ${field.enumName}`);
     }

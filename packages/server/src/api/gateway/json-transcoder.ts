@@ -86,7 +86,8 @@ export class JsonTranscoder {
 
 /** Returns the varint at a position, exact up to 53 bits; undefined if it is incomplete. */
 function varintAt(input: Uint8Array, start: number): { value: number; end: number } | undefined {
-  for (let [at, value, scale] = [start, 0, 1]; at < input.length; at++, scale *= 128) {
+  let value = 0;
+  for (let at = start, scale = 1; at < input.length; at++, scale *= 128) {
     value += (input[at]! & 0x7f) * scale;
     if (input[at]! < 0x80) return { value, end: at + 1 };
   }

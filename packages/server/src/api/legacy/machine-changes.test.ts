@@ -68,7 +68,8 @@ const refused = [
 for (const [what, fields, status, text] of refused) {
   test(`a machine with ${what} does not join, and nothing is changed`, async () => {
     const { member, join } = joining();
-    const [members, index] = [member.members(), member.index()];
+    const members = member.members();
+    const index = member.index();
     const response = await join(fields);
     assert.equal(response.status, status);
     assert.match(String(response.body), text);
@@ -79,7 +80,8 @@ for (const [what, fields, status, text] of refused) {
 test("a machine that has lost its disk gets a new place instead of its old one, when it says so", async () => {
   const { member, join } = joining();
   const old = { id: 5n, name: "m1", peerUrls: ["http://r:1"], clientUrls: ["http://r:2"] };
-  const [members, removed] = [member.members(), [] as bigint[]];
+  const members = member.members();
+  const removed = [] as bigint[];
   member.members = () => [...members, old];
   member.removeMember = async (id) => {
     removed.push(id);

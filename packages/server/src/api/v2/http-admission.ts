@@ -34,7 +34,8 @@ export function withAdmission(handler: HttpHandler, parts: HttpAdmissionParts): 
     if (route.read === "v3") return handler(http);
     const commonName = http.tls?.clientCommonName ?? "";
     const client = { user: userOf(http), commonName, address: clientAddressOf(http.remoteAddress) };
-    const [method, kind] = [`${http.method} ${route.path}`, kindOf(http, route)];
+    const method = `${http.method} ${route.path}`;
+    const kind = kindOf(http, route);
     const request = { api: "http" as const, method, kind, client, isNested: false, message: undefined, http };
     const verdict = admission.admit(request);
     const finish = (response: HttpResponse, refusal?: Refusal) => {

@@ -156,7 +156,8 @@ test("admission checks run before the handler, and observers see refusals", () =
   const txn = (...ops: Partial<RequestOp>[]) => ({
     message: TxnRequest.encode(TxnRequest.create({ success: ops.map((op) => RequestOp.create(op)) })),
   });
-  const [read, write] = [{ requestRange: RangeRequest.create() }, { requestPut: PutRequest.create() }];
+  const read = { requestRange: RangeRequest.create() };
+  const write = { requestPut: PutRequest.create() };
   assert.equal(ask(KV.Txn.path, txn(read)), "handled");
   assert.equal(ask(KV.Txn.path, txn(write)), "no write");
   assert.equal(ask(KV.Txn.path, txn(read, write)), "no write");

@@ -276,7 +276,10 @@ function isForLearners({ path, message }: UnaryCall): boolean {
   }
 }
 
-const [compareTag, successTag, putTag, deleteTag] = [0x0a, 0x12, 0x12, 0x1a];
+const compareTag = 0x0a;
+const successTag = 0x12;
+const putTag = 0x12;
+const deleteTag = 0x1a;
 
 /** Returns `read` for an encoded transaction that changes nothing, and otherwise `write`. */
 function kindOfTxn(message: Uint8Array): RequestKind {

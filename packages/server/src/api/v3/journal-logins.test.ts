@@ -20,7 +20,8 @@ async function fixture() {
     await cluster.finish(member.published());
     return member;
   };
-  const [first, second] = [await start("a"), await start("b")];
+  const first = await start("a");
+  const second = await start("b");
   const calls = registerV3({ unary() {}, stream() {} }, { member: first, log: silentLogger, login });
   const caller = {
     metadata: Metadata.empty,
@@ -86,7 +87,8 @@ for (const [outageMs, user] of [
     const { cluster, first, second, pass, logIn, userOf } = await fixture();
     const { clock } = cluster.hosts[1]!;
     clock.pause();
-    const [used, unused] = [await logIn(), await logIn()];
+    const used = await logIn();
+    const unused = await logIn();
     await pass(outageMs);
     clock.resume();
     await cluster.until(() => second.appliedIndex === first.appliedIndex);

@@ -27,7 +27,9 @@ test("a buffer holds the kvs field, wherever its chunks end, and gives all memor
 
 test("beyond the shared budget a large buffer only counts, and a small one still holds", () => {
   const memory = new KvsMemory(8 * mebibyte);
-  const [first, second, small] = [new KvsBuffer(memory), new KvsBuffer(memory), new KvsBuffer(memory)];
+  const first = new KvsBuffer(memory);
+  const second = new KvsBuffer(memory);
+  const small = new KvsBuffer(memory);
   first.add(new Uint8Array(3.5 * mebibyte));
   for (let i = 0; i < 3; i++) second.add(new Uint8Array(0.5 * mebibyte));
   small.add(new Uint8Array(0.75 * mebibyte));

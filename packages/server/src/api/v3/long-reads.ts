@@ -112,7 +112,10 @@ export class LongReads {
     const connection = call?.peer.address ?? "";
     let place: Place | undefined;
     let abandonWait: (() => boolean) | undefined;
-    let [isWorking, isWaiting, isOver, isThrottled] = [false, false, false, true];
+    let isWorking = false;
+    let isWaiting = false;
+    let isOver = false;
+    let isThrottled = true;
     const end = (): void => {
       isOver = true;
       // A running generator cannot be closed, so a cancellation from inside a slice takes effect after it.

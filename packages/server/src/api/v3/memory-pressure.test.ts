@@ -95,7 +95,8 @@ test("probes, leases and releases pass the writes that wait for memory", async (
 
 test("a write that is cancelled while it waits is never executed; one cancelled later reports its real result", async () => {
   const { member, pass, call, use } = await fixture();
-  const [early, late] = [new AbortController(), new AbortController()];
+  const early = new AbortController();
+  const late = new AbortController();
   const codes: number[] = [];
   member.admission.addObserver((_request, { code }) => void codes.push(code));
   member.admission.addCheck(() => void member.endOfTurn(() => late.abort()));

@@ -138,7 +138,8 @@ test("a page of two megabytes reads each record once, and none when it keeps bei
   const values = Array.from({ length: 500 }, (_, i) => new Uint8Array(4096).fill(i));
   const { backend, run } = fixture(values);
   const cold = fixture([], openStore(backend));
-  const [peeks, request] = [t.mock.method(backend, "peek"), RangeRequest.create({ ...everything, serializable: true })];
+  const peeks = t.mock.method(backend, "peek");
+  const request = RangeRequest.create({ ...everything, serializable: true });
   const expected = ranged(run, request);
   const reads = [1, 2, 3].map(() => {
     peeks.mock.resetCalls();

@@ -26,7 +26,8 @@ export function rangeStreamHandler(
   { member, reads }: { member: V3Member; reads: LongReads },
 ): Handlers<"KV">["RangeStream"] {
   return streaming((call) => {
-    let [isAsked, isOver] = [false, false];
+    let isAsked = false;
+    let isOver = false;
     let stop = (): void => {};
     const fail = (error: unknown) => call.end(statusOf(error));
     return {

@@ -172,7 +172,8 @@ function* collectOnThread(
 ): Generator<Writable | undefined, number | undefined, void> {
   const { cursor } = range;
   const pending = range.located!;
-  let [sizeBytes, sentCount] = [0, 0];
+  let sizeBytes = 0;
+  let sentCount = 0;
   while (pending.length > 0 || !cursor.done) {
     const isSample = sentCount === 0 && cursor.expectedCount > batch.keysMax;
     if (!isSample || pending.length === 0) pending.push(...cursor.locate(batch));

@@ -110,7 +110,8 @@ function methodsOf34(server: V3Methods): V3Methods {
 
 /** Returns the component that identifies and authorizes the member's callers. */
 export function createCallers(member: V3Member, login: LoginParts | undefined): Callers {
-  const [tokens, local] = [tokensOf(member, login), login && new LocalLogins(member, login)];
+  const tokens = tokensOf(member, login);
+  const local = login && new LocalLogins(member, login);
   return new Callers(member.auth, { tokens, local, trustsCertificates: login?.trustsCertificates ?? false });
 }
 

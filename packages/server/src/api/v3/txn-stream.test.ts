@@ -31,10 +31,8 @@ test("a response whose ranges are read after later writes equals the one built d
   const property = fc.property(request, (txn) => {
     fc.pre(checkTxn(txn, { maxTxnOps: 128, lenientFromKey: true, lenientSort: false }) === undefined);
     const store = filledStore();
-    const [expected, applied] = [
-      applyTxn(filledStore(), txn, { leases }),
-      applyTxn(store, txn, { leases, defersRanges: true }),
-    ];
+    const expected = applyTxn(filledStore(), txn, { leases });
+    const applied = applyTxn(store, txn, { leases, defersRanges: true });
     assert.ok(!isFailure(expected) && !isFailure(applied));
     const { deferred, header } = applied.response;
     if (deferred === undefined) return assert.deepEqual(applied.response, expected.response);

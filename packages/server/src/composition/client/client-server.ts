@@ -98,7 +98,8 @@ export class ClientServer {
     this.#tracing = startTracing(config, { clock, log, random: login.random });
     const observer = this.#tracing?.around(counts) ?? counts;
     const { memory } = member.overload;
-    const [uploadPool, grpcLimits] = [uploadPoolOf(memory, clock), grpcLimitsOf(config, memory.budgets)];
+    const uploadPool = uploadPoolOf(memory, clock);
+    const grpcLimits = grpcLimitsOf(config, memory.budgets);
     const grpc = new GrpcServer({ uploadPool, clock, limits: grpcLimits, observer, codecs: [gzipCodec] });
     const calls = registerV3(grpc, {
       member,

@@ -56,7 +56,8 @@ test("the page finds everything below its own address", async (t) => {
 test("locks are shown with their queues", async (t) => {
   const { ask } = await serve(t);
   const grant = async () => BigInt((await ask("/dashboard/api/v3/lease/grant", { TTL: 60 })).json.ID);
-  const [first, second] = [await grant(), await grant()];
+  const first = await grant();
+  const second = await grant();
   for (const lease of [second, first])
     await ask("/dashboard/api/v3/kv/put?encoding=utf8", { key: `l/${lease.toString(16)}`, lease: String(lease) });
   const [lock] = (await ask("/dashboard/api/locks")).json;

@@ -92,7 +92,8 @@ test("a restore into LMDB starts again if retention deletes its segments after i
   const folder = mkdtempSync(join(tmpdir(), "etcd-pruned-"));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const [{ timeline, ranges }] = (await listArchive({ url: `file://${testdata}/${name}` })) as [ListedTimeline];
-  const [oldest, newest] = [ranges[0]!.checkpoint, ranges.at(-1)!.checkpoint];
+  const oldest = ranges[0]!.checkpoint;
+  const newest = ranges.at(-1)!.checkpoint;
   const copy = (isWanted: (path: string) => boolean) => {
     rmSync(join(folder, timeline), { recursive: true, force: true });
     const filter = (path: string) => !/\.(checkpoint|segment)$/.test(path) || isWanted(path);

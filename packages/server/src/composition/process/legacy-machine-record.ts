@@ -28,7 +28,8 @@ export async function recordLegacyMachine(member: FullMember, { config, ...ports
   const dialect = dialects.at(-1);
   if (dialect === undefined) return;
   const { name, advertisePeerUrls, advertiseClientUrls } = member.options;
-  const [peerUrl = "", clientUrl = ""] = [advertisePeerUrls[0], advertiseClientUrls[0]];
+  const peerUrl = advertisePeerUrls[0] ?? "";
+  const clientUrl = advertiseClientUrls[0] ?? "";
   const machine = recordMachine({ dialect, name, peerUrl, clientUrl });
   const isRecorded = () => member.v2.peek(`${machinesPath}/${name}`)?.value === machine.val;
   await write(member, { request: machine, isThere: isRecorded, ...ports });

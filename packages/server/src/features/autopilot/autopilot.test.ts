@@ -144,7 +144,8 @@ test("a preferred member leads again within 30 s of a restart, and never while i
 
 test("move-leader is respected for 10 minutes, also after the former leader has restarted", async () => {
   const world = await World.start({ leaderPriority: 5 }, {});
-  const [preferred, chosen] = [world.host(1), world.host(2)];
+  const preferred = world.host(1);
+  const chosen = world.host(2);
   await world.cluster.finish(preferred.member!.cluster.leadership.moveTo(chosen.member!.memberId));
   await world.wait(200);
   await world.cluster.kill(preferred);

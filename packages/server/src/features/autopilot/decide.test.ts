@@ -109,7 +109,8 @@ test("a member that keeps losing the leadership it was given waits twice as long
 });
 
 test("a leader of priority 0 hands over at once, but not to a member that has just started", () => {
-  const [last, fresh] = [{ priority: 0 }, { healthyMs: 0 }];
+  const last = { priority: 0 };
+  const fresh = { healthyMs: 0 };
   assert.equal(decided([last, fresh, { priority: 5, healthyMs: 9_000, connectedMs: 9_000 }]), "transfer-leadership 2");
   assert.equal(decided([last, last, down]), "nothing");
   assert.equal(decided([last, { ...fresh, failedTransfers: 3 }]), "nothing");

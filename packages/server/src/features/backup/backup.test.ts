@@ -170,7 +170,8 @@ test("without retention, nothing is ever deleted", async () => {
 });
 
 test("encryption stays on after the key is removed, even in an emptied archive, until plain text is allowed", async () => {
-  const [archive, host] = [new MemoryArchive(), new FakeHost()];
+  const archive = new MemoryArchive();
+  const host = new FakeHost();
   const run = async (backup: Partial<BackupOptions>) => {
     const { member, write, stop } = await (await fixture(backup, { archive, host })).start();
     await write(1);

@@ -18,8 +18,10 @@ type Phase =
   | { readonly name: "stopping" };
 
 const recentLimits = { bytesMax: 16 * 1024 * 1024, stampsMax: 100_000 };
-/** How long the start and the shutdown of a member wait for the destination. */
-const [startMsMax, stopMsMax] = [1_000, 3_000];
+/** How long the startup of a member waits for the destination. */
+const startMsMax = 1_000;
+/** How long the shutdown of a member waits for the destination. */
+const stopMsMax = 3_000;
 
 /** Runs a member's continuous backup, which keeps the archive up to date. */
 export class Backup implements Service {

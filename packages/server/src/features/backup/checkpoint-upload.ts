@@ -115,7 +115,8 @@ export function applySettingsOf({ options: { heartbeatMs, electionMs, maxLearner
 
 /** Returns the revision of the store in a view. A view cannot be read backwards, so the last record is found by bisection. */
 function revisionOf(view: BackendView): number {
-  let [low, high] = [1, Number.MAX_SAFE_INTEGER];
+  let low = 1;
+  let high = Number.MAX_SAFE_INTEGER;
   while (low < high) {
     const main = low + Math.ceil((high - low) / 2);
     const start = encodeRevisionKey({ main, sub: 0, tombstone: false });

@@ -111,7 +111,8 @@ export class RecentEntries {
   }
 
   #stampPosition(index: number): number {
-    let [low, high] = [0, this.#stamps.length];
+    let low = 0;
+    let high = this.#stamps.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (this.#stamps[middle]!.index < index) low = middle + 1;

@@ -188,7 +188,8 @@ export class Replay {
         if (stamp.isLate) this.#warnOfLateEntries(stamp.timeMs);
         return true;
       }
-      const [first, lastIndex] = [at, Math.min(stamp.index, toIndex ?? stamp.index)];
+      const first = at;
+      const lastIndex = Math.min(stamp.index, toIndex ?? stamp.index);
       while (at < entries.length && entries[at]!.index <= lastIndex && isWithinLimits(entries[at]!, stamp))
         this.#apply(entries[at++]!, segment.name);
       if (at === first) return true;

@@ -22,7 +22,9 @@ class WatchedArchive extends MemoryArchive {
 }
 
 async function fixture(snapshotIntervalMs = 100 * hourMs) {
-  const [host, archive, clock] = [new FakeHost(), new WatchedArchive(), { offsetMs: 0 }];
+  const host = new FakeHost();
+  const archive = new WatchedArchive();
+  const clock = { offsetMs: 0 };
   const trueMs = host.clock.wallMs.bind(host.clock);
   host.clock.wallMs = () => trueMs() + clock.offsetMs;
   host.backup = () => ({ store: archive.connect(), intervalMs: 100, snapshotIntervalMs, retentionMs: 100 * hourMs });
@@ -130,7 +132,9 @@ async function prunedAt(suffix: string): Promise<WatchedArchive> {
 
 for (const suffix of [".checkpoint", ".part", ".segment"]) {
   test(`restore and verify continue from a newer snapshot if retention deletes the ${suffix} that they read`, async () => {
-    const [restored, verified, expired] = [await prunedAt(suffix), await prunedAt(suffix), await prunedAt(suffix)];
+    const restored = await prunedAt(suffix);
+    const verified = await prunedAt(suffix);
+    const expired = await prunedAt(suffix);
     assert.equal((await restored.restore()).state.store.keyCount, 3);
     const { oldest, newest } = await verified.verify();
     assert.deepEqual([oldest.revision, newest.revision], [3, 4]);

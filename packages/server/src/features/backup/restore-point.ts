@@ -30,7 +30,8 @@ const attemptsMax = 10;
  */
 export async function restorePoint(parts: RestoreParts, first: RestorePlan, target: ArchiveTarget): Promise<Replay> {
   const { timeline } = first;
-  for (let [plan, attempt] = [first, 1]; ; attempt++) {
+  let plan = first;
+  for (let attempt = 1; ; attempt++) {
     try {
       return await follow({ ...parts, timeline }, plan, target);
     } catch (error) {

@@ -143,7 +143,8 @@ export class SegmentWriter {
     const { ports } = member;
     const progress = this.#progress;
     const hash = (password: string) => ports.passwords?.hash(password) ?? Promise.resolve("");
-    const [first, last] = [entries[0]!, entries.at(-1)!];
+    const first = entries[0]!;
+    const last = entries.at(-1)!;
     assert(last.index - first.index + 1 === entries.length, "a segment holds consecutive entries");
     const stamps = recent.stampsOf(first.index, last.index);
     const previous = progress.tail?.index === first.index - 1 && this.isAtTail ? this.#link : undefined;

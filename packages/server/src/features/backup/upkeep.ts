@@ -23,7 +23,8 @@ interface Maintained {
   readonly heartbeats: HeartbeatWatcher;
 }
 
-const [retryMsMin, retryMsMax] = [500, 60_000];
+const retryMsMin = 500;
+const retryMsMax = 60_000;
 const pruneMsMax = 600_000;
 const failedNamesMax = 100;
 

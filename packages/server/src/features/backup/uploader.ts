@@ -50,8 +50,10 @@ interface Comparison {
 export const missingKeyProblem =
   "the backup is encrypted, but this member has no --backup-key-file. To turn encryption off, start every member with --backup-allow-plaintext";
 
-/** In intervals: how often the timelines are compared without a notice, if this one is the default and if it is not. */
-const [lineageIntervals, doubtIntervals] = [1_800, 120];
+/** Backup intervals between routine comparisons of the timelines, while this timeline is the default one. */
+const lineageIntervals = 1_800;
+/** The same, while another timeline is the default one. */
+const doubtIntervals = 120;
 /** Bounds the size of a heartbeat. Side branches beyond it become undecided, until they are pruned. */
 const outlivedMax = 1_000;
 
@@ -213,7 +215,8 @@ export class Uploader {
     const { member } = this.#context;
     const { ports } = member;
     const { heartbeats, progress } = this.#target;
-    const [startedMs, { timeMs }] = [ports.clock.nowMs(), this.#position()];
+    const startedMs = ports.clock.nowMs();
+    const { timeMs } = this.#position();
     await caughtUp(member);
     const { index } = this.#position();
     await this.#uploadSegments();

@@ -14,7 +14,8 @@ import type { Passwords } from "../../ports/index.ts";
 import { readLogRequest } from "../../state/apply/index.ts";
 
 /** Nearly every entry starts with a protobuf tag from `put` to `lease_checkpoint`, and needs no decoding. */
-const [putTag, leaseCheckpointTag] = [0x22, 0x5a];
+const putTag = 0x22;
+const leaseCheckpointTag = 0x5a;
 
 /** Returns the entries without tokens and plaintext passwords. The input entries are not modified. */
 export async function withoutSecrets(entries: readonly Entry[], hash: Passwords["hash"]): Promise<Entry[]> {

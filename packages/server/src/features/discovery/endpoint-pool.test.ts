@@ -27,7 +27,8 @@ test("weights decide the share, and who has none is asked now and then", () => {
 });
 
 test("a lower priority is asked once all of the better one are silent, until one answers again", () => {
-  const [first, second] = [endpoint("first", 1), endpoint("second", 2, 10)];
+  const first = endpoint("first", 1);
+  const second = endpoint("second", 2, 10);
   const pool = new EndpointPool([second, first], { random: new SeededRandom(1) });
   assert.deepEqual(draws(pool, 5), { first: 5 });
   pool.failed(first);

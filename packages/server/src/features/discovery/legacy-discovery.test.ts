@@ -42,7 +42,8 @@ test("the first machine bootstraps the cluster, and later ones join the register
 });
 
 test("an entry is kept for a week, and renewed long before", async () => {
-  const [service, clock] = [new FakeService(), new FakeClock()];
+  const service = new FakeService();
+  const clock = new FakeClock();
   const first = discoveryOf(service, "a", clock);
   await first.peers();
   assert.deepEqual(service.forms[0], { value: "http://a:7001", ttl: "604800" });

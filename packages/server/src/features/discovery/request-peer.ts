@@ -18,7 +18,8 @@ const redirectsMax = 10;
 
 /** Sends the request, and follows redirects; never rejects. */
 export async function requestPeer(client: PeerClient, url: string, request: PeerQuery): Promise<PeerReply> {
-  let [at, path] = [url, request.path];
+  let at = url;
+  let path = request.path;
   const body = new TextEncoder().encode(request.body ?? "");
   try {
     for (let redirects = 0; redirects <= redirectsMax; redirects++) {

@@ -102,7 +102,8 @@ test("a witness adds to the margin only while it is ready", () => {
     witness: witnesspb.WitnessReport.create({ id: "7", isCounted: true, ...fields }),
   });
   const down = (id: number) => member(id, {}, { report: undefined, error: "refused" });
-  const [leader, follower] = [member(1, witness({ isReleased: true })), member(2, witness())];
+  const leader = member(1, witness({ isReleased: true }));
+  const follower = member(2, witness());
   const outcomeOf = (...members: Member[]) => {
     const { status, failuresTolerated, findings } = examine(...members);
     return [status, failuresTolerated, ...findings.map(({ check }) => check)];

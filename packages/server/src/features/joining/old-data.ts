@@ -5,7 +5,8 @@
 import { type MemberOptions, memberPaths } from "../../member/index.ts";
 import type { Disk } from "../../ports/index.ts";
 
-const [removing, removed] = ["removing-", "removed-"];
+const removing = "removing-";
+const removed = "removed-";
 
 /** Moves the member's files to `removed-<label>`, and returns that path. */
 export async function setAside(disk: Disk, options: MemberOptions, label: string): Promise<string> {

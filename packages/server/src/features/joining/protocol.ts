@@ -206,7 +206,9 @@ export function decodePlacement(value: unknown): Placement | undefined {
 /** Validates a participant from JSON. Returns undefined if it is malformed. */
 export function decodeParticipant(value: unknown): Participant | undefined {
   const fields = objectOf(value);
-  const [id, name, peerUrls] = [decodeId(fields["id"]), fields["name"], decodeUrls(fields["peerUrls"])];
+  const id = decodeId(fields["id"]);
+  const name = fields["name"];
+  const peerUrls = decodeUrls(fields["peerUrls"]);
   if (id === undefined || peerUrls === undefined) return undefined;
   return typeof name === "string" && name.length <= nameLengthMax ? { id, name, peerUrls } : undefined;
 }

@@ -10,7 +10,8 @@ import { readPosition } from "./position-record.ts";
 test("a leader that sends heartbeats but cannot read the journal is replaced", async (t) => {
   const cluster = new FakeJournalCluster();
   const connect = t.mock.method(cluster.journal, "connect");
-  const [leader, other] = [cluster.add("a"), cluster.add("b")];
+  const leader = cluster.add("a");
+  const other = cluster.add("b");
   await cluster.run(leader);
   await cluster.until(() => leader.member!.isLeader);
   await cluster.run(other);

@@ -81,7 +81,9 @@ export class Mailbox {
     const view = new DataView(data.buffer, data.byteOffset, data.length);
     const to = view.getBigUint64(0);
     if (to !== memberId && to !== everybody) return;
-    const [from, id, status] = [view.getBigUint64(8), view.getBigUint64(16), view.getUint16(24)];
+    const from = view.getBigUint64(8);
+    const id = view.getBigUint64(16);
+    const status = view.getUint16(24);
     const bodyAt = headerBytes + view.getUint8(26);
     const body = data.subarray(bodyAt);
     if (to === everybody) return onAnnouncement(from, body);

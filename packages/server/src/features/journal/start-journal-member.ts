@@ -167,7 +167,8 @@ async function readIdentity(disk: Disk, options: Directory): Promise<Identity | 
   const text = await readTextFile(disk, path);
   if (text === undefined) return void (await refuseRaftDirectory(disk, options));
   const [, cluster = "", member = ""] = /^cluster (\w+)\nmember (\w+)\n$/.exec(text) ?? [];
-  const [clusterId, memberId] = [parseId(cluster), parseId(member)];
+  const clusterId = parseId(cluster);
+  const memberId = parseId(member);
   if (clusterId !== undefined && memberId !== undefined) return { clusterId, memberId };
   throw new Error(`${path} is corrupt: delete the data directory ${options.dataDir}, which is only a cache`);
 }

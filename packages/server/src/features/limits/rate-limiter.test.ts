@@ -21,7 +21,9 @@ const clientOf = (parts: Partial<Client>): Client => ({ user: "", commonName: ""
 const requestOf = (kind: RequestKind, client: Client): ClientRequest => {
   return { api: "grpc", method: "", kind, client, isNested: false, message: undefined, http: undefined };
 };
-const [alice, bob, root] = [clientOf({ user: "alice" }), clientOf({ user: "bob" }), clientOf({ user: "root" })];
+const alice = clientOf({ user: "alice" });
+const bob = clientOf({ user: "bob" });
+const root = clientOf({ user: "root" });
 
 function fixture() {
   const clock = new FakeClock();
@@ -125,7 +127,8 @@ test("waits end when the limit is deleted, and with Unavailable when the member 
   set("default", { writes: 1 });
   set("bob", { writes: 1 });
   for (const client of [alice, bob]) passing("write", client);
-  const [first, second] = [submit(requestOf("write", alice)), submit(requestOf("write", bob))];
+  const first = submit(requestOf("write", alice));
+  const second = submit(requestOf("write", bob));
   rules.rateLimits.delete("default");
   rules.changeCount++;
   clock.advance(250);
@@ -203,7 +206,8 @@ test("an HTTP request that asks to wait also counts as a read", () => {
 
 test("watches count across streams, including those opened before the limit was set", () => {
   const { limiter, set } = fixture();
-  const [first, second] = [{}, {}];
+  const first = {};
+  const second = {};
   limiter.watches.set(first, { client: alice, count: 2 });
   set("default", { watches: 3 });
   assert.equal(limiter.refusalOfWatch(alice), undefined);

@@ -45,7 +45,8 @@ const commandBytes = 4 * 1024;
 const partBytes = 8 * 1024;
 /** The maximum number of proposed commands in flight. */
 const windowCommands = 128;
-const [pollMsMin, pollMsMax] = [100, 750];
+const pollMsMin = 100;
+const pollMsMax = 750;
 const checkMs = 1_000;
 /** How long a gap in the archive is tolerated: a checkpoint can appear before its segments, and a listing can miss a new object. */
 const gapTimeoutMs = 3_000;
@@ -243,7 +244,9 @@ export class ArchiveFollower {
 /** Splits a run of archived entries into commands. Each ends with the position after its last entry. */
 function commandsOf({ entries, stamps }: EntryRun): Command[] {
   const commands: Command[] = [];
-  let [run, bytes, stampAt]: [replicapb.ReplicaEntry[], number, number] = [[], 0, 0];
+  let run: replicapb.ReplicaEntry[] = [];
+  let bytes = 0;
+  let stampAt = 0;
   for (const entry of entries) {
     run.push(entry);
     bytes += entry.data.length + 1;

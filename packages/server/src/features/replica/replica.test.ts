@@ -193,7 +193,8 @@ test("a promotion bumps the revision once, on every member and across a restart"
 
 for (let seed = 1; seed <= Number(process.env["REPLICA_SEEDS"] ?? 2); seed++) {
   test(`the replica converges through crashes, outages and pruned segments (seed ${seed})`, async () => {
-    const [sites, random] = [new Sites(), new SeededRandom(seed)];
+    const sites = new Sites();
+    const random = new SeededRandom(seed);
     const primary = await sites.startPrimary();
     const write = async () => {
       const key = `k${random.below(30)}`;

@@ -28,7 +28,8 @@ async function newDisk(original?: Disk): Promise<Disk> {
 }
 
 async function setUp(store = new MemoryWitnessStore()) {
-  const [place, disk] = [placeOf(store), await newDisk()];
+  const place = placeOf(store);
+  const disk = await newDisk();
   await new WitnessRecord(place).create(Uint8Array.of(0));
   const start = (own = disk, where: WitnessPlace = place) => new WitnessClient(where, { disk: own, path });
   return { store, place, disk, start, client: start(), record: objectName(place, "record") };

@@ -12,7 +12,11 @@ import { updateCrc32c } from "../../storage/wal/index.ts";
 import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
 
 const magic = new TextEncoder().encode("etcdwit\x01");
-const [clusterAt, witnessAt, writeAt, payloadAt, checksumBytes] = [8, 16, 24, 32, 4];
+const clusterAt = 8;
+const witnessAt = 16;
+const writeAt = 24;
+const payloadAt = 32;
+const checksumBytes = 4;
 const attemptsMax = 8;
 
 /** Returns the next payload, or undefined to leave the record unchanged. It is called again after each conflict, so it must be pure. */
@@ -80,7 +84,8 @@ export class WitnessRecord {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     const isWhole = end >= payloadAt && view.getUint32(end) === updateCrc32c(0, bytes, 0, end);
     if (!isWhole || !equalBytes(bytes.subarray(0, magic.length), magic)) throw this.#error("damaged", "is damaged");
-    const [cluster, witness] = [view.getBigUint64(clusterAt), view.getBigUint64(witnessAt)];
+    const cluster = view.getBigUint64(clusterAt);
+    const witness = view.getBigUint64(witnessAt);
     if (cluster !== clusterId || witness !== witnessId)
       throw this.#error("foreign", `belongs to witness ${formatId(witness)} of cluster ${formatId(cluster)}`);
     return { version, writeId: view.getBigUint64(writeAt), payload: bytes.slice(payloadAt, end) };

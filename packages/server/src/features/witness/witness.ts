@@ -98,7 +98,8 @@ export class Witness implements Service {
 
   /** Returns this member's view, as of its last check. */
   report(): witnesspb.WitnessReport {
-    const [link, monitor] = [this.#link, this.#monitor];
+    const link = this.#link;
+    const monitor = this.#monitor;
     if (link === undefined || monitor === undefined || monitor.setting.id !== link.setting?.id)
       return witnesspb.WitnessReport.create({ problem: this.#bootstrap?.problem ?? "" });
 

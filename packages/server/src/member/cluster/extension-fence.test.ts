@@ -18,7 +18,8 @@ const releases = new Map<bigint, PeerRelease>([
 function fixture() {
   const member = { memberId: 1n, term: 7, isLeader: true };
   const state = { quotas: { isEmpty: false }, replica: { readOnlyRefusal: undefined as Error | undefined } };
-  const [clock, sent] = [new FakeClock(), [] as Message[]];
+  const clock = new FakeClock();
+  const sent = [] as Message[];
   const snapshots = { isSendingTo: () => false, send: (message: Message) => void sent.push(message) };
   const network = { releaseOf: (id: bigint) => releases.get(id) };
   const replica = { ...replicaExtension, open: () => state.replica as ReplicaMachine };

@@ -4,7 +4,8 @@ import { ResponseHeader } from "@etcd-ts/proto";
 import { createLeaderHint } from "./leader-hint.ts";
 
 test("the leader is omitted while there is none, and by a member that reports 3.4", () => {
-  const [current, old] = [createLeaderHint("3.7.1"), createLeaderHint("3.4.23")];
+  const current = createLeaderHint("3.7.1");
+  const old = createLeaderHint("3.4.23");
   assert.deepEqual([current(7n), current(0n), old(7n)], [7n, undefined, undefined]);
 });
 

@@ -20,7 +20,8 @@ async function messagesPerCall(call: Call, clients: number) {
   await cluster.pass(200);
   const { clock, network, random } = cluster;
   Object.assign(network.faults, { delayMsMin: 0.1, delayMsMax: 0.1 });
-  let [calls, messages] = [0, 0];
+  let calls = 0;
+  let messages = 0;
   const carry = network.carry.bind(network);
   network.carry = (message) => {
     messages++;

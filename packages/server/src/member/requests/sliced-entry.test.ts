@@ -55,7 +55,8 @@ test("reads and hashes see the state before the entry, and a snapshot the state 
   await fill(cluster, member);
   const index = member.appliedIndex;
   await beginDelete(cluster, member);
-  const [saving, hashing] = [member.stateReader.view(), member.store.hash()];
+  const saving = member.stateReader.view();
+  const hashing = member.store.hash();
   const during = await cluster.finish(hashOf(member));
   assert.ok(member.store.isWriteSuspended);
   assert.equal(countOf(member), keyCount + 1);
@@ -161,7 +162,8 @@ async function assertEqualAfterDelete(cluster: FakeCluster): Promise<void> {
 }
 
 async function startWithBackup(snapshotIntervalMs: number) {
-  const [host, archive] = [new FakeHost(), new MemoryArchive()];
+  const host = new FakeHost();
+  const archive = new MemoryArchive();
   host.backup = () => ({ store: archive.connect(), intervalMs: 100, snapshotIntervalMs, retentionMs: 3_600_000 });
   const member = await host.start(options);
   await host.done((done) => void member.published().then(() => done(), done));

@@ -12,7 +12,8 @@ test("view() has everything that was staged until then, and its time counts as t
   const snapshotSeconds = { observe: (value: number) => void seconds.push(value) };
   const v2 = {} as StateReaderParts["v2"];
   const reader = new StateReader({ backend, commitScheduler, v2, clock, snapshotSeconds });
-  const [key, later] = [Uint8Array.of(1), Uint8Array.of(2)];
+  const key = Uint8Array.of(1);
+  const later = Uint8Array.of(2);
   backend.put(buckets.key, key, key);
   const view = await reader.view();
   backend.put(buckets.key, later, later);

@@ -74,7 +74,8 @@ test("a snapshot in progress and a nearly full disk postpone the run until they 
 });
 
 test("an unreachable member postpones the run for ten minutes, and a missing majority for good", async () => {
-  const [degraded, cutOff] = [fixture(1, ["unreachable", "unsupported"]), fixture(1, ["unreachable", "unreachable"])];
+  const degraded = fixture(1, ["unreachable", "unsupported"]);
+  const cutOff = fixture(1, ["unreachable", "unreachable"]);
   await degraded.pass(590);
   assert.equal(degraded.world.runs, 0);
   await Promise.all([degraded.pass(30), cutOff.pass(700)]);

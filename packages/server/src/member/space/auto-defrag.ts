@@ -129,14 +129,16 @@ export class AutoDefrag {
 
   async #run(): Promise<void> {
     const { clock, log, sizes, defragment } = this.#parts;
-    const [before, startedMs] = [sizes(), clock.nowMs()];
+    const before = sizes();
+    const startedMs = clock.nowMs();
     this.obstacle = undefined;
     log.info("starting automatic defragmentation", {
       "current-db-size-bytes": before.sizeBytes,
       "current-db-size-in-use-bytes": before.sizeInUseBytes,
     });
     await defragment();
-    const [{ sizeBytes }, tookMs] = [sizes(), clock.nowMs() - startedMs];
+    const { sizeBytes } = sizes();
+    const tookMs = clock.nowMs() - startedMs;
     this.#worthwhileSinceMs = undefined;
     this.#notBeforeMs = clock.nowMs() + Math.min(restMsMax, Math.max(restMsMin, restFactor * tookMs));
     this.#runs.success.inc();

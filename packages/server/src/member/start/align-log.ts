@@ -53,7 +53,8 @@ async function continueFromStore({ ports, storage, state }: OpenedMember): Promi
       `--force-new-cluster: member ${formatId(identity.memberId)} does not belong to the cluster in its store`,
     );
   }
-  const [index, term] = [state.store.appliedIndex, readAppliedTerm(state.backend)];
+  const index = state.store.appliedIndex;
+  const term = readAppliedTerm(state.backend);
   ports.log.warn("the WAL ends before the store; continuing from the store, without any later entries", {
     "last-index": raftLog.lastIndex(),
     "applied-index": index,

@@ -21,7 +21,8 @@ import { restoreMember } from "./restore-member.ts";
 
 const versions = new StoreVersions();
 const { dataDir } = baseOptions;
-const [store, snap] = [`${dataDir}/member/store`, `${dataDir}/member/snap`];
+const store = `${dataDir}/member/store`;
+const snap = `${dataDir}/member/snap`;
 /** Releases up to 3.5 keep v2 keys, so an export does too. */
 const settings = {
   version: "3.4.23",

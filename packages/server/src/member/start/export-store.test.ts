@@ -98,7 +98,8 @@ test("an export that ends at any moment leaves the member as it was, and etcd no
     const trial = leftOf(host);
     trial.disk.cutPowerAt(trial.disk.operationCount + operation);
     isDone = (await Promise.race([exported(trial), trial.disk.whenOff])) !== undefined;
-    const [ours, etcds] = [leftOf(trial), leftOf(trial)];
+    const ours = leftOf(trial);
+    const etcds = leftOf(trial);
     assert.deepEqual(await stateOf(await ours.start(of34)), state);
     etcds.store = new MemoryDisk();
     const found = await etcds.start(of34).then(stateOf, (error: Error) => error.message);

@@ -104,7 +104,9 @@ async function shortenLog(
   { options, view, release, guardsV2, rejectsWrites }: LogReader,
 ): Promise<void> {
   const { wal: dir, snapshots } = memberPaths(options);
-  const [index, term, confState] = [readAppliedIndex(view), readAppliedTerm(view), readConfState(view)];
+  const index = readAppliedIndex(view);
+  const term = readAppliedTerm(view);
+  const confState = readConfState(view);
   const files = new SnapshotFiles(ports, { dir: snapshots });
   const newest = (await files.loadNewest(await Wal.validSnapshots(ports, { dir })))?.metadata;
   const start = { index: newest?.index ?? 0, term: newest?.term ?? 0 };

@@ -208,7 +208,8 @@ async function replayCluster({
   }
   // etcd does not use joint configurations, so every member that is not a learner is a voter.
   const idsOf = (members: readonly ReadonlyMember[]) => members.map(({ id }) => id);
-  const [voters, learners] = [idsOf(membership.voters), idsOf(membership.members.filter((one) => one.isLearner))];
+  const voters = idsOf(membership.voters);
+  const learners = idsOf(membership.members.filter((one) => one.isLearner));
   writeConfState(backend, { ...emptyConfState(), voters, learners });
 }
 

@@ -15,7 +15,8 @@ const snapshot = { data: new Uint8Array(0), metadata: { index: 9, term: 3, confS
 
 /** Sends a store as etcd 3.8 does, as a database without a v2 tree; returns the receiver's store. */
 async function transfer(sent: Backend): Promise<Backend> {
-  const [clock, dir] = [new FakeClock(), "/data/member/snap"];
+  const clock = new FakeClock();
+  const dir = "/data/member/snap";
   V2Store.open({ backend: sent });
   writeApplied(sent, snapshot.metadata);
   await sent.commit();

@@ -14,7 +14,8 @@ export function membersIn(tree: Peekable): { members: ReadonlyMember[]; removed:
   const members = idsBelow(tree, `${path}/members`).map(({ id, at }) => {
     const { peerURLs, isLearner } = jsonAt(tree, `${at}/raftAttributes`);
     const { name, clientURLs } = jsonAt(tree, `${at}/attributes`);
-    const [peerUrls, clientUrls] = [textsOf(peerURLs), textsOf(clientURLs)];
+    const peerUrls = textsOf(peerURLs);
+    const clientUrls = textsOf(clientURLs);
     return { id, name: String(name ?? ""), peerUrls, clientUrls, isLearner: isLearner === true };
   });
   return { members, removed: idsBelow(tree, `${path}/removed_members`).map(({ id }) => id) };

@@ -16,7 +16,8 @@ import { readLogRequest } from "./log-request.ts";
 const entry = (data: Uint8Array, index = 1): Entry => ({ term: 1, index, type: EntryType.normal, data });
 const inForm = (digits: string, release: string) =>
   toHex(entriesForRelease([entry(fromHex(digits))], release)![0]!.data);
-const [old, young] = [recordedEntries["3.4.23"], recordedEntries["3.7.1"]];
+const old = recordedEntries["3.4.23"];
+const young = recordedEntries["3.7.1"];
 /** The part of an entry by which its proposer knows it. */
 const idOf = (digits: string) => /08([0-9a-f]{14}b9a001)/.exec(digits)![1]!;
 
@@ -44,7 +45,7 @@ test("what a member of 3.7 says of itself and the cluster reaches one of 3.4 as 
 
 test("another request of v2 reaches a member of 3.6 or later as a read, with the request inside for whoever keeps the tree", () => {
   const request = Request.create({ id: 7n, method: "PUT", path: "/1/a", val: "é", prevExist: false, time: 5n });
-  const [bare] = [toHex(Request.encode(request))];
+  const bare = toHex(Request.encode(request));
   const carried = inForm(bare, "3.7.1");
   const view = peekInternalRequest(fromHex(carried));
   assert.deepEqual([view.field, view.id], ["range", 7n]);

@@ -33,7 +33,8 @@ import { clusterRecordOf } from "./cluster-record.ts";
 import { carriedData, carry, type LogRequest, readLogRequest } from "./log-request.ts";
 
 /** The range of protobuf tags from `put` to `lease_checkpoint`. Nearly every entry starts with one of them and needs no conversion. */
-const [putTag, leaseCheckpointTag] = [0x22, 0x5a];
+const putTag = 0x22;
+const leaseCheckpointTag = 0x5a;
 const withSeveralForms: ReadonlySet<string | undefined> = new Set<LogRequest["field"]>([
   "v2",
   "clusterMemberAttrSet",

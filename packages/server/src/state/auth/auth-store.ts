@@ -196,7 +196,8 @@ export class AuthStore {
     if (role === undefined) return "roleNotFound";
     const { permType } = permission;
     // What was decoded lies in the memory of its whole entry.
-    const [key, rangeEnd] = [permission.key.slice(), permission.rangeEnd.slice()];
+    const key = permission.key.slice();
+    const rangeEnd = permission.rangeEnd.slice();
     const keyPermission = [...role.keyPermission];
     const first = keyPermission.findIndex((one) => compareBytes(one.key, key) >= 0);
     const isKnown = first >= 0 && isFor(keyPermission[first]!, permission);

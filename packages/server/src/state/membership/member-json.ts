@@ -61,7 +61,8 @@ export function decodeConfigChangeContext(bytes: Uint8Array, id: bigint): Parsed
   if (peerUrls === undefined || clientUrls === undefined || typeof name !== "string")
     return { ok: false, error: "a field has the wrong type" };
   const member = { id, name, peerUrls, clientUrls, isLearner: fields["isLearner"] === true };
-  const [isPromote, legacy] = [fields["isPromote"] === true, fields["legacy"] === true];
+  const isPromote = fields["isPromote"] === true;
+  const legacy = fields["legacy"] === true;
   return { ok: true, value: { member, isPromote, legacy } };
 }
 

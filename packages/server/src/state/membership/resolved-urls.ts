@@ -34,7 +34,8 @@ export async function compareResolved(
   right: readonly string[],
 ): Promise<string | undefined> {
   if (left.length !== right.length) return `len(${quoteAll(left)}) != len(${quoteAll(right)})`;
-  const [a, b] = [[...left].sort(compareText), [...right].sort(compareText)];
+  const a = [...left].sort(compareText);
+  const b = [...right].sort(compareText);
   if (a.every((url, i) => url === b[i])) return undefined;
   const { byText, failure } = await resolveUrls(ports, [...a, ...b]);
   if (failure !== undefined) return failure;

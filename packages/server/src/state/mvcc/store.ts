@@ -152,9 +152,9 @@ export class MvccStore {
     this.#index = restored.index;
     this.#records = new Records(backend, cacheBytesMax);
     this.#meta = new MetaBucket(backend);
-    const [index, meta] = [this.#index, this.#meta];
+    const stored = { ...this.#parts, index: this.#index, meta: this.#meta };
     this.#compactor = new Compactor(
-      { ...this.#parts, index, meta, pins: this.#pins, metrics: this.#metrics, hashes: this.#hashes },
+      { ...stored, pins: this.#pins, metrics: this.#metrics, hashes: this.#hashes },
       { pauseMs: compactionPauseMs, batchMax: compactionBatchMax, isDeferred: this.#options.defersCompaction },
     );
     this.#revision = Math.max(1, restored.revision, this.compactRevision);

@@ -66,7 +66,8 @@ export class PrefixQuotas {
   set({ prefix: given, maxBytes, maxKeys }: quotapb.PrefixQuota): void {
     const prefix = new Uint8Array(given);
     const range = prefixRange(prefix);
-    const [usedBytes, usedKeys] = [this.#store.countBytes(range), this.#store.countKeys(range)];
+    const usedBytes = this.#store.countBytes(range);
+    const usedKeys = this.#store.countKeys(range);
     const tracked = this.get(prefix) ?? { usedBytes, usedKeys };
     assert(tracked.usedBytes === usedBytes && tracked.usedKeys === usedKeys, "a quota's use is what the store holds");
     this.delete(prefix);

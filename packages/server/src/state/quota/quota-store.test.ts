@@ -16,7 +16,8 @@ const del = (key: string, end = "") =>
   RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key: keyBytes(key), rangeEnd: keyBytes(end) }) });
 
 function fixture() {
-  const [backend, clock] = [new MemoryBackend(), new FakeClock()];
+  const backend = new MemoryBackend();
+  const clock = new FakeClock();
   const store = MvccStore.open({ backend, clock, log: silentLogger, metrics: new RecordedMetrics() });
   const quotas = new QuotaStore({ backend, store });
   const set = (prefix: string, limits: Partial<quotapb.PrefixQuota>) =>
@@ -68,7 +69,9 @@ test("random transactions are rejected exactly when their net effect exceeds a n
   for (let round = 0; round < 3000; round++) {
     const next = new Map(sizes);
     const operations = Array.from({ length: 1 + random.below(4) }, () => {
-      const [key, end, valueBytes] = [anyKey(), random.below(3) === 0 ? anyKey() : "", random.below(40)];
+      const key = anyKey();
+      const end = random.below(3) === 0 ? anyKey() : "";
+      const valueBytes = random.below(40);
       if (random.below(4) > 0) return next.set(key, key.length + valueBytes) && put(key, valueBytes);
       for (const one of next.keys()) if (end === "" ? one === key : one >= key && one < end) next.delete(one);
       return del(key, end);

@@ -70,7 +70,8 @@ export function recordMachine({
   peerUrl: string;
   clientUrl: string;
 }): Request {
-  const [peer, client] = [encodeURIComponent(peerUrl), encodeURIComponent(clientUrl)];
+  const peer = encodeURIComponent(peerUrl);
+  const client = encodeURIComponent(clientUrl);
   const val = dialect === "0.2" ? `raft=${peerUrl}&etcd=${clientUrl}` : `etcd=${client}&raft=${peer}`;
   return Request.create({ method: "PUT", path: `${machinesPath}/${name}`, val });
 }

@@ -139,7 +139,8 @@ class StoredTree {
 
   /** Returns the index and the history that goes with it, in another form than it is stored if one is given. */
   history(form?: NodeForm): Pick<SnapshotSource, "index" | "history"> {
-    const [firstIndex, lastIndex] = [this.#events[0]?.index ?? 0, this.#events.at(-1)?.index ?? 0];
+    const firstIndex = this.#events[0]?.index ?? 0;
+    const lastIndex = this.#events.at(-1)?.index ?? 0;
     const index = this.#events.length === 0 ? this.#restoredIndex : lastIndex;
     return { index, history: { firstIndex, lastIndex, events: this.#readEvents(form) } };
   }
@@ -178,7 +179,8 @@ class StoredTree {
   }
 
   #placeOf(id: number): number {
-    let [low, high] = [0, this.#count - 1];
+    let low = 0;
+    let high = this.#count - 1;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (this.#ids[middle]! < id) low = middle + 1;

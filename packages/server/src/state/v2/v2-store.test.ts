@@ -75,7 +75,9 @@ test("apply() refuses a method nobody knows", () => {
 
 test("a watcher takes one event, a streaming one all, a closed one none", async () => {
   const store = open();
-  const [one, all, closed] = [watch(store, "/1/a"), watch(store, "/1/a", { stream: true }), watch(store, "/1/a")];
+  const one = watch(store, "/1/a");
+  const all = watch(store, "/1/a", { stream: true });
+  const closed = watch(store, "/1/a");
   closed.close();
   put(store, "/1/a");
   put(store, "/1/a");
@@ -117,10 +119,8 @@ test("removing a directory wakes those who watch what was in it", async () => {
 test("a stream at the path that is removed gets the event twice, as etcd sends it", async () => {
   const store = open();
   put(store, "/1/a");
-  const [stream, above] = [
-    watch(store, "/1/a", { stream: true }),
-    watch(store, "/1", { stream: true, recursive: true }),
-  ];
+  const stream = watch(store, "/1/a", { stream: true });
+  const above = watch(store, "/1", { stream: true, recursive: true });
   store.apply(Request.create({ method: "DELETE", path: "/1/a" }));
   assert.deepEqual(await taken(stream), ["delete /1/a", "delete /1/a"]);
   assert.deepEqual(await taken(above), ["delete /1/a"]);

@@ -19,7 +19,8 @@ test("StagedWrites behaves like a sorted map, whichever entries it packs", () =>
     const start = random.below(last + 5);
     assert.deepEqual(writes.get(keyOf(start)), model.get(start));
     if (step % 40 !== 0) continue;
-    const [end, limit] = [start + random.below(3000), 1 + random.below(1500)];
+    const end = start + random.below(3000);
+    const limit = 1 + random.below(1500);
     const found: unknown[] = [];
     writes.scan({ start: keyOf(start), end: keyOf(end) }, (key, staged) => found.push([key, staged]) < limit);
     const keys = [...model.keys()].filter((one) => one >= start && one < end).sort((a, b) => a - b);

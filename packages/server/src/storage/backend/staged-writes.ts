@@ -122,7 +122,8 @@ class Block {
 
 /** Returns how many of `count` ascending keys are below `key`. */
 function countBelow(key: Uint8Array, count: number, keyAt: (at: number) => Uint8Array): number {
-  let [low, high] = [0, count];
+  let low = 0;
+  let high = count;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (compareBytes(keyAt(middle), key) < 0) low = middle + 1;

@@ -31,7 +31,8 @@ export function settleImportedSize(
   const stored = backend.get(buckets.meta, importedSizeKey);
   if (stored === undefined) return undefined;
   const view = new DataView(stored.buffer, stored.byteOffset, stored.length);
-  const [databaseBytes, settledBytes] = [Number(view.getBigUint64(0)), Number(view.getBigUint64(8))];
+  const databaseBytes = Number(view.getBigUint64(0));
+  const settledBytes = Number(view.getBigUint64(8));
   if (settledBytes > 0) return { databaseBytes, storeBytes: settledBytes };
   const { key, value } = importedSizePair(databaseBytes, storeBytes);
   backend.put(buckets.meta, key, value);

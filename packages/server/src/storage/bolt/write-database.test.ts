@@ -88,7 +88,8 @@ test("the file holds what the store does, but not what is only ours", async () =
 test("a large store is written in many slices of bounded work", async () => {
   const keys = Array.from({ length: 5000 }, (_, i) => [`key-${`${i}`.padStart(4, "0")}`, "x".repeat(i % 900)]);
   const view = await viewOf({ [buckets.key]: Object.fromEntries(keys) });
-  let [visited, most] = [0, 0];
+  let visited = 0;
+  let most = 0;
   const counted = {
     get: view.get,
     scan: (...[bucket, range, visit]: Parameters<BackendView["scan"]>) => {

@@ -77,7 +77,8 @@ export async function readPart(file: DiskFile, start: number, end: number): Prom
 }
 
 async function readSnapshot(scan: FieldScan, endBytes: number): Promise<SnapshotFileContent | string> {
-  let [dataStart, dataEnd] = [0, 0];
+  let dataStart = 0;
+  let dataEnd = 0;
   let metadata: raftpb.SnapshotMetadata | undefined;
   while (scan.position < endBytes) {
     const { tag, start, end } = await scan.bytes(endBytes);

@@ -43,7 +43,8 @@ export async function readSyncMark(disk: Disk, { dir, metadata }: MarkedLog): Pr
   const view = new DataView(bytes.buffer);
   if (count < markBytes || view.getUint32(checkedBytes, true) !== checksumOf(bytes, metadata)) return undefined;
   const numberAt = (at: number) => Number(view.getBigUint64(at, true));
-  const [sequence, firstIndex] = [numberAt(0), numberAt(8)];
+  const sequence = numberAt(0);
+  const firstIndex = numberAt(8);
   return { segment: { name: formatSegmentName(sequence, firstIndex), sequence, firstIndex }, offset: numberAt(16) };
 }
 

@@ -403,7 +403,8 @@ test("create() leaves alone what a directory holds that exists already, such as 
 test("a lack of file descriptors at any point of a cut delays the cut and does not fail the log", async () => {
   for (const kind of ["create", "syncdir"]) {
     for (const spared of [0, 1]) {
-      let [seen, isArmed] = [0, false];
+      let seen = 0;
+      let isArmed = false;
       const fault = (operation: DiskOperation) =>
         isArmed && operation.kind === kind && ++seen > spared && seen <= spared + 2 ? "EMFILE" : undefined;
       const fakes = walFakes(() => ({ fault }));

@@ -3,8 +3,10 @@ import { elsewhereBytes, firstTransaction, metaPages, pageHeadBytes, pageKinds }
 import type { PageDraft } from "./page-draft.ts";
 
 const chunkBytes = 1024 * 1024;
-const [headBytes, referenceBytes] = [new Uint8Array(pageHeadBytes), new Uint8Array(elsewhereBytes)];
-const [head, reference] = [new DataView(headBytes.buffer), new DataView(referenceBytes.buffer)];
+const headBytes = new Uint8Array(pageHeadBytes);
+const referenceBytes = new Uint8Array(elsewhereBytes);
+const head = new DataView(headBytes.buffer);
+const reference = new DataView(referenceBytes.buffer);
 
 export class PageOutput {
   readonly pageBytes: number;

@@ -81,7 +81,8 @@ class TreeWalker {
     }
     if (rootPage !== undefined) this.#descend(rootPage, depth - 1);
     for (const name of ["branchPages", "leafPages", "overflowPages", "entries"] as const) {
-      const [found, recorded] = [this.#counts[name], this.#tree[name]];
+      const found = this.#counts[name];
+      const recorded = this.#tree[name];
       if (found !== recorded) throw this.#file.corrupt(`a tree has ${found} ${name}, but its record says ${recorded}`);
     }
   }
@@ -160,7 +161,8 @@ class TreeWalker {
 
   #overflowValue(leaf: Page, { at, valueBytes }: { at: number; valueBytes: number }): Uint8Array {
     const file = this.#file;
-    const [number, pages] = [readNumber(leaf.view, at), readNumber(leaf.view, at + 16)];
+    const number = readNumber(leaf.view, at);
+    const pages = readNumber(leaf.view, at + 16);
     const fits = pageHeadBytes + valueBytes <= pages * file.pageBytes;
     if (!fits || readNumber(leaf.view, at + 8) > this.#walk.transaction)
       throw this.#invalid(leaf, "overflow reference");

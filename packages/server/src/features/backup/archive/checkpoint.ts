@@ -49,7 +49,8 @@ const partsAhead = 3;
 /** Uploads a checkpoint. If it rejects, the checkpoint is either complete or not listed. */
 export async function writeCheckpoint(store: ObjectStore, upload: CheckpointUpload): Promise<void> {
   const { name, content, parent, settings } = upload;
-  let [partCount, contentBytes] = [0, 0];
+  let partCount = 0;
+  let contentBytes = 0;
   for await (const part of inParts(content)) {
     await store.put(partName(name, partCount++), part);
     contentBytes += part.length;

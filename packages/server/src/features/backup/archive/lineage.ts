@@ -54,7 +54,8 @@ function standingAgainst(one: TimelineOverview, other: TimelineOverview): "side 
   };
   const outlives = (earlier: TimelineOverview, later: TimelineOverview) =>
     earlier.heartbeat?.header.outlived.includes(later.timeline.path) === true;
-  const [own, theirs] = [choiceOf(one, other), choiceOf(other, one)];
+  const own = choiceOf(one, other);
+  const theirs = choiceOf(other, one);
   if (own > 0 || theirs > 0) return theirs > own ? "superseded" : undefined;
   if (outlives(one, other)) return undefined;
   if (outlives(other, one)) return isOutlivable(one, other) ? "side branch" : undefined;

@@ -42,7 +42,8 @@ export async function locateTime(overview: TimelineOverview, timeMs: number): Pr
     points = points.concat(content?.stamps.slice(0, -1) ?? []).sort((a, b) => a.index - b.index);
   }
   const { count, episodes } = cutAt(points, timeMs);
-  const [after, throughIndex] = [new Set(points.slice(count)), points[count - 1]?.index ?? -1];
+  const after = new Set(points.slice(count));
+  const throughIndex = points[count - 1]?.index ?? -1;
   const doubtful = episodes.find(({ offsetMs }) => Math.abs(offsetMs) > skewMsMax);
   return {
     checkpoints: checkpoints.filter((checkpoint) => checkpoint.index <= throughIndex && !after.has(checkpoint)),
@@ -93,7 +94,8 @@ export function cutAt(
  */
 function episodeAt(times: readonly number[], { at, timeMs }: { at: number; timeMs: number }): ClockEpisode {
   const stepMs = times[at - 1]! - times[at]!;
-  let [first, last] = [at - 1, at];
+  let first = at - 1;
+  let last = at;
   while (first > 0 && times[first]! - times[first - 1]! < stepMs) first--;
   while (last + 1 < times.length && times[last + 1]! - times[last]! < stepMs) last++;
   const aheadMs = times[at]! - (times[first - 1] ?? Number.NEGATIVE_INFINITY);

@@ -9,7 +9,8 @@ test("the parts of another member's upload are kept until it is known to have fa
   const store = new MemoryObjectStore();
   const timeline = new Timeline(store, "1/a");
   const nameAt = (timeMs: number) => checkpointName(timeline.path, { index: 5, revision: 2, timeMs });
-  const [complete, uploading] = [nameAt(1_000), nameAt(2_000)];
+  const complete = nameAt(1_000);
+  const uploading = nameAt(2_000);
   for (const name of [complete, partName(uploading, 0)]) await store.put(name, Uint8Array.of(1));
   const pruning = { nowMs: 3_000, retentionMs: 60_000, snapshotIntervalMs: 1_000, knownForMs: () => 0 };
   assert.equal(await pruneTimeline(timeline, { ...pruning, failedCheckpoints: [] }), 0);

@@ -17,7 +17,8 @@ const holder = 0x8000000000000001n;
 const firstHash = new Uint8Array(32).fill(7);
 
 async function setUp({ connect, openDigest }: JournalDatabaseSubject): Promise<Fixture> {
-  const [one, other] = [connect(), connect()];
+  const one = connect();
+  const other = connect();
   assert.equal(await one.open(), undefined);
   await Promise.all([one, other].map((each) => each.create({ clusterId, hash: firstHash, stopReason: undefined })));
   await Promise.all([one.open(), other.open()]);

@@ -56,7 +56,8 @@ export class FaultyFiles {
   copyAfterPowerCut(from: string, { to, random }: { to: string; random?: Random | undefined }): void {
     fs.mkdirSync(to, { mode: 0o700 });
     for (const entry of fs.readdirSync(from, { withFileTypes: true })) {
-      const [source, target] = [join(from, entry.name), join(to, entry.name)];
+      const source = join(from, entry.name);
+      const target = join(to, entry.name);
       if (entry.isDirectory()) this.copyAfterPowerCut(source, { to: target, random });
       else this.#copyFile(source, { target, survives: () => random?.below(2) === 0 });
     }

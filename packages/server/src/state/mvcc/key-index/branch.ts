@@ -69,7 +69,8 @@ export class Branch {
 
   #readHeads(): void {
     const { bounds } = this;
-    const [first, last] = [bounds[1]!, bounds[bounds.length - 1]!];
+    const first = bounds[1]!;
+    const last = bounds[bounds.length - 1]!;
     let prefix = 0;
     while (prefix < first.length && prefix < last.length && first[prefix] === last[prefix]) prefix++;
     this.#prefix = prefix;

@@ -29,7 +29,10 @@ function sizeIn(sizedMark: number): number {
 }
 
 /** A block begins with three numbers: the position of its first pair in use, how many are, and the total size of its versions. */
-const [startField, countField, bytesField, headerLength] = [0, 1, 2, 3];
+const startField = 0;
+const countField = 1;
+const bytesField = 2;
+const headerLength = 3;
 
 /**
  * Blocks of one size. Index 0 is never handed out, so that no handle is 0. All is kept in chunks: an array with an entry per
@@ -54,7 +57,8 @@ class SizeClass {
     assert(index <= indexMax, "the history of keys is full: compact more often");
     const at = Math.floor(index / this.#blocksPerChunk);
     this.#chunks[at] ??= new Float64Array(this.#blocksPerChunk * this.#blockLength);
-    const [chunk, header] = [this.chunkOf(index), this.headerOf(index)];
+    const chunk = this.chunkOf(index);
+    const header = this.headerOf(index);
     chunk[header + startField] = chunk[header + countField] = chunk[header + bytesField] = 0;
     return index;
   }
@@ -93,7 +97,9 @@ class SizeClass {
 
   /** Moves the pairs in use to the beginning of their block. */
   pack(index: number): void {
-    const [chunk, header, first] = [this.chunkOf(index), this.headerOf(index), this.firstOf(index)];
+    const chunk = this.chunkOf(index);
+    const header = this.headerOf(index);
+    const first = this.firstOf(index);
     chunk.copyWithin(header + headerLength, first, first + this.countOf(index) * 2);
     chunk[header + startField] = 0;
   }
@@ -167,7 +173,8 @@ export class HistoryPool {
       blocks.release(index);
       return 0;
     }
-    const [pairs, first] = [blocks.chunkOf(index), blocks.firstOf(index)];
+    const pairs = blocks.chunkOf(index);
+    const first = blocks.firstOf(index);
     for (let i = 0; i < dropped; i++) blocks.add(index, bytesField, -sizeIn(pairs[first + i * 2 + 1]!));
     blocks.add(index, startField, dropped);
     blocks.add(index, countField, -dropped);

@@ -112,7 +112,9 @@ test("KeyIndex agrees with a list of all changes through puts, tombstones and co
     fc.property(fc.array(step, { maxLength: 1500, size: "max" }), key, key, fc.nat(), (steps, start, end, back) => {
       const index = new KeyIndex(smallLeafKeys);
       const model = new NaiveIndex();
-      let [main, sub, compacted] = [1, 0, 0];
+      let main = 1;
+      let sub = 0;
+      let compacted = 0;
       let changed = new Set<string>();
       for (const action of steps) {
         if ("compactBack" in action) {

@@ -453,7 +453,8 @@ export class KeyIndex {
     const branch = path.branches[path.length - 1]!;
     const index = path.indexes[path.length - 1]!;
     const left = index > 0 ? index - 1 : index;
-    const [a, b] = [branch.children[left], branch.children[left + 1]];
+    const a = branch.children[left];
+    const b = branch.children[left + 1];
     if (!(a instanceof Leaf && b instanceof Leaf) || a.count + b.count > this.#leafKeysMax / 2) return;
     if (a.arenaUsed + b.arenaUsed > leafArenaBytesMax) return;
     b.moveTail(0, a);

@@ -287,8 +287,10 @@ export class Leaf {
 
   /** Returns how many bytes the keys from one position to another have in common: as many as the first and the last. */
   #commonBytes(from: number, to: number): number {
-    const [first, last] = [this.order[from]!, this.order[to]!];
-    const [a, b] = [this.words[first * 4]!, this.words[last * 4]!];
+    const first = this.order[from]!;
+    const last = this.order[to]!;
+    const a = this.words[first * 4]!;
+    const b = this.words[last * 4]!;
     const most = Math.min(this.words[first * 4 + 1]!, this.words[last * 4 + 1]!);
     let alike = 0;
     while (alike < most && this.arena[a + alike] === this.arena[b + alike]) alike++;

@@ -88,7 +88,9 @@ export class RecordCache {
 
   /** Doubles the table; revisions that had different places still have. */
   #grow(): void {
-    const [mains, subs, records] = [this.#mains, this.#subs, this.#records];
+    const mains = this.#mains;
+    const subs = this.#subs;
+    const records = this.#records;
     const places = records.length * 2;
     this.#mask = places - 1;
     this.#mains = new Float64Array(places);

@@ -37,7 +37,8 @@ function collect(operations: readonly RequestOp[], options: CheckOptions): Writt
   }
   for (const { requestTxn } of operations) {
     if (requestTxn === undefined) continue;
-    const [success, otherwise] = [collect(requestTxn.success, options), collect(requestTxn.failure, options)];
+    const success = collect(requestTxn.success, options);
+    const otherwise = collect(requestTxn.failure, options);
     if ("error" in success) return success;
     if ("error" in otherwise) return otherwise;
     if (!addNested(written, success, otherwise)) return duplicate;

@@ -69,7 +69,8 @@ export class RangeDeferral {
   /** Returns the request to read instead; undefined if the transaction writes to the range both before and after reading it. */
   equivalentOf(request: RangeRequest): RangeRequest | undefined {
     if (request.revision > 0) return request;
-    const [position, interval] = [this.#positions.get(request)!, intervalOf(request.key, request.rangeEnd)];
+    const position = this.#positions.get(request)!;
+    const interval = intervalOf(request.key, request.rangeEnd);
     if (!this.#isWritten(interval, { from: position, to: this.#writes.length })) return request;
     return this.#isWritten(interval, { from: 0, to: position })
       ? undefined

@@ -154,7 +154,8 @@ export class CatchUp {
 
   /** Sends a slice of history to every watcher that it brings forward without a gap; returns the cost in events. */
   #deliver(first: Watcher, batches: readonly RevisionEvents[]): number {
-    const [from, floor] = [first.position, this.#pins.floorOf(first)];
+    const from = first.position;
+    const floor = this.#pins.floorOf(first);
     // Whether an event has its previous value must not depend on whose turn it is.
     const joins = (watcher: Watcher) =>
       watcher.large === undefined &&

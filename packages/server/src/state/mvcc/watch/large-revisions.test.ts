@@ -29,7 +29,8 @@ class Member {
     store.write(leases, (txn) => {
       for (let i = 0; i < keys; i++) txn.put(bytes(keyOf(i)), { value: new Uint8Array(valueBytes).fill(i), lease: 0n });
     });
-    const [prevKv, setTimer] = [store.prevKv.bind(store), clock.setTimer.bind(clock)];
+    const prevKv = store.prevKv.bind(store);
+    const setTimer = clock.setTimer.bind(clock);
     store.prevKv = (...args) => {
       this.readsPerTurn[this.readsPerTurn.length - 1]!++;
       return prevKv(...args);

@@ -66,7 +66,8 @@ export class RevisionScan implements PendingScan {
   #measureEvent(event: PlacedEvent): number {
     const { history, revision, floor, fragmentBytes } = this.#options;
     const shared = new SharedEvent(revision, event);
-    let [visits, lookupCost] = [0, 0];
+    let visits = 0;
+    let lookupCost = 0;
     this.#index.forEachOf(keyString(event.key), (watcher) => {
       visits++;
       if (!watcher.wants(revision, event.type)) return;

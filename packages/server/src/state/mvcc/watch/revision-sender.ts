@@ -65,7 +65,8 @@ export class EventChunks {
     const revision = watcher.position;
     assert(fromSub <= lastSub, "a revision is shorter than measured");
     const fields: Uint8Array[] = [];
-    let [cost, nextSub] = [0, lastSub + 1];
+    let cost = 0;
+    let nextSub = lastSub + 1;
     for (const event of this.#history.eventsFrom(revision, fromSub)) {
       const shared = new SharedEvent(revision, event);
       if (watcher.wants(revision, event.type) && watchesKey(watcher.range, keyString(event.key))) {

@@ -98,7 +98,8 @@ describe("catching up", () => {
   test("a watcher far behind does not keep others from the little they miss", () => {
     const store = new WatchFixture({ sliceEvents: 1 });
     for (let i = 0; i < 1000; i++) store.write(`a=${i}`);
-    const [far, near] = [store.client(), store.client()];
+    const far = store.client();
+    const near = store.client();
     far.create("a", { startRevision: 2 });
     near.create("a", { startRevision: 1000 });
     const before = store.history.reads;

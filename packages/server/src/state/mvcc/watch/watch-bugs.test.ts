@@ -49,7 +49,8 @@ test("an event that is in the history before it is announced is told once (etcd-
 
 test("a stream that can take one message now and then loses no event to the others (etcd-io/etcd#17529)", () => {
   const store = new WatchFixture({ pendingPerWatcherMax: 3, sliceEvents: 5, answerBytes: 1 });
-  const [starved, quick] = [store.client({ framed: false }), store.client()];
+  const starved = store.client({ framed: false });
+  const quick = store.client();
   starved.create("a");
   quick.create("a");
   starved.room = 1;
@@ -130,7 +131,9 @@ test("a sink may close its own stream or another while it takes a response, as t
       return false;
     };
   };
-  const [early, first, second] = [store.client(), store.client(), store.client()];
+  const early = store.client();
+  const first = store.client();
+  const second = store.client();
   closesOnSend(early, early);
   early.create("a");
   assert.deepEqual([...store.hub.watched()], []);

@@ -184,7 +184,8 @@ describe("events", () => {
 
   test("filters leave out puts or deletions, live and in the past", () => {
     const store = new WatchFixture();
-    const [early, late] = [store.client(), store.client()];
+    const early = store.client();
+    const late = store.client();
     for (const filters of [[0], [1], [0, 1], [0, 0], [9]]) early.create("f", { filters });
     for (const change of ["f=1", "-f", "f=2"]) store.write(change);
     for (const filters of [[0], [1], [0, 1]]) late.create("f", { filters, startRevision: 2 });
@@ -335,7 +336,8 @@ describe("the past and the future", () => {
 
   test("after a snapshot everybody goes on where they were, or hears that it is compacted", () => {
     const store = new WatchFixture();
-    const [client, slow] = [store.client(), store.client()];
+    const client = store.client();
+    const slow = store.client();
     client.create("a");
     client.create("a", { startRevision: 9 });
     slow.create("b");

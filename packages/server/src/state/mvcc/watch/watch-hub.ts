@@ -255,7 +255,8 @@ export class WatchHub {
   }
 
   #divertWatchersOf(span: KeySpan): void {
-    const [first, last] = [keyString(span.first), keyString(span.last)];
+    const first = keyString(span.first);
+    const last = keyString(span.last);
     for (const watcher of this.#synced.all()) {
       const { start, end } = watcher.range;
       const overlaps = start <= last && (end === undefined || end >= first);

@@ -172,7 +172,8 @@ class Run {
     assert.equal(watch.cancelled || watch.compacted !== undefined, false, "an event after the end");
     const { events = [] } = inShort(message) as { events?: string[] };
     watch.got.push(...events);
-    const [first, last] = [message.events[0]!.kv!.modRevision, message.events.at(-1)!.kv!.modRevision];
+    const first = message.events[0]!.kv!.modRevision;
+    const last = message.events.at(-1)!.kv!.modRevision;
     assert.ok(
       first > watch.lastRevision || (watch.inFragments && first === watch.lastRevision),
       "a step back, or a cut",
