@@ -44,6 +44,21 @@ describe("mistakes with data commands", () => {
     assert.equal(stderr, "Warning: no key has this prefix\n");
   });
 
+  test("an export without keys replaces a file with content only on request", async (t) => {
+    const path = join(freshDirectory(t), "keys");
+    await etcd.ctl(`export app/ -o ${path}`);
+    const earlier = readFileSync(path);
+
+    for (const line of ["export typo/", "export --rev 1"]) {
+      const { code, stderr } = await etcd.run(`${line} -o ${path}`);
+      assert.match(stderr, /was left as it is; .* --allow-empty/);
+      assert.deepEqual([code, readFileSync(path)], [1, earlier]);
+    }
+
+    assert.match(await etcd.ctl(`export typo/ -o ${path} --allow-empty`), /^Exported 0 keys/);
+    assert.match(await etcd.ctl(`export typo/ -o ${path}`), /^Exported 0 keys/);
+  });
+
   test("get and ls warn if they find nothing outside the prefix of an export", async () => {
     const exported = await etcd.ctl("export app/");
     const warningOf = async (line: string) => (await etcd.run(`${line} --from -`, exported)).stderr;

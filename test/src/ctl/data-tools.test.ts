@@ -113,14 +113,20 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
       }
     });
 
-    test("a value that is too large for a transaction does not replace a concurrent change either", async (t) => {
+    test("a value that is too large for a transaction is written only on request, and yields to a concurrent change", async (t) => {
       const key = "k".repeat(200);
       const file = `${key}: ${"x".repeat(requestBytesMax - 250)}`;
 
+      const refused = await etcd.run("import -", file);
+      assert.match(refused.stderr, /too large for a transaction; .* --allow-unguarded/);
+      assert.deepEqual([refused.code, (await etcd.range(key)).count], [1, 0]);
+
       beforeRequest(t, services.KV.Put, () => etcd.ctl(`put ${key} concurrent`));
-      assert.equal((await etcd.run("import -", file)).code, 1);
+      const allowed = await etcd.run("import - --allow-unguarded", file);
+      assert.match(allowed.stderr, /^Warning: the value of "k+" is too large for a transaction/);
+      assert.equal(allowed.code, 1);
       assert.equal(await etcd.ctl(`get ${key} --print-value-only`), "concurrent\n");
-      assert.match(await etcd.ctl("import -", file), /1 updated/);
+      assert.match(await etcd.ctl("import - --allow-unguarded", file), /1 updated/);
     });
 
     test("an interrupted import is finished by running it again", async (t) => {

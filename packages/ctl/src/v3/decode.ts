@@ -1,5 +1,5 @@
 /** `--decode`: prints Kubernetes objects as JSON, and other keys and values in a form that is safe for a terminal. */
-import { loadKubernetesDecoder } from "@etcd-ts/data";
+import { isSecretKey, loadKubernetesDecoder } from "@etcd-ts/data";
 import type { Flag } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import type { ValueDecoder } from "../print/index.ts";
@@ -12,9 +12,6 @@ export const decodeFlags: readonly Flag[] = [
   switchFlag("decode", "Print Kubernetes objects as JSON, and escape control characters in other values"),
   switchFlag("show-secrets", "With --decode, print the data of Secrets instead of masking it"),
 ];
-
-/** Secrets under kube-apiserver's default prefix, and under OpenShift's. */
-const secretKey = /^\/(registry|kubernetes\.io)\/secrets\//;
 
 /** Returns the decoder that the flags ask for, and makes `session.show` use it. Returns undefined without `--decode`. */
 export async function decoderOf(session: Session): Promise<ValueDecoder | undefined> {
@@ -34,7 +31,7 @@ export async function decoderOf(session: Session): Promise<ValueDecoder | undefi
   let hasMasked = false;
   session.decoder = ({ key, value }) => {
     const decoded = decode(value, { showSecrets });
-    const isUnreadableSecret = decoded === undefined && value.length > 0 && !showSecrets && secretKey.test(textOf(key));
+    const isUnreadableSecret = decoded === undefined && value.length > 0 && !showSecrets && isSecretKey(textOf(key));
 
     if (!hasMasked && (isUnreadableSecret || decoded?.form === "masked")) {
       shell.err("Warning: the data of Secrets is masked; add --show-secrets to print it\n");

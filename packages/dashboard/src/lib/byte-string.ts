@@ -2,12 +2,12 @@
  * Keys and values as byte strings: one character, U+0000 to U+00FF, for each byte. They compare in the order of etcd's keys, join with `+` and
  * serve as names in a `Map`; base64 is one call away.
  */
+import { strictText } from "@etcd-ts/data";
 
 /** Bytes, a character for each one. */
 export type ByteString = string;
 
 const encoder = new TextEncoder();
-const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 /** Arguments that every browser takes in one call. */
 const argumentsMax = 8_192;
 
@@ -18,11 +18,7 @@ export function utf8Bytes(text: string): ByteString {
 
 /** Returns the text that bytes stand for in UTF-8; undefined when they are none. */
 export function utf8Text(bytes: ByteString): string | undefined {
-  try {
-    return strictDecoder.decode(toArray(bytes));
-  } catch {
-    return undefined;
-  }
+  return strictText(toArray(bytes));
 }
 
 /** Returns the bytes of an array as a byte string. */

@@ -7,6 +7,11 @@ const visibleFields = new Set(["apiVersion", "kind", "metadata", "type", "immuta
 /** Other annotations are masked, because `kubectl apply` and other tools keep a copy of the data in them. */
 const visibleAnnotation = /^kubernetes\.io\/service-account\.(name|uid)$/;
 
+/** Returns whether kube-apiserver stores Secrets at this key, under its default prefix or under OpenShift's. */
+export function isSecretKey(key: string): boolean {
+  return /^\/(registry|kubernetes\.io)\/secrets\//.test(key);
+}
+
 /** Returns a copy of a Secret with the names of its entries and annotations, but not their values. */
 export function maskSecret(secret: Readonly<Record<string, unknown>>): unknown {
   return mapValues(secret, (name, value) => {

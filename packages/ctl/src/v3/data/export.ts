@@ -2,10 +2,12 @@
 import { hasPrefix, type KeyRecord, writeExport } from "@etcd-ts/data";
 import type { Command } from "../../cli/index.ts";
 import { ExitError, exitCodes, type Shell } from "../../ports/index.ts";
-import { bytesOf, fileErrorText } from "../../text/index.ts";
-import { numberFlag, textFlag } from "../flag.ts";
+import { bytesOf, fileErrorText, goQuote } from "../../text/index.ts";
+import { numberFlag, switchFlag, textFlag } from "../flag.ts";
 import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
+import { readKeyFile } from "../sources/file-source.ts";
+import { firstKeyOf } from "../sources/look-up-keys.ts";
 import { sourceOfFlags, withSource } from "../sources/open-source.ts";
 import { readWithTtls } from "../sources/record-groups.ts";
 import { isSnapshot } from "../sources/snapshot-source.ts";
@@ -25,6 +27,7 @@ This is not "etcdutl export", which converts the data directory of a stopped mem
 ${sourceHelp}`,
   flags: [
     { ...textFlag("output", "Write to this file, which only you can read, instead of standard output"), short: "o" },
+    switchFlag("allow-empty", "With --output, replace an existing file even if no key is found"),
     numberFlag("rev", "Revision to export (default: the latest)"),
     ...fromFlags,
   ],
@@ -34,7 +37,12 @@ ${sourceHelp}`,
     if (path !== undefined) await checkReplaceable(session.shell, path);
 
     const choice = { ...sourceOfFlags(session), readableKey: prefix };
-    await withSource(session, choice, (source) => exportSource(session.shell, { source, prefix, path }));
+    await withSource(session, choice, async (source) => {
+      if (path !== undefined && !session.flags.isOn("allow-empty")) {
+        await checkNotEmptying(session.shell, { source, prefix, path });
+      }
+      await exportSource(session.shell, { source, prefix, path });
+    });
   },
 });
 
@@ -55,6 +63,32 @@ async function checkReplaceable(shell: Shell, path: string): Promise<void> {
 
   if (await isSnapshot(existing).finally(() => existing.close())) {
     throw new ExitError(exitCodes.badArgs, `--output would overwrite the snapshot ${path}; choose another file`);
+  }
+}
+
+/** Ends the program if an export without keys would replace a file with content, as a mistyped prefix or endpoint would. */
+async function checkNotEmptying(
+  shell: Shell,
+  { source, prefix, path }: { source: Source; prefix: Uint8Array; path: string },
+): Promise<void> {
+  if ((await firstKeyOf(source, prefix)) !== undefined || !(await hasContent(shell, path))) return;
+
+  const problem = prefix.length === 0 ? "the source has no keys" : `no key has the prefix ${goQuote(prefix)}`;
+  const advice = "to replace it with an empty export, add --allow-empty";
+  throw new ExitError(exitCodes.error, `${problem}, so ${path} was left as it is; ${advice}`);
+}
+
+/** Returns false for a missing file, an empty file and an export without keys. */
+async function hasContent(shell: Shell, path: string): Promise<boolean> {
+  const existing = await shell.openInput?.(path).catch(() => undefined);
+  if (existing === undefined) return false;
+
+  try {
+    if ((await existing.sizeBytes()) === 0) return false;
+    const file = await readKeyFile(existing, { name: path, format: "export" }).catch(() => undefined);
+    return file?.keyCount !== 0;
+  } finally {
+    await existing.close();
   }
 }
 

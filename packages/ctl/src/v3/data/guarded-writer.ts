@@ -1,10 +1,14 @@
 /**
  * Writes changes in transactions. Each key is guarded by the revision at which it was read, so a concurrent write is never
  * overwritten. The server's limits are unknown: a batch that it refuses is split, and later batches are smaller.
+ *
+ * The exception is a value so close to `--max-request-bytes` that it fits a put, but not a transaction. etcd cannot guard a put, so
+ * the caller decides about it in `beforeUnguardedPut`.
  */
 import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
 import { guardRevision, type KeyChange, type KeyRecord } from "@etcd-ts/data";
 import { Compare, CompareTarget, DeleteRangeRequest, PutRequest, RequestOp } from "@etcd-ts/proto";
+import { goQuote } from "../../text/index.ts";
 import { isDenied } from "../sources/cluster-source.ts";
 import { isTooLarge } from "../sources/read-keys.ts";
 
@@ -17,6 +21,8 @@ export type WriteOutcome = "written" | "conflicts" | "expired";
 interface WriterOptions {
   readonly timeoutMs: number;
   readonly onOutcome: (change: KeyChange, outcome: WriteOutcome) => void;
+  /** Called before a put that could overwrite a concurrent write, with a warning for the user. Throws to refuse the put. */
+  readonly beforeUnguardedPut: (change: KeyChange, warning: string) => void;
 }
 
 /** Writes changes, and reports the outcome of each. */
@@ -28,12 +34,14 @@ export class GuardedWriter {
   readonly #client: EtcdClient;
   readonly #options: { readonly timeoutMs: number };
   readonly #onOutcome: WriterOptions["onOutcome"];
+  readonly #beforeUnguardedPut: WriterOptions["beforeUnguardedPut"];
   #batchKeysMax = Number.POSITIVE_INFINITY;
 
-  constructor(client: EtcdClient, { timeoutMs, onOutcome }: WriterOptions) {
+  constructor(client: EtcdClient, { timeoutMs, onOutcome, beforeUnguardedPut }: WriterOptions) {
     this.#client = client;
     this.#options = { timeoutMs };
     this.#onOutcome = onOutcome;
+    this.#beforeUnguardedPut = beforeUnguardedPut;
   }
 
   /** Writes a batch, or else its halves, until the keys that cannot be written are found. Rejects at any other error. */
@@ -88,6 +96,9 @@ export class GuardedWriter {
   /** Writes a value that fits in a request only without a transaction around it. The guard is a read just before. */
   async #putAlone(change: KeyChange): Promise<void> {
     const { key, current, target } = change;
+    const risk = "if this command is interrupted now, check the key's history for an overwritten write";
+    this.#beforeUnguardedPut(change, `the value of ${goQuote(key)} is too large for a transaction; ${risk}`);
+
     const { kvs } = await this.#client.call(services.KV.Range, { key, keysOnly: true }, this.#options);
     if (kvs[0]?.modRevision !== current?.modRevision) return this.#onOutcome(change, "conflicts");
 

@@ -55,6 +55,7 @@ export class ImportRun {
     this.#writer = new GuardedWriter(parts.client, {
       timeoutMs: session.timeoutMs,
       onOutcome: (change, outcome) => this.#record(change, outcome),
+      beforeUnguardedPut: (change, warning) => this.#confirmUnguardedPut(change, warning),
     });
   }
 
@@ -157,6 +158,19 @@ export class ImportRun {
 
     const problem = `line ${largest.line}: the value of ${goQuote(largest.key)} has ${largest.value.length} bytes`;
     throw new ExitError(exitCodes.error, `${problem}, above the server's --max-request-bytes; nothing was imported`);
+  }
+
+  #confirmUnguardedPut({ key }: KeyChange, warning: string): void {
+    const { shell, flags } = this.#session;
+    if (!flags.isOn("allow-unguarded")) {
+      const problem = `the value of ${goQuote(key)} is too large for a transaction`;
+      const advice =
+        "raise the server's --max-request-bytes, or stop the key's other writers and add --allow-unguarded";
+      throw new ExitError(exitCodes.error, `${problem}; ${advice}`);
+    }
+
+    this.#progress.clear();
+    shell.err(`Warning: ${warning}\n`);
   }
 
   #record(change: KeyChange, outcome: WriteOutcome): void {

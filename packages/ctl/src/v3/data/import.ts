@@ -30,6 +30,7 @@ ${sourceHelp}`,
     textFlag("prefix", "Import only the keys with this prefix"),
     switchFlag("prune", "Delete the keys under --prefix that the file lacks"),
     switchFlag("all", 'With --prune, confirm that the empty prefix "" is meant: it covers every key'),
+    switchFlag("allow-unguarded", "Write a value that is too large for a transaction with a plain put"),
     textFlag("leased", "Treatment of leased keys: skip, ttl (write them with a lease) or permanent (without one)", {
       preset: "skip",
       choices: leasePolicies,

@@ -170,6 +170,10 @@ async function write(session: Session, planned: RollbackReport): Promise<void> {
       outcomes[outcome].push(change);
       progress.update({ done: outcomes.written.length, total });
     },
+    beforeUnguardedPut(_change, warning) {
+      progress.clear();
+      session.shell.err(`Warning: ${warning}\n`);
+    },
   });
 
   let failure: ExitError | undefined;
