@@ -41,7 +41,7 @@ const serverLevels: readonly (readonly string[])[] = [
   ["state/apply"],
   ["member"],
   // Optional features, which the core of a member must not import.
-  ["features/discovery", "features/witness", "features/backup"],
+  ["features/discovery", "features/witness", "features/backup", "features/initial-auth"],
   ["features/recovery"],
   ["features/journal", "features/limits", "features/joining"],
   ["features/autopilot", "features/doctor", "features/replica"],

@@ -4,6 +4,7 @@ export { withScratchDirectory } from "./archive/scratch-directory.ts";
 export { BcryptPasswords } from "./auth/bcrypt-passwords.ts";
 export { JwtSigner } from "./auth/jwt-signer.ts";
 export { PasswordChecks } from "./auth/password-checks.ts";
+export { readPasswordFile } from "./auth/read-password-file.ts";
 export { installedPage } from "./http/built-page.ts";
 export { ClientListener, type ClientListenerOptions } from "./http/client-listener.ts";
 export { HttpPeerConnector } from "./http/http-peer-connector.ts";

@@ -15,6 +15,7 @@ import { openSslCipherName } from "./cipher-suites.ts";
 import { compats, findCompat, isLegacy, reportedVersions } from "./compat.ts";
 import { discovers, joins, readDiscovery } from "./discovery-config.ts";
 import { noteGates, readFeatures } from "./feature-gates.ts";
+import { readInitialRoot } from "./initial-root-config.ts";
 import { readJoin, readPeerAuth } from "./join-config.ts";
 import { readJournal } from "./journal-config.ts";
 import { listenUrls } from "./listen-urls.ts";
@@ -71,6 +72,8 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
   if (!join.ok) return join;
   const witnessUrl = readWitnessUrl(settings);
   if (!witnessUrl.ok) return witnessUrl;
+  const initialRoot = readInitialRoot(settings, options.warn);
+  if (!initialRoot.ok) return initialRoot;
   const stray = strayQuery(settings);
   if (stray !== undefined) return refuse(stray);
   noteDoubts(settings, options.warn);
@@ -99,6 +102,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): Parsed<S
       peerAuth: readPeerAuth(settings),
       replica: replica.value,
       witnessUrl: witnessUrl.value,
+      initialRoot: initialRoot.value,
       journal: journal.value,
       backup: backup.value,
     },

@@ -572,6 +572,18 @@ const auth: FlagGroup = {
   title: "Authentication",
   rows: [
     row(
+      "initial-root-auth",
+      "text",
+      "",
+      "With certificate, a new cluster starts with authentication enabled, and a client certificate with the common name root is the user root.",
+    ),
+    row(
+      "initial-root-password-file",
+      "text",
+      "",
+      "File with a password for the user root. A new cluster starts with that user and with authentication enabled.",
+    ),
+    row(
       "auth-token",
       "text",
       "simple",

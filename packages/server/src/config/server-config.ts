@@ -13,6 +13,7 @@ import type { BackupConfig } from "./backup-config.ts";
 import type { Compat } from "./compat.ts";
 import type { DiscoveryConfig } from "./discovery-config.ts";
 import type { Feature } from "./feature-gates.ts";
+import type { InitialRootConfig } from "./initial-root-config.ts";
 import type { JournalConfig } from "./journal-config.ts";
 import type { MemoryLimit } from "./memory-limit.ts";
 import type { ReplicaConfig } from "./replica-config.ts";
@@ -140,6 +141,8 @@ export interface ServerConfig {
   readonly replica: ReplicaConfig | undefined;
   /** The witness that a cluster gets if it has never had one. */
   readonly witnessUrl: string | undefined;
+  /** The root user of a new cluster; undefined if it starts without authentication. */
+  readonly initialRoot: InitialRootConfig | undefined;
   /** Undefined if there is no audit log. */
   readonly audit: AuditConfig | undefined;
   /** The database that holds the log; undefined under Raft. */

@@ -17,6 +17,7 @@ import { Autopilot } from "./autopilot/index.ts";
 import { Backup, type BackupOptions, type BackupStatus } from "./backup/index.ts";
 import { Doctor, RejoinCheck } from "./doctor/index.ts";
 import { type ExtensionStates, extensions, statesOf } from "./extensions.ts";
+import { InitialAuth, type InitialAuthOptions } from "./initial-auth/index.ts";
 import type { PeerAuth } from "./joining/index.ts";
 import { type JournalStart, startJournalServer } from "./journal/index.ts";
 import { type ClientTraffic, createOverload, limitPendingWrites, type Overload, trackTraffic } from "./limits/index.ts";
@@ -33,6 +34,8 @@ export interface FeaturePorts {
   readonly witness?: WitnessOptions | undefined;
   /** Authenticates requests to leave on the peer port. If absent, there are none. */
   readonly peerAuth?: PeerAuth | undefined;
+  /** The root user of a new cluster. If absent, the member neither sets it up nor waits for peers that do. */
+  readonly initialAuth?: InitialAuthOptions | undefined;
   /** Replaces the extensions of this release. Only tests set it. */
   readonly extensions?: readonly Extension[];
 }
@@ -54,6 +57,7 @@ export class FullMember extends Member {
   readonly doctor: Doctor;
   readonly witness: Witness;
   readonly #backup: Backup | undefined;
+  readonly #initialAuth: InitialAuth | undefined;
 
   /** Admission checks run in the order in which the features are created here. */
   constructor(
@@ -72,6 +76,7 @@ export class FullMember extends Member {
     this.autopilot =
       this.cluster instanceof MemberCluster ? new Autopilot(this, this.cluster, ports.peerAuth) : undefined;
     this.witness = new Witness(this, ports.witness);
+    this.#initialAuth = ports.initialAuth && new InitialAuth(this, ports.initialAuth);
 
     const rejoin = ports.peerClient && new RejoinCheck(this, ports.peerClient);
     this.doctor = new Doctor(this, ports.peerClient);
@@ -80,6 +85,11 @@ export class FullMember extends Member {
     this.doctor.addCheck("joining", async () => ({ rejoinObstacles: (await rejoin?.obstacles()) ?? [] }));
 
     this.addServices([this.witness, this.autopilot, memory, this.replica, this.#backup, rejoin]);
+  }
+
+  override async published(clientUrls?: readonly string[]): Promise<void> {
+    if (this.#initialAuth !== undefined) await this.#initialAuth.settle();
+    await super.published(clientUrls);
   }
 
   override get isReadOnly(): boolean {

@@ -36,6 +36,7 @@ import { ListenerOpening } from "./listener-opening.ts";
 import { localFacts } from "./local-facts.ts";
 import { openAudit } from "./open-audit.ts";
 import { openBackup } from "./open-backup.ts";
+import { openInitialRoot } from "./open-initial-root.ts";
 import { replicaSourceOf } from "./replica-source-of.ts";
 import { logServing } from "./server-log.ts";
 
@@ -213,7 +214,10 @@ async function startMemberBehind(
     ...discoveryPorts(config, { ...ports, client: peers.client }),
   };
   try {
-    const all = { ...memberPorts, backup: await openBackup(config) };
+    const root = await openInitialRoot(config, { disk: ports.disk, passwords });
+    // The members of an embedded cluster share their settings, so none has to wait for a peer that is configured differently.
+    const initialAuth = root === undefined && parts.place !== undefined ? undefined : { root };
+    const all = { ...memberPorts, initialAuth, backup: await openBackup(config) };
     if (config.journal !== undefined)
       return { member: await startOnJournal(config.journal, { ports: all, options, onFatal }) };
     const joining = new Joining<FullMemberPorts, FullMember>(startMember, { ports: all, options });

@@ -30,7 +30,7 @@ export class FakeJournalCluster extends FakeCluster {
     const openBackend = () => new MemoryBackend({ disk: host.store });
     const { random, log } = this;
     const starting = startJournalMember(
-      { clock, random, log, disk: host.disk, metrics: new RecordedMetrics(), openBackend },
+      { clock, random, log, disk: host.disk, metrics: new RecordedMetrics(), openBackend, ...this.morePorts() },
       { ...baseOptions, ...this.#options, name: host.name, dataDir: `${host.name}.etcd` },
       {
         database: this.journal.connect({ carry, carryHint: (deliver) => clock.setTimer(1, deliver) }),

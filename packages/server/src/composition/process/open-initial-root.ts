@@ -1,0 +1,28 @@
+/** Prepares the root user of a new cluster from the configuration. */
+import { readPasswordFile } from "../../adapters/index.ts";
+import type { ServerConfig } from "../../config/index.ts";
+import type { InitialRoot } from "../../features/initial-auth/index.ts";
+import { memberPaths } from "../../member/index.ts";
+import type { Disk, Passwords } from "../../ports/index.ts";
+
+/**
+ * Returns the root user that the flags describe, if any. On a member's first start, it rejects at once if the password file is unusable.
+ * Later, the file is read only if the cluster is still new, so it may be deleted after the bootstrap.
+ */
+export async function openInitialRoot(
+  config: ServerConfig,
+  { disk, passwords }: { readonly disk: Disk; readonly passwords: Passwords },
+): Promise<InitialRoot | undefined> {
+  if (config.initialRoot === undefined) return undefined;
+  const { passwordFile } = config.initialRoot;
+  if (passwordFile === undefined) return {};
+
+  const read = () =>
+    readPasswordFile(passwordFile).catch((error: Error) => {
+      throw new Error(`cannot use --initial-root-password-file ${passwordFile}: ${error.message}`);
+    });
+  const { wal, store } = memberPaths(config);
+  const isFirstStart = (await disk.stat(wal)) === undefined && (await disk.stat(store)) === undefined;
+  const password = isFirstStart ? await read() : undefined;
+  return { hashPassword: async () => passwords.hash(password ?? (await read())) };
+}

@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parseYaml } from "../adapters/index.ts";
+import { parseConfig } from "./parse-config.ts";
+
+const build = { version: "3.7.1", gitSha: "abc", nodeVersion: "v20.19.0", os: "linux", arch: "x64" };
+const byCertificate = "--initial-root-auth=certificate";
+const byPassword = "--initial-root-password-file=root.txt";
+const https = ["--listen-client-urls=https://127.0.0.1:1", "--advertise-client-urls=https://127.0.0.1:1"];
+const mutualTls = [...https, "--cert-file=c", "--key-file=k", "--client-cert-auth"];
+
+/** Returns the root user of a command line, or its error. */
+function read(argv: string[], file = ""): unknown {
+  const result = parseConfig({ argv, env: {}, readFile: () => Buffer.from(file), parseYaml, build });
+  if ("error" in result) return result.error;
+  assert.ok("config" in result);
+  return result.config.initialRoot;
+}
+
+test("root gets a certificate, a password or both, from flags or the config file", () => {
+  assert.equal(read([]), undefined);
+  assert.deepEqual(read([byCertificate, ...mutualTls]), { passwordFile: undefined });
+  assert.deepEqual(read([byPassword]), { passwordFile: "root.txt" });
+  assert.deepEqual(read([byCertificate, byPassword, ...mutualTls]), { passwordFile: "root.txt" });
+  assert.deepEqual(read(["--config-file=f"], "initial-root-password-file: /root.txt"), { passwordFile: "/root.txt" });
+});
+
+test("settings with which root could not log in are refused", () => {
+  assert.match(String(read(["--initial-root-auth=password"])), /unknown --initial-root-auth "password"/);
+  assert.match(String(read([byCertificate])), /needs --client-cert-auth/);
+  assert.match(String(read([byCertificate, "--client-cert-auth"])), /needs an https URL/);
+  assert.match(String(read([byCertificate, ...mutualTls, "--client-cert-allowed-cn=app"])), /needs root in/);
+});
+
+test("a replica ignores the flags, because it has the users of its primary", () => {
+  assert.equal(read([byPassword, "--replica-of=file:///archive"]), undefined);
+});

@@ -1,0 +1,47 @@
+/** Reads the flags that give a new cluster its root user, and refuses settings with which nobody could log in. */
+import { isSecure, type Parsed, quote } from "../state/membership/index.ts";
+import type { Settings } from "./settings.ts";
+
+/** The root user of a new cluster. */
+export interface InitialRootConfig {
+  /** The file with its password. If undefined, root has none, and only a certificate identifies it. */
+  readonly passwordFile: string | undefined;
+}
+
+/** Returns the root user of a new cluster, or undefined if it starts without authentication. */
+export function readInitialRoot(
+  settings: Settings,
+  warn: (line: string) => void,
+): Parsed<InitialRootConfig | undefined> {
+  const method = settings.text("initial-root-auth");
+  const passwordFile = settings.text("initial-root-password-file") || undefined;
+  if (method === "" && passwordFile === undefined) return { ok: true, value: undefined };
+
+  if (method !== "" && method !== "certificate") {
+    const advice = 'use "certificate", or --initial-root-password-file for a password';
+    return { ok: false, error: `unknown --initial-root-auth ${quote(method)}: ${advice}` };
+  }
+  const lockout = method === "" ? undefined : certificateLockout(settings, passwordFile !== undefined);
+  if (lockout !== undefined) return { ok: false, error: `--initial-root-auth certificate ${lockout}` };
+
+  if (settings.text("replica-of") !== "") {
+    warn("--initial-root-auth and --initial-root-password-file are ignored: a replica has the users of its primary");
+    return { ok: true, value: undefined };
+  }
+  return { ok: true, value: { passwordFile } };
+}
+
+/** Returns the missing setting without which root's certificate would not be accepted. */
+function certificateLockout(settings: Settings, hasPassword: boolean): string | undefined {
+  if (!settings.switch("client-cert-auth"))
+    return "needs --client-cert-auth: without it, a certificate identifies no user, and root could not log in";
+  if (hasPassword) return undefined;
+
+  if (!settings.urls("listen-client-urls").some(isSecure))
+    return "needs an https URL in --listen-client-urls: without TLS, root could not present its certificate";
+
+  const allowedNames = settings.list("client-cert-allowed-cn");
+  if (allowedNames.length > 0 && !allowedNames.includes("root"))
+    return "needs root in --client-cert-allowed-cn: otherwise, root's certificate would be rejected";
+  return undefined;
+}

@@ -1,0 +1,1 @@
+export { InitialAuth, type InitialAuthOptions, type InitialRoot } from "./initial-auth.ts";

@@ -1,0 +1,152 @@
+/** Enables authentication in a new cluster before any member serves clients. The README has the protocol. */
+import { EMPTY_BYTES, etcdserverpb } from "@etcd-ts/proto";
+import { waitMs } from "../../lib/wait.ts";
+import { catchUp, jsonSection, type Member, MemberCluster, type ReportSection } from "../../member/index.ts";
+import { rootName } from "../../state/auth/index.ts";
+import { isNewCluster, nextStep, type SetupStep } from "./new-cluster.ts";
+
+/** The root user of a new cluster. */
+export interface InitialRoot {
+  /** Resolves with the bcrypt hash of the password. If absent, root has none, and only a certificate identifies it. */
+  readonly hashPassword?: (() => Promise<string>) | undefined;
+}
+
+/** A member's part in the setup of a new cluster. */
+export interface InitialAuthOptions {
+  /** If undefined, this member only waits for peers that set up the root user. */
+  readonly root: InitialRoot | undefined;
+}
+
+const section: ReportSection<{ readonly setsUpRoot: boolean }> = {
+  name: "initial-auth",
+  codec: jsonSection(({ setsUpRoot }) => ({ setsUpRoot: setsUpRoot === true })),
+};
+
+/** How often a member asks its peers, each time with a quorum, before it starts without a response from a majority. */
+const surveysMax = 5;
+
+/** Holds back a member's publication until a new cluster has authentication, if a member is configured for that. */
+export class InitialAuth {
+  readonly #member: Member;
+  readonly #root: InitialRoot | undefined;
+  /** Whether each peer sets up the root user, by its last response. A peer that has crashed since is still waited for. */
+  readonly #responses = new Map<bigint, boolean>();
+
+  constructor(member: Member, { root }: InitialAuthOptions) {
+    this.#member = member;
+    this.#root = root;
+    member.report.provide(section, () => ({ setsUpRoot: root !== undefined }));
+  }
+
+  /** Resolves when the member may publish its client URLs. Rejects if it stops first, or cannot hash the password. */
+  async settle(): Promise<void> {
+    const member = this.#member;
+    const raftCluster = member.cluster instanceof MemberCluster ? member.cluster : undefined;
+    if (raftCluster !== undefined && isNewCluster(member)) {
+      // Peers that were restored from a snapshot have data that the log does not show.
+      await raftCluster.checkBootstrapData();
+      await raftCluster.versionDecided();
+    }
+    if (this.#root === undefined) return raftCluster && this.#waitForPeers();
+
+    if (await this.#isNew()) await this.#setUp(this.#root);
+    if (member.auth.store.isEnabled) return;
+    member.ports.log.warn(
+      "authentication is off: --initial-root-auth and --initial-root-password-file apply only to a new cluster, and this " +
+        'one existed before. To turn it on, add the user root and run "etcdctl auth enable"',
+    );
+  }
+
+  /** Proposes the remaining steps. Other members may do so too: a step that is repeated is rejected or changes nothing. */
+  async #setUp(root: InitialRoot): Promise<void> {
+    const { auth, ports, options } = this.#member;
+    const hash = await root.hashPassword?.();
+
+    for (;;) {
+      await this.#catchUp();
+      const step = nextStep(auth);
+      if (step === undefined) return;
+
+      const error = await new Promise((resolve) => this.#member.propose(step, requestOf(step, hash), resolve));
+      if (error !== undefined && nextStep(auth) === step) await waitMs(ports.clock, options.heartbeatMs);
+    }
+  }
+
+  /** Resolves once the cluster is not new, or no peer is known to set up the root user. */
+  async #waitForPeers(): Promise<void> {
+    const { ports, options, membership, memberId } = this.#member;
+    let isLogged = false;
+
+    for (let surveys = 1; await this.#isNew(); surveys++) {
+      await this.#surveyPeers();
+      const awaited = membership.members.find(({ id }) => this.#responses.get(id) === true);
+      const responding = membership.voters.filter(({ id }) => id === memberId || this.#responses.has(id));
+      const hasMajority = 2 * responding.length > membership.voters.length;
+      if (awaited === undefined && (hasMajority || surveys >= surveysMax)) return;
+
+      if (awaited !== undefined && !isLogged) {
+        ports.log.warn(
+          "waiting for another member to enable authentication in this new cluster: give all members the same " +
+            "--initial-root-auth and --initial-root-password-file",
+          { member: awaited.name },
+        );
+        isLogged = true;
+      }
+      await waitMs(ports.clock, options.heartbeatMs);
+    }
+  }
+
+  /** Asks all peers, and waits for their responses for at most one election timeout. */
+  async #surveyPeers(): Promise<void> {
+    const member = this.#member;
+    const peers = member.membership.members.filter(({ id }) => id !== member.memberId);
+    const requests = peers.map(async ({ id }) => {
+      const { state, value } = await member.reportOf(id, section);
+      if (state !== "failed") this.#responses.set(id, value?.setsUpRoot === true);
+    });
+
+    await new Promise<void>((resolve) => {
+      const timer = member.ports.clock.setTimer(member.options.electionMs, resolve);
+      void Promise.all(requests).then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+
+  /** Resolves with whether the cluster is new. A cluster never becomes new again, so only a yes needs a quorum. */
+  async #isNew(): Promise<boolean> {
+    const member = this.#member;
+    if (isNewCluster(member)) await this.#catchUp();
+    return isNewCluster(member);
+  }
+
+  /** Resolves once everything that is committed has been applied. Retries until the member stops, and then rejects. */
+  async #catchUp(): Promise<void> {
+    const member = this.#member;
+    while (!member.lifetime.isOver) {
+      if (member.leaderId !== 0n && (await catchUp(member)) === undefined) return;
+      await waitMs(member.ports.clock, member.options.heartbeatMs / 4);
+    }
+    throw member.failure ?? new Error("the member stopped before it was published");
+  }
+}
+
+/** Encodes the request of a step. Without `hash`, root gets no password. */
+function requestOf(step: SetupStep, hash: string | undefined): Uint8Array {
+  switch (step) {
+    case "authRoleAdd":
+      return etcdserverpb.AuthRoleAddRequest.encode({ name: rootName });
+    case "authUserAdd":
+      return etcdserverpb.AuthUserAddRequest.encode({
+        name: rootName,
+        password: "",
+        hashedPassword: btoa(hash ?? ""),
+        options: { noPassword: hash === undefined },
+      });
+    case "authUserGrantRole":
+      return etcdserverpb.AuthUserGrantRoleRequest.encode({ user: rootName, role: rootName });
+    case "authEnable":
+      return EMPTY_BYTES;
+  }
+}

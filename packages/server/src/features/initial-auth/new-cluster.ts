@@ -1,0 +1,34 @@
+/** Decides from the replicated state whether a cluster is new, and how far the setup of its root user has come. */
+import type { Member } from "../../member/index.ts";
+import { type Auth, rootName } from "../../state/auth/index.ts";
+
+/** The requests that set up the root user, in their order. */
+export type SetupStep = "authRoleAdd" | "authUserAdd" | "authUserGrantRole" | "authEnable";
+
+/**
+ * Returns whether no member has served clients yet. A restore resets the members' client URLs, and a journal does not store them, so the
+ * cluster must also be empty.
+ */
+export function isNewCluster({ membership, store, lessor, v2, auth }: Member): boolean {
+  const hasServed = membership.members.some(({ clientUrls }) => clientUrls.length > 0);
+  const hasData = store.currentRevision > 1 || lessor.size > 0 || v2.hasKeys;
+  return !hasServed && !hasData && nextStep(auth) !== undefined;
+}
+
+/**
+ * Returns the next request of the setup. Returns undefined if it is complete, or if anything else has ever changed users or roles: the
+ * auth revision starts at 1 and counts every change, including `auth disable`.
+ */
+export function nextStep({ store }: Auth): SetupStep | undefined {
+  if (store.isEnabled) return undefined;
+
+  const root = store.user(rootName);
+  const hasRole = store.role(rootName) !== undefined;
+  const isGranted = root?.roles.includes(rootName) === true;
+  const stepsDone = [hasRole, root !== undefined, isGranted].filter(Boolean).length;
+  if (store.revision !== 1 + stepsDone) return undefined;
+
+  if (!hasRole) return root === undefined ? "authRoleAdd" : undefined;
+  if (root === undefined) return "authUserAdd";
+  return isGranted ? "authEnable" : "authUserGrantRole";
+}
