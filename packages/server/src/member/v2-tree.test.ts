@@ -6,8 +6,8 @@ import { nanosOf, type V2Result } from "../state/v2/index.ts";
 import { SnapshotFiles } from "../storage/wal/index.ts";
 import { RecordedMetrics } from "../testing/index.ts";
 import type { Member } from "./member.ts";
-import { FakeCluster } from "./testing/fake-cluster.ts";
-import { FakeHost } from "./testing/fake-host.ts";
+import { FakeCluster } from "./testing/bare-cluster.ts";
+import { FakeHost } from "./testing/bare-host.ts";
 
 const electionMs = 1_000;
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
 import { type NetworkUnderTest, peerNetworkContract, type RecordedPeer, recordingReceiver } from "../../ports/index.ts";
 import { FakeClock, SeededRandom } from "../../testing/index.ts";
-import { MemoryNetwork, type NetworkFaults } from "./memory-network.ts";
+import { MemoryNetwork, type NetworkFaults } from "../../ports/simulated-network.ts";
 
 const urlOf = (id: bigint) => `http://m${id}:2380`;
 

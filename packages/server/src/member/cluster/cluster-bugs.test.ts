@@ -11,8 +11,8 @@ import {
 } from "@etcd-ts/proto";
 import type { RequestField } from "../../state/apply/index.ts";
 import type { Member } from "../member.ts";
-import { type ClusterHost, FakeCluster } from "../testing/fake-cluster.ts";
-import { text } from "../testing/fake-host.ts";
+import { type ClusterHost, FakeCluster } from "../testing/bare-cluster.ts";
+import { text } from "../testing/bare-host.ts";
 
 /** Proposes a request; resolves with the text of its refusal, or empty. */
 function propose(member: Member, field: Parameters<Member["propose"]>[0], raw: Uint8Array): Promise<string> {

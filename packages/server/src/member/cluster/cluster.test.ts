@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { LeaseGrantRequest, PutRequest } from "@etcd-ts/proto";
 import type { Member } from "../member.ts";
 import type { RequestDone } from "../requests/proposer.ts";
-import { type ClusterHost, FakeCluster } from "../testing/fake-cluster.ts";
-import { countOf, text } from "../testing/fake-host.ts";
+import { type ClusterHost, FakeCluster } from "../testing/bare-cluster.ts";
+import { countOf, text } from "../testing/bare-host.ts";
 
 function put(member: Member, key: string): Promise<void> {
   const request = PutRequest.encode(PutRequest.create({ key: text(key), value: text(key) }));

@@ -1,7 +1,7 @@
 /** `etcdctl downgrade` in a whole cluster on fakes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeCluster } from "../testing/fake-cluster.ts";
+import { FakeCluster } from "../testing/bare-cluster.ts";
 
 test("a downgrade is checked, begun once, lowers the cluster's version for everybody, and is cancelled", async () => {
   const cluster = await FakeCluster.start(3);

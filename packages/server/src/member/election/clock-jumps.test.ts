@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseGrantRequest } from "@etcd-ts/proto";
-import { FakeCluster } from "../testing/fake-cluster.ts";
+import { FakeCluster } from "../testing/bare-cluster.ts";
 
 const yearMs = 365 * 24 * 3_600_000;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
-import { FakeCluster } from "../testing/fake-cluster.ts";
+import { FakeCluster } from "../testing/bare-cluster.ts";
 
 const put = PutRequest.encode(PutRequest.create({ key: Uint8Array.of(1), value: Uint8Array.of(1) }));
 

@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { AlarmAction, AlarmRequest, AlarmType, CompactionRequest, KeyValue, PutRequest } from "@etcd-ts/proto";
 import { buckets, type Logger } from "../../ports/index.ts";
 import type { Member } from "../member.ts";
-import { type ClusterHost, FakeCluster } from "../testing/fake-cluster.ts";
-import { text } from "../testing/fake-host.ts";
+import { type ClusterHost, FakeCluster } from "../testing/bare-cluster.ts";
+import { text } from "../testing/bare-host.ts";
 
 /** Puts something into the log by a member, and waits until it is applied there. */
 function propose(

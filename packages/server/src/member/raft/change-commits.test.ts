@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
 import type { MemberCluster } from "../cluster/member-cluster.ts";
-import { type ClusterHost, FakeCluster } from "../testing/fake-cluster.ts";
-import { text } from "../testing/fake-host.ts";
+import { type ClusterHost, FakeCluster } from "../testing/bare-cluster.ts";
+import { text } from "../testing/bare-host.ts";
 
 async function put(cluster: FakeCluster, { member }: ClusterHost): Promise<Error | undefined> {
   const request = PutRequest.encode(PutRequest.create({ key: text("k") }));

@@ -6,8 +6,8 @@ import { joined } from "../../lib/bytes.ts";
 import { buckets } from "../../ports/index.ts";
 import { parseId } from "../../state/membership/index.ts";
 import { writeDatabase } from "../../storage/bolt/index.ts";
-import { type ClusterHost, FakeCluster } from "../testing/fake-cluster.ts";
-import { text } from "../testing/fake-host.ts";
+import { type ClusterHost, FakeCluster } from "../testing/bare-cluster.ts";
+import { text } from "../testing/bare-host.ts";
 import type { WitnessLink } from "./witness-link.ts";
 
 const setting = { id: 0xabcn, url: "file:///witness" };

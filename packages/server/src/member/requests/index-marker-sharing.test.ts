@@ -5,7 +5,7 @@ import { Request } from "@etcd-ts/proto";
 import { indexMarkerPath, recordClusterVersion } from "../../state/v2/index.ts";
 import { writeDatabase } from "../../storage/bolt/index.ts";
 import { MemoryBackend, MemoryDisk } from "../../testing/index.ts";
-import { type ClusterHost, FakeCluster } from "../testing/fake-cluster.ts";
+import { type ClusterHost, FakeCluster } from "../testing/bare-cluster.ts";
 
 const post = Request.create({ method: "POST", path: "/1/queue", val: "item" });
 

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
 import type { Member } from "../member.ts";
-import { FakeCluster } from "../testing/fake-cluster.ts";
-import { text } from "../testing/fake-host.ts";
+import { FakeCluster } from "../testing/bare-cluster.ts";
+import { text } from "../testing/bare-host.ts";
 
 type Call = (member: Member, done: () => void) => void;
 

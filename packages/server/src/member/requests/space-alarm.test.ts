@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmRequest, AlarmType } from "@etcd-ts/proto";
-import { FakeHost, put } from "../testing/fake-host.ts";
+import { FakeHost, put } from "../testing/bare-host.ts";
 
 test("a flood of requests that the quota refuses puts one alarm into the log, not one for each", async () => {
   const host = new FakeHost();

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, PutRequest } from "@etcd-ts/proto";
 import type { Survival } from "../../testing/index.ts";
-import { type ClusterHost, FakeCluster } from "../testing/fake-cluster.ts";
-import { text } from "../testing/fake-host.ts";
+import { type ClusterHost, FakeCluster } from "../testing/bare-cluster.ts";
+import { text } from "../testing/bare-host.ts";
 
 const options = { snapshotCount: 10, snapshotCatchupEntries: 2 };
 /** More entries than the leader keeps. */

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { EntryType } from "@etcd-ts/raft";
 import { Wal } from "../../storage/wal/index.ts";
 import { type FakeDisk, type MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
-import { countOf, FakeHost, put } from "../testing/fake-host.ts";
+import { countOf, FakeHost, put } from "../testing/bare-host.ts";
 
 const walDir = "m1.etcd/member/wal";
 

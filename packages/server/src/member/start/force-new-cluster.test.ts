@@ -17,7 +17,7 @@ import { encodeMember, type ReadonlyMember } from "../../state/membership/index.
 import type { WalBatch } from "../../storage/wal/index.ts";
 import type { Member } from "../member.ts";
 import type { RequestDone } from "../requests/proposer.ts";
-import { countOf, FakeHost, put, text } from "../testing/fake-host.ts";
+import { countOf, FakeHost, put, text } from "../testing/bare-host.ts";
 import { type ForcedStart, forceNewCluster } from "./force-new-cluster.ts";
 
 /** A member whose only peer never came: `a` and `b` are acknowledged, `c` cannot be. Ends as if its process was killed. */

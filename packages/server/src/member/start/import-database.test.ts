@@ -7,7 +7,7 @@ import type { Backend, BackendPair } from "../../ports/index.ts";
 import { isFailure, writeApplied } from "../../state/mvcc/index.ts";
 import { writeDatabase } from "../../storage/bolt/index.ts";
 import { MemoryBackend, MemoryDisk } from "../../testing/index.ts";
-import { countOf, FakeHost, put } from "../testing/fake-host.ts";
+import { countOf, FakeHost, put } from "../testing/bare-host.ts";
 
 const snapshots = "m1.etcd/member/snap";
 const early = { snapshotCount: 10, snapshotCatchupEntries: 1 };

@@ -5,7 +5,7 @@ import { BulkWriter } from "@etcd-ts/bbolt";
 import { Request } from "@etcd-ts/proto";
 import { MemoryDisk } from "../../testing/index.ts";
 import type { Member } from "../member.ts";
-import { FakeHost } from "../testing/fake-host.ts";
+import { FakeHost } from "../testing/bare-host.ts";
 
 const pageBytes = 4096;
 const database = "m1.etcd/member/snap/db";

@@ -12,7 +12,7 @@ import { Wal } from "../../storage/wal/index.ts";
 import { LonelyNetwork } from "../../testing/index.ts";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
-import { baseOptions, FakeHost } from "../testing/fake-host.ts";
+import { baseOptions, FakeHost } from "../testing/bare-host.ts";
 import { clusterVersionIn, versionsIn } from "./plan-start.ts";
 
 const token = "etcd-cluster";

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
 import { MemoryDisk } from "../../testing/index.ts";
-import { type ClusterHost, FakeCluster } from "../testing/fake-cluster.ts";
-import { countOf, text } from "../testing/fake-host.ts";
+import { type ClusterHost, FakeCluster } from "../testing/bare-cluster.ts";
+import { countOf, text } from "../testing/bare-host.ts";
 import { damagedStorePath, scheduleRebuild } from "./rebuild-store.ts";
 
 let keys = 0;

@@ -5,7 +5,7 @@ import { KeyValue } from "@etcd-ts/proto";
 import { type BackendPair, buckets, silentLogger } from "../../ports/index.ts";
 import { encodeRevisionKey } from "../../state/mvcc/index.ts";
 import { MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
-import { FakeCluster } from "../testing/fake-cluster.ts";
+import { FakeCluster } from "../testing/bare-cluster.ts";
 import { countOf, FakeHost, put, text } from "../testing/index.ts";
 import type { Identity } from "./open-storage.ts";
 import { type RestoreOptions, restoreMember } from "./restore-member.ts";

@@ -5,7 +5,7 @@ import type { FullMember } from "../../features/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { FakeDisk } from "../../testing/index.ts";
 import type { RequestDone } from "../requests/proposer.ts";
-import { countOf, FakeHost, put, text } from "../testing/fake-host.ts";
+import { countOf, FakeHost, put, text } from "../testing/bare-host.ts";
 
 test("a member founds its cluster with etcd's ids and serves what was put", async () => {
   const host = new FakeHost();

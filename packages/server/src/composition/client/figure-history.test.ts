@@ -1,0 +1,80 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PromMetrics } from "../../adapters/index.ts";
+import { FakeClock } from "../../testing/index.ts";
+import { FigureHistory } from "../../api/dashboard/figure-history.ts";
+
+const hourMs = 3_600_000;
+
+function start() {
+  const clock = new FakeClock();
+  const metrics = new PromMetrics({ process: false });
+  let cpuSeconds = 0;
+  const levels = () => ({ leases: 2, clients: 3, heapBytes: 4, rssBytes: 5, cpuSeconds });
+  clock.advance(300);
+  const history = new FigureHistory({ metrics, levels }, { clock, onSecond: () => {} });
+  history.start();
+  const labels = { type: "Put", success: "true" };
+  const name = "etcd_server_request_duration_seconds";
+  const puts = metrics.histogram({ name, help: "", labels, buckets: [1], isFine: true });
+  /** Lets seconds pass, in each of which so many puts take 2 ms. */
+  const run = (seconds: number, putsPerSecond: number) => {
+    for (let second = 0; second < seconds; second++) {
+      for (let i = 0; i < putsPerSecond; i++) puts.observe(0.002);
+      cpuSeconds += 0.25;
+      clock.advance(1000);
+    }
+  };
+  return { clock, history, run };
+}
+
+test("a page that opens after an incident sees it, in steps of five seconds", () => {
+  const { clock, history, run } = start();
+  run(600, 0);
+  run(60, 10);
+  run(600, 0);
+  const { startMs, stepMs, series } = history.since(clock.wallMs() - hourMs);
+  assert.equal(stepMs, 5_000);
+  const busy = series.put.flatMap((rate, at) => (rate! > 9 ? [startMs + at * stepMs] : []));
+  assert.ok(busy.length >= 11 && busy.length <= 13);
+  assert.ok(Math.abs(clock.wallMs() - busy[0]! - 660_000) < 10_000);
+  assert.deepEqual([series.putP99[0], Math.round(series.putP99[125]!)], [null, 2]);
+  assert.deepEqual([series.leases.at(-1), series.cpu.at(-1)], [2, 0.25]);
+});
+
+test("a page that asks on gets every second once", () => {
+  const { clock, history, run } = start();
+  run(10, 1);
+  let sinceMs = clock.wallMs() - 5_000;
+  const seen: number[] = [];
+  for (let round = 0; round < 10; round++) {
+    const { startMs, stepMs, series } = history.since(sinceMs);
+    assert.equal(stepMs, 1_000);
+    for (const at of series.put.keys()) seen.push(startMs + at * stepMs);
+    sinceMs = startMs + stepMs * series.put.length;
+    run(round % 3, 1);
+  }
+  assert.deepEqual(
+    seen,
+    seen.map((_, at) => seen[0]! + at * 1_000),
+  );
+  assert.ok(seen.length >= 12);
+});
+
+test("no more than an hour is kept, and what was is forgotten from its beginning", () => {
+  const { clock, history, run } = start();
+  run(4_000, 0);
+  const all = history.since(undefined);
+  assert.equal(all.series.put.length, 720);
+  assert.ok(Math.abs(clock.wallMs() - all.startMs - hourMs) <= 5_000);
+  assert.deepEqual(history.since(clock.wallMs() + 60_000).series.put, []);
+});
+
+test("a calendar that is put right moves the steps with it", () => {
+  const { clock, history, run } = start();
+  run(10, 0);
+  clock.jumpWall(hourMs);
+  run(5, 0);
+  const { startMs, series } = history.since(clock.wallMs() - 3_000);
+  assert.ok(Math.abs(startMs + 1000 * series.put.length - clock.wallMs()) <= 1_000);
+});

@@ -1,0 +1,73 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FakeCluster } from "../../member/testing/index.ts";
+import { silentLogger } from "../../ports/index.ts";
+import { FakeDisk } from "../../testing/index.ts";
+import { json, PeerAuth } from "../joining/index.ts";
+import { leavePath, requestLeave } from "../autopilot/leave.ts";
+
+/** Starts members that need no credentials, or else a client certificate, which a peer without mTLS cannot show. */
+async function start(count: number, { hasClientCertAuth = false } = {}) {
+  const cluster = new FakeCluster();
+  const config = { tokenFile: undefined, hasMutualTls: false, hasClientCertAuth };
+  const peerAuth = new PeerAuth(new FakeDisk({ random: cluster.random }), config);
+  cluster.morePorts = () => ({ peerAuth });
+  await cluster.found(count);
+  const ports = { client: cluster.network.client, clock: cluster.clock, log: silentLogger };
+  const leader = cluster.leader!;
+  const followers = cluster.hosts.filter((host) => host !== leader);
+  return {
+    cluster,
+    leader,
+    followers,
+    /** Asks an unreachable URL and one follower. */
+    async leave(...members: string[]): Promise<string> {
+      let outcome = "";
+      requestLeave(ports, { urls: ["http://nowhere:2380", followers[0]!.url], members, token: "" }).then(
+        () => (outcome = "left"),
+        (error) => (outcome = String(error)),
+      );
+      while (outcome === "") await cluster.pass(50);
+      return outcome;
+    },
+    names: () => followers[0]!.member!.membership.members.map(({ name }) => name).sort(),
+  };
+}
+
+test("the leader and a member that is down leave by name or URL, and a repeated request succeeds", async () => {
+  const { cluster, leader, followers, leave, names } = await start(5);
+  await cluster.kill(followers[3]!);
+  assert.equal(await leave(leader.name, followers[3]!.url), "left");
+  assert.equal(await leave(leader.name), "left");
+  assert.deepEqual(
+    names(),
+    followers.slice(0, 3).map(({ name }) => name),
+  );
+});
+
+test("a member does not leave while the rest would have no quorum, nor after the request has timed out", async () => {
+  const { cluster, followers, leave, names } = await start(3);
+  await cluster.kill(followers[1]!);
+  assert.match(await leave(followers[0]!.name), /timed out.*majority of the remaining voters/);
+  const waitFor = (ms: number) => cluster.finish(new Promise<void>((done) => cluster.clock.setTimer(ms, done)));
+  await waitFor(6_000);
+  await cluster.run(followers[1]!);
+  await waitFor(10_000);
+  assert.deepEqual(names(), ["m1", "m2", "m3"]);
+});
+
+test("the last voter cannot leave, and malformed requests are refused", async () => {
+  const { cluster, leader, leave, names } = await start(2);
+  assert.match(await leave("m1", "m2"), /no voter would remain/);
+  for (const body of [Uint8Array.of(0xff), json({ members: "m1" }), json({ members: [""] }), json({ members: [1] })]) {
+    const asking = cluster.network.client.ask(leader.url, { method: "POST", path: leavePath, body });
+    assert.equal((await cluster.finish(asking)).status, 400);
+  }
+  assert.deepEqual(names(), ["m1", "m2"]);
+});
+
+test("a request is refused without the credentials that a join needs", async () => {
+  const { followers, leave, names } = await start(3, { hasClientCertAuth: true });
+  assert.match(await leave(followers[1]!.name), /peer mTLS or --join-token-file/);
+  assert.deepEqual(names(), ["m1", "m2", "m3"]);
+});

@@ -1,0 +1,91 @@
+/** Faults of single journal servers, inside whole members on fakes. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { EntryApplier } from "../../member/index.ts";
+import { FakeJournalCluster } from "../../member/testing/index.ts";
+import { MemoryBackend } from "../../testing/index.ts";
+import { JournalUnavailableError } from "../journal/index.ts";
+import { readPosition } from "../journal/position-record.ts";
+
+test("a leader that sends heartbeats but cannot read the journal is replaced", async (t) => {
+  const cluster = new FakeJournalCluster();
+  const connect = t.mock.method(cluster.journal, "connect");
+  const leader = cluster.add("a");
+  const other = cluster.add("b");
+  await cluster.run(leader);
+  await cluster.until(() => leader.member!.isLeader);
+  await cluster.run(other);
+  await cluster.until(() => other.member!.leaderId === leader.member!.memberId);
+  connect.mock.calls[0]!.result!.read = () => new Promise(() => {});
+  await cluster.until(() => other.member!.isLeader);
+});
+
+test("a batch that fails halfway does not advance the stored position", async (t) => {
+  const cluster = new FakeJournalCluster();
+  const put = t.mock.method(MemoryBackend.prototype, "put");
+  const host = cluster.add("a");
+  const member = await cluster.run(host);
+  await cluster.finish(member.published());
+  t.mock.method(EntryApplier.prototype, "apply", () => assert.fail("a defect"));
+  member.proposeWhileLeading("leaseCheckpoint", new Uint8Array(0), () => {});
+  await cluster.until(() => host.ends.length > 0);
+  assert.equal(readPosition(put.mock.calls[0]!.this as MemoryBackend)?.index, member.appliedIndex);
+});
+
+test("the leader writes another checkpoint after a failover has lost its last one", async () => {
+  const cluster = new FakeJournalCluster({ snapshotCount: 5, snapshotCatchupEntries: 1_000 });
+  const { journal } = cluster;
+  const member = await cluster.run(cluster.add("a"));
+  await cluster.finish(member.published());
+  for (let i = 0; i < 5; i++) member.proposeWhileLeading("leaseCheckpoint", new Uint8Array(0), () => {});
+  await cluster.until(() => journal.tables.head!.checkpoint !== undefined);
+  journal.tables.head = { ...journal.tables.head!, checkpoint: undefined };
+  for (let i = 0; i < 700 && journal.tables.head!.checkpoint === undefined; i++) await cluster.pass(100);
+  assert.notEqual(journal.tables.head!.checkpoint, undefined);
+});
+
+test("an idle leader that cannot write is replaced, and has no leader until it can write again", async (t) => {
+  const cluster = new FakeJournalCluster();
+  const connect = t.mock.method(cluster.journal, "connect");
+  const leader = await cluster.run(cluster.add("a"));
+  await cluster.until(() => leader.isLeader);
+  const other = await cluster.run(cluster.add("b"));
+  await cluster.finish(other.published());
+  const fail = () => Promise.reject(new JournalUnavailableError("password authentication failed"));
+  const database = connect.mock.calls[0]!.result!;
+  const { append, probeWrite } = database;
+  Object.assign(database, { append: fail, probeWrite: fail });
+  await cluster.until(() => other.isLeader);
+  await cluster.pass(10_000);
+  assert.equal(leader.leaderId, 0n);
+  Object.assign(database, { append, probeWrite });
+  await cluster.until(() => leader.leaderId === other.memberId);
+});
+
+test("a server of an existing cluster creates no journal", async () => {
+  const cluster = new FakeJournalCluster({ initialClusterState: "existing" });
+  await assert.rejects(cluster.run(cluster.add("a")), /there is no journal/);
+  assert.equal(cluster.journal.tables.head, undefined);
+});
+
+for (const [what, origin, isStopped] of [
+  ["the same database", {}, true],
+  ["a restored base backup", { startedMs: 1 }, true],
+  ["a promoted standby", { timeline: 2, startedMs: -1 }, true],
+  ["a loaded dump", { tables: "copy" }, false],
+  ["the original of its physical copy", { startedMs: -1 }, false],
+] as const) {
+  test(`a server that is ahead of ${what} stops ${isStopped ? "the journal" : "only itself"}`, async () => {
+    const cluster = new FakeJournalCluster();
+    const { journal } = cluster;
+    const host = cluster.add("a");
+    const member = await cluster.run(host);
+    await cluster.finish(member.published());
+    const dump = structuredClone(journal.tables);
+    member.proposeWhileLeading("leaseCheckpoint", new Uint8Array(0), () => {});
+    await cluster.until(() => member.appliedIndex > dump.head!.index);
+    Object.assign(journal, { tables: dump, origin: { ...journal.origin, ...origin } });
+    await cluster.until(() => host.ends.length > 0);
+    assert.equal(journal.tables.head!.stopReason !== undefined, isStopped);
+  });
+}

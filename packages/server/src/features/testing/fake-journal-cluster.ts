@@ -1,0 +1,47 @@
+/** A cluster of complete members on a fake journal database. Tests control hosts and time as in `FakeCluster`. */
+import { openSha256 } from "../../adapters/index.ts";
+import { type FullMember, startJournalMember } from "../index.ts";
+import { MemoryJournal } from "../journal/testing/index.ts";
+import { LifeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
+import type { MemberOptions } from "../../member/member-options.ts";
+import { type ClusterHost, FakeCluster } from "../../member/testing/bare-cluster.ts";
+import { baseOptions } from "../../member/testing/bare-host.ts";
+
+/** A `FakeCluster` whose log is a journal. A database operation and its response take a millisecond each. */
+export class FakeJournalCluster extends FakeCluster {
+  readonly journal = new MemoryJournal({ clock: this.clock, openDigest: openSha256 });
+  readonly #options: Partial<MemberOptions>;
+
+  constructor(options: Partial<MemberOptions> = {}) {
+    super(options);
+    this.#options = options;
+  }
+
+  override async run(host: ClusterHost): Promise<FullMember> {
+    const clock = new LifeClock(this.clock);
+    host.clock = clock;
+    const carry = <T>(operation: () => T) =>
+      new Promise<T>((resolve) => {
+        clock.setTimer(1, () => {
+          const result = operation();
+          clock.setTimer(1, () => resolve(result));
+        });
+      });
+    const openBackend = () => new MemoryBackend({ disk: host.store });
+    const { random, log } = this;
+    const starting = startJournalMember(
+      { clock, random, log, disk: host.disk, metrics: new RecordedMetrics(), openBackend, ...this.morePorts() },
+      { ...baseOptions, ...this.#options, name: host.name, dataDir: `${host.name}.etcd` },
+      {
+        database: this.journal.connect({ carry, carryHint: (deliver) => clock.setTimer(1, deliver) }),
+        openDigest: openSha256,
+        checkpointIntervalMs: 0,
+        onFatal: (error) => host.ends.push(error.message),
+      },
+    );
+    const member = await this.finish(starting, () => clock.isOver);
+    host.member = member;
+    void member.published().catch(() => {});
+    return member;
+  }
+}
