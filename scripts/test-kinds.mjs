@@ -13,7 +13,8 @@ export const allKinds = [...quickKinds, "simulation", "integration"];
 const simulationPath = /^(test\/dist\/sim\/(?!model\/)|packages\/raft\/dist\/testing\/simulation\/)/;
 
 /** Folders that hold only unit tests, although they are outside `packages/` or import an adapter. */
-const unitPath = /^(test\/dist\/(tidy|sim\/model)|packages\/server\/dist\/(api|config|journal|adapters\/memory))\//;
+const unitPath =
+  /^(test\/dist\/(tidy|sim\/model)|packages\/server\/dist\/(api|config|features\/journal|adapters\/memory))\//;
 
 /** Imports that give access to processes or the network: Node's modules, and the adapters other than those in memory. */
 const systemImport =
@@ -22,14 +23,16 @@ const systemImport =
 /**
  * Returns the kind of a compiled test file. A test in a package is a unit test unless it tests or imports an adapter.
  * One that reaches a socket only through the code under test opts out with the comment `// Not a unit test: REASON`.
+ * One whose adapter does no I/O opts in with `// A unit test: REASON`.
  */
 export function kindOf(file) {
   const path = relative(root, file).replaceAll(sep, "/");
   if (/[/-]smoke\.test\.js$/.test(path)) return "smoke";
   if (simulationPath.test(path)) return "simulation";
 
-  if (/^\/\/ Not a unit test: /m.test(readFileSync(sourceOf(file), "utf8"))) return "integration";
-  if (unitPath.test(path)) return "unit";
+  const source = readFileSync(sourceOf(file), "utf8");
+  if (/^\/\/ Not a unit test: /m.test(source)) return "integration";
+  if (unitPath.test(path) || /^\/\/ A unit test: /m.test(source)) return "unit";
   if (!path.startsWith("packages/") || path.includes("/adapters/")) return "integration";
 
   const imports = [...readFileSync(file, "utf8").matchAll(/^import [^;]*?"([^"]+)";/gm)];

@@ -127,6 +127,33 @@ testSamples("importRule() refuses", importRule, [
   },
 ]);
 
+testSamples("importRule() holds tests and fixtures to the layers", importRule, [
+  {
+    name: "a fixture that imports a higher layer",
+    path: `${server}/member/testing/host.ts`,
+    text: 'import { a } from "../../features/index.ts";',
+    expected: ["1 member may not import features"],
+  },
+  {
+    name: "a test that imports the package's testing entry",
+    path: `${server}/composition/process/start.test.ts`,
+    text: 'import { a } from "../../testing/index.ts";',
+    expected: ["1 composition may not import testing"],
+  },
+  {
+    name: "a test that imports an API which is built on its own",
+    path: `${server}/api/v2/keys.test.ts`,
+    text: 'import { a } from "../legacy/testing/index.ts";',
+    expected: ["1 api/v2 may not import api/legacy"],
+  },
+  {
+    name: "a test that imports lower fakes, and a folder of its own level",
+    path: `${server}/state/auth/authorizer.test.ts`,
+    text: 'import { a } from "../../ports/testing/index.ts";\nimport { b } from "../lease/index.ts";',
+    expected: [],
+  },
+]);
+
 testSamples("importRule() accepts", importRule, [
   {
     name: "arrows that point downward, through index.ts or lib",

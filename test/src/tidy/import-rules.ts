@@ -1,7 +1,7 @@
 /**
  * The directions of imports: docs/architecture.md as code. Packages point only downward, the folders of `packages/server/src` too, one folder
  * reaches another only through its `index.ts`, and the world (`node:*`, npm) enters only where it is listed. Tests and `testing/` folders may
- * look sideways and at more of the world; production code may not look at them.
+ * also import their own level and more of the world, but never a higher level. Production code may not import them.
  */
 import ts from "typescript";
 import {
@@ -46,11 +46,15 @@ const serverLevels: readonly (readonly string[])[] = [
   ["features/journal", "features/limits", "features/joining"],
   ["features/autopilot", "features/doctor", "features/replica"],
   ["features"],
+  // Tests of features that run whole members.
+  ["features/scenarios"],
   ["peer"],
   ["api"],
   ["adapters"],
   ["config"],
   ["composition"],
+  // The `/testing` entry of the package.
+  ["testing"],
 ];
 
 /** Top folders of the server whose subfolders are modules of their own, each with an `index.ts`. */
@@ -182,12 +186,14 @@ function judgeRelative(source: Source, place: Place, specifier: string): string 
   if (needsIndex && !target.endsWith("/index.ts")) {
     return `${specifier} is inside folder ${to}: import its index.ts`;
   }
-  if (place.workspace !== "server" || from === "" || tooling) return undefined;
-  return judgeServerArrow(from, to);
+  if (place.workspace !== "server" || from === "") return undefined;
+  return tooling ? judgeTestArrow(from, to) : judgeServerArrow(from, to);
 }
 
 /** The folder that owns a file: `member`, or a subfolder of a group (`storage/wal`). Deeper folders and `testing/` belong to it. */
 function moduleOf(place: Place): string {
+  if (place.workspace === "server" && place.folders[0] === "testing") return "testing";
+
   const [first = "", second] = place.folders.filter((folder) => folder !== "testing");
   return place.workspace === "server" && serverGroups.has(first) && second !== undefined ? `${first}/${second}` : first;
 }
@@ -197,14 +203,29 @@ function judgeServerArrow(from: string, to: string): string | undefined {
 
   const { area: fromArea, api: fromApi } = areaOf(from);
   const { area: toArea, api: toApi } = areaOf(to);
-  const level = (area: string): number => serverLevels.findIndex((names) => names.includes(area));
-  if (level(fromArea) < 0) return `folder ${fromArea} has no level: add it to the list in import-rules.ts`;
-  if (level(toArea) < 0) return `folder ${toArea} has no level: add it to the list in import-rules.ts`;
+  if (levelOf(fromArea) < 0) return `folder ${fromArea} has no level: add it to the list in import-rules.ts`;
+  if (levelOf(toArea) < 0) return `folder ${toArea} has no level: add it to the list in import-rules.ts`;
   if (fromArea === "api" && toArea === "api") {
     const isAllowed = toApi === "" || toApi === apiShared || apiArrows[fromApi]?.includes(toApi);
     return isAllowed ? undefined : `${from} may not import ${to}`;
   }
-  return level(toArea) < level(fromArea) ? undefined : `${from} may not import ${to}: arrows point downward only`;
+  return levelOf(toArea) < levelOf(fromArea) ? undefined : `${from} may not import ${to}: arrows point downward only`;
+}
+
+/** Tests and fixtures follow the arrows of production code, and may also import a folder that cannot import theirs. */
+function judgeTestArrow(from: string, to: string): string | undefined {
+  const refusal = judgeServerArrow(from, to);
+  if (refusal === undefined) return undefined;
+
+  const level = levelOf(areaOf(from).area);
+  const isSideways = level >= 0 && level === levelOf(areaOf(to).area) && judgeServerArrow(to, from) !== undefined;
+  if (isSideways) return undefined;
+  return `${refusal}. Use the fakes of a lower folder, or move the test up (to features/scenarios, if it needs all features)`;
+}
+
+/** Returns the position of a folder in `serverLevels`, or -1. */
+function levelOf(area: string): number {
+  return serverLevels.findIndex((names) => names.includes(area));
 }
 
 /** Returns the name under which `serverLevels` lists a folder. All APIs share one level. */

@@ -18,7 +18,7 @@ export { declareCommitTimes, LmdbBackend } from "./lmdb/index.ts";
 export { AuditFile } from "./log/audit-file.ts";
 export type { PinoLoggerOptions } from "./log/pino-logger.ts";
 export { PinoLogger } from "./log/pino-logger.ts";
-export { LeapingClock, MemoryNetwork, RamBackend, RamContent, RamDisk, unreadMetrics } from "./memory/index.ts";
+export { LeapingClock, MemoryNetwork, RamBackend, RamDisk, unreadMetrics } from "./memory/index.ts";
 export { gzipText } from "./metrics/gzip-text.ts";
 export { type ProcessLoad, processLoad, processVars, runtimeVersion } from "./metrics/process-vars.ts";
 export { type OlderNames, PromMetrics } from "./metrics/prom-metrics.ts";

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { etcdError } from "@etcd-ts/proto";
 import { ended } from "../lib/ended.ts";
 import type { MemberState } from "../member/index.ts";
-import { FakeCluster, text } from "../member/testing/index.ts";
+import { text } from "../member/testing/index.ts";
 import {
   type CoreState,
   type Extension,
@@ -12,9 +12,9 @@ import {
   snapshotPrefixesOf,
 } from "../state/apply/index.ts";
 import { nobody } from "../state/auth/index.ts";
-import { MemoryArchive } from "../testing/index.ts";
 import { detachFromCluster } from "./backup/index.ts";
 import { extensionKinds, extensions as released } from "./extensions.ts";
+import { FakeCluster, MemoryArchive } from "./testing/index.ts";
 
 const codec = {
   encode: text,

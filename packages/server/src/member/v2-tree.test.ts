@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
 import { silentLogger } from "../ports/index.ts";
+import { RecordedMetrics } from "../ports/testing/index.ts";
 import { nanosOf, type V2Result } from "../state/v2/index.ts";
 import { SnapshotFiles } from "../storage/wal/index.ts";
-import { RecordedMetrics } from "../testing/index.ts";
 import type { Member } from "./member.ts";
-import { FakeCluster } from "./testing/bare-cluster.ts";
-import { FakeHost } from "./testing/bare-host.ts";
+import { BareCluster } from "./testing/bare-cluster.ts";
+import { BareHost } from "./testing/bare-host.ts";
 
 const electionMs = 1_000;
 
@@ -18,7 +18,7 @@ interface Write {
   readonly method?: string;
 }
 
-function write(host: FakeHost, member: Member, { path, ...rest }: Write): Promise<V2Result | undefined> {
+function write(host: BareHost, member: Member, { path, ...rest }: Write): Promise<V2Result | undefined> {
   const request = Request.create({ method: "PUT", ...rest, path: `/1${path}` });
   return host.done((done) => member.proposeV2(request, done));
 }
@@ -34,7 +34,7 @@ function stateOf({ v2 }: Member): unknown {
 }
 
 test("nodes, indexes and history are the same after the process was killed", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const member = await host.start();
   for (let at = 0; at < 5; at++) await write(host, member, { path: `/a/${at}`, val: "early" });
   for (let turn = 0; turn < 100; turn++) await host.pass(10);
@@ -53,7 +53,7 @@ test("nodes, indexes and history are the same after the process was killed", asy
 test("a power cut at any write of the disk loses no acknowledged write", async () => {
   let cuts = 0;
   for (let operation = 1; ; operation++) {
-    const host = new FakeHost();
+    const host = new BareHost();
     const member = await host.start();
     host.disk.cutPowerAt(operation);
     let acknowledged = 0;
@@ -78,7 +78,7 @@ test("a power cut at any write of the disk loses no acknowledged write", async (
 });
 
 test("a restart neither stretches nor shrinks a time to live by more than an election timeout", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const member = await host.start();
   const endMs = host.clock.wallMs() + 4_000;
   await write(host, member, { path: "/lock", val: "held", expiration: nanosOf(endMs) });
@@ -95,7 +95,7 @@ test("a restart neither stretches nor shrinks a time to live by more than an ele
 });
 
 test("a member without times to live keeps its log quiet", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const member = await host.start();
   await write(host, member, { path: "/plain", val: "x" });
   const { commit } = member.raftStatus();
@@ -109,7 +109,7 @@ interface TreeInFile {
   readonly nodes: string;
 }
 
-async function newestFile(host: Pick<FakeHost, "disk" | "clock" | "log">, dir: string): Promise<TreeInFile> {
+async function newestFile(host: Pick<BareHost, "disk" | "clock" | "log">, dir: string): Promise<TreeInFile> {
   const files = new SnapshotFiles({ ...host, metrics: new RecordedMetrics() }, { dir });
   const snapshot = await files.loadNewest();
   assert.ok(snapshot !== undefined);
@@ -119,7 +119,7 @@ async function newestFile(host: Pick<FakeHost, "disk" | "clock" | "log">, dir: s
 }
 
 test("a snapshot file holds the tree as of its own index, for the tools that look for it there", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const member = await host.start({ snapshotCount: 5, snapshotCatchupEntries: 1 });
   const raftAhead = member.appliedIndex - member.v2.index;
   for (let at = 0; at < 23; at++) await write(host, member, { path: `/a/${at}`, val: "x" });
@@ -131,7 +131,7 @@ test("a snapshot file holds the tree as of its own index, for the tools that loo
 });
 
 test("a member that got its state from another has the tree in its snapshot file too", async () => {
-  const cluster = await FakeCluster.start(3, { snapshotCount: 10, snapshotCatchupEntries: 2 });
+  const cluster = await BareCluster.start(3, { snapshotCount: 10, snapshotCatchupEntries: 2 });
   await cluster.until(() => cluster.leader !== undefined);
   const behind = cluster.hosts.find((one) => one !== cluster.leader)!;
   await cluster.kill(behind);
@@ -151,7 +151,7 @@ test("a member that got its state from another has the tree in its snapshot file
 });
 
 test("a request without a method any release knows is refused, and the next one served", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const member = await host.start();
   await assert.rejects(write(host, member, { path: "/a", method: "JUMP" }), /unknown method/);
   await write(host, member, { path: "/a", val: "x" });
@@ -159,7 +159,7 @@ test("a request without a method any release knows is refused, and the next one 
 });
 
 test("the last member may be told to leave: it answers, ends, and ends again when it is started again", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const member = await host.start({ strictReconfigCheck: false });
   const removed = member.cluster.changes.remove(member.memberId);
   await host.done((done) => void removed.then((outcome) => done(outcome instanceof Error ? outcome : undefined)));

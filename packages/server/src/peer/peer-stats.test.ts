@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
-import { FakeClock } from "../testing/index.ts";
+import { FakeClock } from "../ports/testing/index.ts";
 import { PeerStats } from "./peer-stats.ts";
 
 const self = 1n;

@@ -11,8 +11,9 @@ import {
   type StreamEvents,
   silentLogger,
 } from "../ports/index.ts";
+import { FakeClock, RecordedMetrics } from "../ports/testing/index.ts";
 import { entriesForRelease } from "../state/apply/index.ts";
-import { FakeClock, fromHex, RecordedMetrics, recordedEntries, toHex } from "../testing/index.ts";
+import { fromHex, recordedEntries, toHex } from "../state/apply/testing/index.ts";
 import { AppendDecoder } from "./append-codec.ts";
 import { PeerTransport } from "./peer-transport.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ArrivedRequest, type PeerReceiver, silentLogger } from "../ports/index.ts";
-import { FakeClock } from "../testing/index.ts";
+import { FakeClock } from "../ports/testing/index.ts";
 import { requestHeaders } from "./peer-headers.ts";
 import { PeerStats } from "./peer-stats.ts";
 import { RaftEndpoint } from "./raft-endpoint.ts";

@@ -71,6 +71,7 @@ export type { MemoryUse, ProcessMemory } from "./process-memory.ts";
 export type { ProfileKind, Profiler } from "./profiler.ts";
 export type { Random } from "./random.ts";
 export type { LocatedRecord, MaybeThreaded, RemoteKvs } from "./remote-kvs.ts";
+export { type NetworkFaults, SimulatedNetwork, type SimulatedNetworkParts } from "./simulated-network.ts";
 export { type PairSlice, SlicedPairs, sliced, slicesOf } from "./sliced-pairs.ts";
 export { readTextFile, replaceTextFile } from "./text-files.ts";
 export type { TlsConfig, TlsVersion } from "./tls.ts";

@@ -5,10 +5,9 @@
  * modified once sent.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
-import { extensionKinds } from "../features/index.ts";
 import { assert } from "../lib/assert.ts";
+import type { Clock } from "./clock.ts";
 import type {
-  Clock,
   PeerClient,
   PeerIdentity,
   PeerNetwork,
@@ -16,8 +15,8 @@ import type {
   PeerRelease,
   PeerRequest,
   PeerResponse,
-  Random,
-} from "./index.ts";
+} from "./peer-network.ts";
+import type { Random } from "./random.ts";
 
 /** Fault injection settings; probabilities are per thousand. They may be changed while the network is in use. */
 export interface NetworkFaults {
@@ -27,18 +26,29 @@ export interface NetworkFaults {
   duplicatePerMille: number;
 }
 
+/** The ports and settings of a `SimulatedNetwork`. */
+export interface SimulatedNetworkParts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly faults?: Partial<NetworkFaults>;
+  /** The kinds of extension entries that every member advertises. */
+  readonly extensionKinds: readonly string[];
+}
+
 /** The network that connects all members of a simulation. */
-export class MemoryNetwork {
+export class SimulatedNetwork {
   /** Current fault settings. Changes apply from the next message. */
   readonly faults: NetworkFaults;
   readonly #clock: Clock;
   readonly #random: Random;
+  readonly #extensionKinds: readonly string[];
   readonly #ends = new Map<bigint, NetworkEnd>();
   /** Directed links that are cut. `#healedMs` records when each link was last healed. */
   readonly #cuts = new Set<string>();
   readonly #healedMs = new Map<string, number>();
 
-  constructor(parts: { readonly clock: Clock; readonly random: Random; readonly faults?: Partial<NetworkFaults> }) {
+  constructor(parts: SimulatedNetworkParts) {
+    this.#extensionKinds = parts.extensionKinds;
     this.#clock = parts.clock;
     this.#random = parts.random;
     this.faults = { delayMsMin: 1, delayMsMax: 1, lossPerMille: 0, duplicatePerMille: 0, ...parts.faults };
@@ -137,7 +147,7 @@ export class MemoryNetwork {
   /** Returns the release that this member runs, or last ran. */
   releaseOf(id: bigint): PeerRelease | undefined {
     const end = this.#ends.get(id);
-    return end && { version: end.self.version, isOurs: true, extensions: extensionKinds, acceptsForwards: true };
+    return end && { version: end.self.version, isOurs: true, extensions: this.#extensionKinds, acceptsForwards: true };
   }
 
   /** Returns the receiver of this member; undefined unless it is running. */
@@ -177,11 +187,11 @@ class NetworkEnd implements PeerNetwork {
   /** Rejects when this member stops. */
   readonly ended: Promise<never>;
   #end: (error: Error) => void = () => {};
-  readonly #network: MemoryNetwork;
+  readonly #network: SimulatedNetwork;
   readonly #clock: Clock;
   readonly #peers = new Map<bigint, readonly string[]>();
 
-  constructor(network: MemoryNetwork, { self, clock }: { self: PeerIdentity; clock: Clock }) {
+  constructor(network: SimulatedNetwork, { self, clock }: { self: PeerIdentity; clock: Clock }) {
     this.#network = network;
     this.self = self;
     this.#clock = clock;

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { silentLogger } from "../../ports/index.ts";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { JwtSigner } from "./jwt-signer.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "jwt-signer-"));

@@ -3,7 +3,7 @@ import { Agent, request as httpRequest, type IncomingMessage } from "node:http";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { afterEach, test } from "node:test";
 import { type HttpHandler, type HttpRequest, silentLogger } from "../../ports/index.ts";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { type Http1Limits, Http1Server } from "./http1-server.ts";
 
 const text = { "Content-Type": "text/plain" };

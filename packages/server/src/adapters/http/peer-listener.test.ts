@@ -4,7 +4,7 @@ import { Agent, request as httpRequest, type IncomingMessage } from "node:http";
 import { connect } from "node:net";
 import { test } from "node:test";
 import { type StreamSink, silentLogger } from "../../ports/index.ts";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { PeerListener } from "./peer-listener.ts";
 
 const slow = [

@@ -12,7 +12,7 @@ import {
   recordingReceiver,
   silentLogger,
 } from "../../ports/index.ts";
-import { RecordedMetrics } from "../../testing/index.ts";
+import { RecordedMetrics } from "../../ports/testing/index.ts";
 import { NodeClock } from "../os/node-clock.ts";
 import { HttpPeerConnector } from "./http-peer-connector.ts";
 import { PeerListener } from "./peer-listener.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { SeededRandom } from "../../testing/index.ts";
+import { SeededRandom } from "../../ports/testing/index.ts";
 import { compress, compressedBytesMax, decompress, slackBytes } from "./compression.ts";
 
 function workspace() {

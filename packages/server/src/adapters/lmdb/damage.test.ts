@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { buckets, StoreCorruptionError } from "../../ports/index.ts";
-import { SeededRandom } from "../../testing/index.ts";
+import { SeededRandom } from "../../ports/testing/index.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
 import { alwaysLarge, changeAtRandom, contentOf } from "./testing/store-fixture.ts";
 

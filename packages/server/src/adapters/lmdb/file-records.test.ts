@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { buckets } from "../../ports/index.ts";
-import { SeededRandom } from "../../testing/index.ts";
+import { SeededRandom } from "../../ports/testing/index.ts";
 import { FileRecords } from "./file-records.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
 import { alwaysLarge, changeAtRandom } from "./testing/store-fixture.ts";

@@ -7,7 +7,8 @@ import { after, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { KeyValue } from "@etcd-ts/proto";
 import { type BackendPair, type BackendView, buckets, StoreCorruptionError } from "../../ports/index.ts";
-import { MemoryBackend, SeededRandom } from "../../testing/index.ts";
+import { SeededRandom } from "../../ports/testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
 import { alwaysLarge, changeAtRandom, contentOf } from "./testing/store-fixture.ts";
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { KeyValue } from "@etcd-ts/proto";
 import { buckets } from "../../ports/index.ts";
-import { SeededRandom } from "../../testing/index.ts";
+import { SeededRandom } from "../../ports/testing/index.ts";
 import { dataFileOf } from "./environment.ts";
 import { loadLeaves } from "./file/index.ts";
 import { PageFile } from "./file/page-file.ts";

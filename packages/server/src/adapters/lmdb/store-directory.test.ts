@@ -7,7 +7,8 @@ import { join, relative } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import type { RootDatabaseOptions } from "lmdb";
 import { type Bucket, buckets, StoreCorruptionError } from "../../ports/index.ts";
-import { MemoryBackend, MemoryDisk, SeededRandom } from "../../testing/index.ts";
+import { SeededRandom } from "../../ports/testing/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
 import { changeAtRandom, contentOf } from "./testing/store-fixture.ts";
 

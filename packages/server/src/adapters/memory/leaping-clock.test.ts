@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { LeapingClock } from "./leaping-clock.ts";
 
 test("a leap runs what waits for a moment leapt over, earliest first, and nothing else", () => {

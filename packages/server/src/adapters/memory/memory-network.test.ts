@@ -1,9 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
-import { type NetworkUnderTest, peerNetworkContract, type RecordedPeer, recordingReceiver } from "../../ports/index.ts";
-import { FakeClock, SeededRandom } from "../../testing/index.ts";
-import { MemoryNetwork, type NetworkFaults } from "../../ports/simulated-network.ts";
+import {
+  type NetworkFaults,
+  type NetworkUnderTest,
+  peerNetworkContract,
+  type RecordedPeer,
+  recordingReceiver,
+} from "../../ports/index.ts";
+import { FakeClock, SeededRandom } from "../../ports/testing/index.ts";
+import { MemoryNetwork } from "./memory-network.ts";
 
 const urlOf = (id: bigint) => `http://m${id}:2380`;
 

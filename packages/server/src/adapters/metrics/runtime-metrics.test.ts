@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RecordedMetrics } from "../../testing/index.ts";
+import { RecordedMetrics } from "../../ports/testing/index.ts";
 import { declareRuntimeMetrics } from "./runtime-metrics.ts";
 
 test("memory has the figures that Go's programs have, and they fit together", () => {

@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer, type Server } from "node:net";
 import { test } from "node:test";
 import { EndpointPool } from "../../features/discovery/index.ts";
 import { silentLogger } from "../../ports/index.ts";
-import { FakeClock, SeededRandom } from "../../testing/index.ts";
+import { FakeClock, SeededRandom } from "../../ports/testing/index.ts";
 import { TcpGateway } from "./tcp-gateway.ts";
 
 const retryDelayMs = 1_000;

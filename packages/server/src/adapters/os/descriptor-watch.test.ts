@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { usedDescriptors, watchDescriptors } from "./descriptor-watch.ts";
 
 test("the log tells once when 80 % of the descriptors are used, and again when it was better meanwhile", () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { releaseMemoryWhenIdle } from "./idle-release.ts";
 
 test("memory is released once after growth, and only while the process is idle", async () => {

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { type Logger, silentLogger } from "../../ports/index.ts";
-import { DatagramReceiver } from "../../testing/index.ts";
 import { JournalOutput } from "../log/journal-output.ts";
+import { DatagramReceiver } from "../testing/index.ts";
 import { notifyServiceManager } from "./service-manager.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "notify-"));

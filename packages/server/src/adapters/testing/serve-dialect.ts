@@ -1,14 +1,13 @@
 /**
  * Serves one generation's API on loopback over an in-process member, for the recordings to be replayed against:
  *
- *     node packages/server/dist/api/legacy/testing/adapters/serve-dialect.js --dialect 2.3 --port P --peer Q --name golden0 [--cors ORIGINS]
+ *     node packages/server/dist/adapters/testing/serve-dialect.js --dialect 2.3 --port P --peer Q --name golden0 [--cors ORIGINS]
  */
 import { createServer } from "node:net";
 import { parseArgs } from "node:util";
-import { Http1Server, NodeClock } from "../index.ts";
+import { type Dialect, dialectHandlers, InProcessMember } from "../../api/legacy/testing/index.ts";
 import { type HttpHandler, silentLogger } from "../../ports/index.ts";
-import { dialectHandlers } from "../../api/legacy/testing/dialect-handlers.ts";
-import { type Dialect, InProcessMember } from "../../api/legacy/testing/in-process-member.ts";
+import { Http1Server, NodeClock } from "../index.ts";
 
 const syncIntervalMs = 200;
 

@@ -2,7 +2,7 @@
 import { type AddressInfo, createServer } from "node:net";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import { type LogFields, silentLogger, type TlsConfig } from "../../ports/index.ts";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { TlsAcceptor, type TlsAcceptorOptions } from "../tls/tls-acceptor.ts";
 import { openTlsMaterial, type TlsMaterial } from "../tls/tls-material.ts";
 

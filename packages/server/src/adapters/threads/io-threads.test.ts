@@ -23,7 +23,7 @@ import {
 } from "@etcd-ts/wire";
 import { connect } from "@etcd-ts/wire/node";
 import { type HttpHandler, silentLogger } from "../../ports/index.ts";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { ClientListener } from "../http/client-listener.ts";
 import { PageServer } from "../http/page-server.ts";
 import { ConnectionLimit } from "../net/connection-limit.ts";

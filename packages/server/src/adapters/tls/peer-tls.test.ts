@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { createServer } from "node:tls";
 import { type LinkResponse, type LogFields, silentLogger } from "../../ports/index.ts";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { HttpPeerConnector } from "../http/http-peer-connector.ts";
 import { PeerListener } from "../http/peer-listener.ts";
 import { NodeClock } from "../os/node-clock.ts";

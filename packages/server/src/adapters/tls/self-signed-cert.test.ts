@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { readKeyPair } from "@etcd-ts/wire/node";
 import { silentLogger } from "../../ports/index.ts";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { selfSignedCertificate } from "./self-signed-cert.ts";
 
 const parent = mkdtempSync(join(tmpdir(), "self-signed-"));

@@ -8,7 +8,7 @@ import { after, afterEach, before, test } from "node:test";
 import type { ConnectionOptions } from "node:tls";
 import * as x509 from "@peculiar/x509";
 import { silentLogger, type TlsConfig } from "../../ports/index.ts";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { Authority, type Issued, longAgo } from "../testing/authority.ts";
 import { type Greeted, type Greeter, greet, openGreeter, plainTls } from "../testing/tls-greeter.ts";
 import { openTlsMaterial } from "./tls-material.ts";

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { witnessStoreContract } from "../../testing/index.ts";
+import { witnessStoreContract } from "../../ports/index.ts";
 import { openWitnessStore } from "./open-witness-store.ts";
 
 const first = { expected: undefined, bytes: Uint8Array.of(1) };

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { probeStore } from "../../features/witness/index.ts";
-import { SeededRandom } from "../../testing/index.ts";
+import { SeededRandom } from "../../ports/testing/index.ts";
 import { openArchive } from "../archive/open-archive.ts";
 import { openWitnessStore } from "./open-witness-store.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type AuditSink, silentLogger } from "../../ports/index.ts";
-import { FakeClock, RecordedMetrics } from "../../testing/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
 import { type AuditFailurePolicy, AuditWriter } from "./audit-writer.ts";
 
 function createWriter(onFailure: AuditFailurePolicy) {

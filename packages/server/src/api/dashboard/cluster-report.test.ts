@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeCluster } from "../../member/testing/index.ts";
+import { FakeCluster } from "../../features/testing/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { clusterReport } from "./cluster-report.ts";
 import { type MemberReport, reportOf } from "./member-report.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmAction, AlarmRequest, AlarmType } from "@etcd-ts/proto";
+import { type ClusterHost, FakeCluster } from "../../features/testing/index.ts";
 import { requestSection } from "../../member/index.ts";
-import { type ClusterHost, FakeCluster } from "../../member/testing/index.ts";
 import { clusterReport } from "./cluster-report.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
 import { dashboardSection, reportOf } from "./member-report.ts";

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { etcdserverpb, PutRequest, services, TxnRequest } from "@etcd-ts/proto";
 import { Metadata } from "@etcd-ts/wire";
 import { keyBytes, keyString } from "../../lib/key-string.ts";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { SlowRequests } from "./slow-requests.ts";
 
 const { KV, Lock } = services;

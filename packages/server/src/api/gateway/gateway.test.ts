@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentObserver, type WireObserver } from "@etcd-ts/wire";
-import { FakeHost } from "../../member/testing/index.ts";
+import { FakeHost } from "../../features/testing/index.ts";
 import { type HttpRequest, type HttpResponse, silentLogger } from "../../ports/index.ts";
 import { registerV3 } from "../v3/index.ts";
 import { createGateway, type GatewayParts, gatewayOf34 } from "./index.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentLogger } from "../../ports/index.ts";
-import { FakeClock, SeededRandom } from "../../testing/index.ts";
+import { FakeClock, SeededRandom } from "../../ports/testing/index.ts";
 import { recordClusterConfig } from "./cluster-config.ts";
 import { MachineMonitor } from "./machine-monitor.ts";
 import { createStandbyHandler } from "./standby-handler.ts";

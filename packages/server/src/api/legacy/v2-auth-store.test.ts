@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { etcdError } from "@etcd-ts/proto";
+import { V2AuthStore } from "../v2/index.ts";
 import { type ServedDialect, serveDialect, textOf } from "./testing/index.ts";
-import { V2AuthStore } from "../v2/auth-store.ts";
 
 type Step = readonly [line: string, json: unknown, status: number, body: string];
 

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
-import { createOpsMember } from "./index.ts";
-import { type ClusterHost, FakeCluster } from "../../member/testing/index.ts";
-import { replaceTextFile } from "../../ports/index.ts";
+import { diagnoseEndpoints } from "../../features/doctor/index.ts";
 import type { JoiningOptions } from "../../features/joining/index.ts";
-import { diagnoseEndpoints } from "../../features/doctor/diagnose.ts";
+import { type ClusterHost, FakeCluster } from "../../features/testing/index.ts";
+import { replaceTextFile } from "../../ports/index.ts";
+import { createOpsMember } from "./index.ts";
 
 /** These checks read the configuration of a server, which a member on fakes lacks. */
 const skipped = ["backup", "certificates", "settings"];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RecordedMetrics } from "../../testing/index.ts";
+import { RecordedMetrics } from "../../ports/testing/index.ts";
 import { createGrpcMethodMetrics } from "./grpc-metrics.ts";
 import { createClusterVersionGauge, declareVersionMetrics } from "./version-metrics.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type HttpRequest, type HttpResponse, silentLogger } from "../../ports/index.ts";
-import { RecordedMetrics } from "../../testing/index.ts";
+import { RecordedMetrics } from "../../ports/testing/index.ts";
 import { firstRoute, withAccessControl } from "../http/index.ts";
 import type { OpsMember } from "./ops-member.ts";
 import { createMetricsRoutes, createOpsRoutes } from "./ops-routes.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { createV2Member } from "./create-v2-member.ts";
 
 test("a full store takes no more keys over v2, but lets them be removed", async () => {

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AuthUserAddRequest, authpb, type EtcdError, type MethodInfo, services } from "@etcd-ts/proto";
 import { Metadata } from "@etcd-ts/wire";
-import { FakeHost, text } from "../../member/testing/index.ts";
+import { FakeHost } from "../../features/testing/index.ts";
+import { text } from "../../member/testing/index.ts";
 import type { LogFields, TokenSigner, VerifiedToken } from "../../ports/index.ts";
 import { ApiMember, type ApiMemberOptions, type Identity, plainPasswords } from "./testing/api-member.ts";
 

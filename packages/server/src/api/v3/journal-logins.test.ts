@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { services } from "@etcd-ts/proto";
 import { Metadata } from "@etcd-ts/wire";
 import type { FullMember } from "../../features/index.ts";
-import { FakeJournalCluster } from "../../member/testing/index.ts";
+import { FakeJournalCluster } from "../../features/testing/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { createCallers, registerV3 } from "./register-v3.ts";
 import { plainPasswords } from "./testing/api-member.ts";

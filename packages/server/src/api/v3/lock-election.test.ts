@@ -13,7 +13,8 @@ import {
   v3lockpb,
 } from "@etcd-ts/proto";
 import { Metadata } from "@etcd-ts/wire";
-import { FakeHost, text } from "../../member/testing/index.ts";
+import { FakeHost } from "../../features/testing/index.ts";
+import { text } from "../../member/testing/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import type { Caller } from "./caller.ts";
 import type { LocalCalls } from "./local-calls.ts";

@@ -11,7 +11,8 @@ import {
   services,
 } from "@etcd-ts/proto";
 import { Metadata } from "@etcd-ts/wire";
-import { FakeHost, put } from "../../member/testing/index.ts";
+import { FakeHost } from "../../features/testing/index.ts";
+import { put } from "../../member/testing/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { registerV3 } from "./register-v3.ts";
 

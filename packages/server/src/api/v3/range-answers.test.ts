@@ -13,8 +13,9 @@ import {
 } from "@etcd-ts/proto";
 import type { EncodeMessage } from "@etcd-ts/wire";
 import { silentLogger } from "../../ports/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
 import { applyPut, isFailure, MvccStore } from "../../state/mvcc/index.ts";
-import { FakeClock, MemoryBackend, MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { LongReads } from "./long-reads.ts";
 import { rangeHandler } from "./range.ts";
 import { rangeStreamHandler } from "./range-stream.ts";

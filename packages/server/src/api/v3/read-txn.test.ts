@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest, RangeRequest, RequestOp, type ResponseHeader, TxnRequest, TxnResponse } from "@etcd-ts/proto";
 import { silentLogger } from "../../ports/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
 import { applyPut, type LeaseAttachments, MvccStore } from "../../state/mvcc/index.ts";
-import { FakeClock, MemoryBackend, MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { LongReads } from "./long-reads.ts";
 import { type ReadTxnParts, readTxn } from "./read-txn.ts";
 

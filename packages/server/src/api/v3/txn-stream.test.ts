@@ -3,8 +3,9 @@ import { test } from "node:test";
 import { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, raw, TxnRequest } from "@etcd-ts/proto";
 import fc from "fast-check";
 import { silentLogger } from "../../ports/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
 import { applyPut, applyTxn, checkTxn, isFailure, MvccStore } from "../../state/mvcc/index.ts";
-import { FakeClock, MemoryBackend, MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { TxnStream } from "./txn-stream.ts";
 
 const leases = { exists: () => true, attach() {}, detach() {} };

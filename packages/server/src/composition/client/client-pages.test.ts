@@ -4,7 +4,7 @@ import { askHandler, InProcessMember } from "../../api/legacy/testing/index.ts";
 import { V2AuthGuard, V2AuthStore } from "../../api/v2/index.ts";
 import type { Dialect } from "../../config/index.ts";
 import { type HttpHandler, silentLogger } from "../../ports/index.ts";
-import { FakeClock, RecordedMetrics } from "../../testing/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
 import { createClientPages } from "./client-pages.ts";
 
 const dialects: readonly Dialect[] = ["0.2", "0.3", "0.4", "2.3", "3.4", "3.7"];

@@ -1,10 +1,11 @@
+// A unit test: it only reads the variables of its own process.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Role } from "@etcd-ts/raft";
 import { processVars } from "../../adapters/index.ts";
+import { createOpsMember } from "../../api/ops/index.ts";
 import type { Member } from "../../member/index.ts";
-import { FakeClock } from "../../testing/index.ts";
-import { createOpsMember } from "../../api/ops/create-ops-member.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 
 function viewOf(member: Partial<Record<keyof Member, unknown>>) {
   return createOpsMember(member as unknown as Member, { vars: processVars, setLogLevel: () => {} });

@@ -1,8 +1,9 @@
+// A unit test: the metrics adapter only counts in memory.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PromMetrics } from "../../adapters/index.ts";
-import { FakeClock } from "../../testing/index.ts";
-import { FigureHistory } from "../../api/dashboard/figure-history.ts";
+import { FigureHistory } from "../../api/dashboard/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 
 const hourMs = 3_600_000;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type HandledCall, Metadata } from "@etcd-ts/wire";
-import { FakeClock, RecordedMetrics } from "../../testing/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
 import { GrpcServerMetrics, type GrpcServerMetricsOptions } from "./grpc-server-metrics.ts";
 
 const put = "/etcdserverpb.KV/Put";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PinoLogger, PromMetrics } from "../../adapters/index.ts";
 import type { FullMember } from "../../features/index.ts";
-import { RecordedMetrics } from "../../testing/index.ts";
+import { RecordedMetrics } from "../../ports/testing/index.ts";
 import { createOpsOptions } from "./ops-options.ts";
 
 function fixture() {

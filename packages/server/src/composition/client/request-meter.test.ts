@@ -1,7 +1,8 @@
+// A unit test: the metrics adapter only counts in memory.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PromMetrics } from "../../adapters/index.ts";
-import { RequestMeter } from "../../api/v2/request-meter.ts";
+import { RequestMeter } from "../../api/v2/index.ts";
 
 test("requests are counted by method and status, and timed, with etcd's names and labels", async () => {
   const metrics = new PromMetrics({ process: false });

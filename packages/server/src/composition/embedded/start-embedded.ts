@@ -12,7 +12,6 @@ import {
   PromMetrics,
   parseYaml,
   RamBackend,
-  type RamContent,
   RamDisk,
   runtimeVersion,
   unreadMetrics,
@@ -21,6 +20,7 @@ import { parseConfig, reportedVersions, type ServerConfig } from "../../config/i
 import type { FullMember } from "../../features/index.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { type LogFields, type Logger, type PeerNetwork, silentLogger } from "../../ports/index.ts";
+import type { RamContent } from "../../storage/backend/index.ts";
 import type { AdjustableLogger } from "../client/ops-options.ts";
 import type { PeerSide } from "../peer/peer-server.ts";
 import { type RunningServer, startServer } from "../process/start-server.ts";

@@ -4,8 +4,7 @@ import { etcdserverpb, mvccpb, services } from "@etcd-ts/proto";
 import { GrpcCode, GrpcServer, type GrpcStatus, type StreamCall } from "@etcd-ts/wire";
 import { connect, listen, type WireListener } from "@etcd-ts/wire/node";
 import { NodeClock } from "../../adapters/index.ts";
-import { ServiceUnavailableError } from "../../features/discovery/backoff.ts";
-import { GrpcKeys, type GrpcKeysOptions } from "../../features/discovery/grpc-keys.ts";
+import { GrpcKeys, type GrpcKeysOptions, ServiceUnavailableError } from "../../features/discovery/index.ts";
 
 const clock = new NodeClock();
 const { Range, Put } = services.KV;

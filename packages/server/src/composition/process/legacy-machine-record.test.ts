@@ -3,8 +3,9 @@ import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
 import { silentLogger } from "../../ports/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { type V2Result, V2Store } from "../../state/v2/index.ts";
-import { FakeClock, MemoryBackend } from "../../testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { recordLegacyMachine } from "./legacy-machine-record.ts";
 
 test("a member starts though clients have put a value where machines are recorded", async () => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Compare, PutRequest, RequestOp, services, TxnRequest, WatchCreateRequest, WatchRequest } from "@etcd-ts/proto";
 import { type HandledCall, Metadata, silentObserver } from "@etcd-ts/wire";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { CallSpans } from "./call-spans.ts";
 import type { Span } from "./otlp.ts";
 

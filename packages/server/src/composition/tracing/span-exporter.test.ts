@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GrpcServer, streamPair } from "@etcd-ts/wire";
 import { type Logger, silentLogger } from "../../ports/index.ts";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { encodeSpans, exportPath, type Span, spanKinds } from "./otlp.ts";
 import { SpanExporter } from "./span-exporter.ts";
 

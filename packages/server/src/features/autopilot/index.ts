@@ -1,3 +1,4 @@
 export { Autopilot } from "./autopilot.ts";
-export { requestLeave } from "./leave.ts";
+export { leavePath, requestLeave } from "./leave.ts";
+export { defaultSettings } from "./settings.ts";
 export { autopilotExtension } from "./stored-settings.ts";

@@ -5,3 +5,4 @@ export type { Replay, ReplayProgress } from "./replay.ts";
 export { detachFromCluster, type RestoreParts, restorePoint } from "./restore-point.ts";
 export { readTimelineRecord, recordBranch } from "./timeline-record.ts";
 export { type Verified, verifyTimeline } from "./verify-timeline.ts";
+export { withoutSecrets } from "./without-secrets.ts";

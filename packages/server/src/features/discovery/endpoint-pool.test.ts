@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom } from "../../testing/index.ts";
+import { SeededRandom } from "../../ports/testing/index.ts";
 import { type ClientEndpoint, EndpointPool } from "./endpoint-pool.ts";
 
 const endpoint = (host: string, priority = 0, weight = 0): ClientEndpoint => ({ host, port: 2379, priority, weight });

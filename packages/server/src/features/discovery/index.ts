@@ -1,3 +1,4 @@
+export { ServiceUnavailableError } from "./backoff.ts";
 export { clientEndpointsOf, type DiscoveredEndpoint } from "./client-endpoints.ts";
 export { clusterFullText } from "./cluster-full.ts";
 export { type ClientEndpoint, EndpointPool } from "./endpoint-pool.ts";

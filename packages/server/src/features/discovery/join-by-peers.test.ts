@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type PeerRequest, type PeerResponse, silentLogger } from "../../ports/index.ts";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { ClusterFullError, joinByPeers } from "./join-by-peers.ts";
 
 const self = { name: "n3", peerUrl: "http://c:1", clientUrl: "http://c:2" };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentLogger, type WebClient, type WebRequest, type WebResponse } from "../../ports/index.ts";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { LegacyDiscovery } from "./legacy-discovery.ts";
 
 const url = "http://service:4001/v2/keys/token";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type PeerRequest, type PeerResponse, silentLogger } from "../../ports/index.ts";
-import { FakeClock, FakeDisk, SeededRandom } from "../../testing/index.ts";
+import { FakeClock, FakeDisk, SeededRandom } from "../../ports/testing/index.ts";
 import { type ListedMachine, StandBy, type StandbyInfo } from "./stand-by.ts";
 import { readStandbyFile, removeStandbyFile, writeStandbyFile } from "./standby-file.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentLogger } from "../../ports/index.ts";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { ServiceUnavailableError } from "./backoff.ts";
 import { discoverV3 } from "./v3-discovery.ts";
 import type { V3Entry, V3Keys } from "./v3-keys.ts";

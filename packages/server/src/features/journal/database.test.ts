@@ -1,5 +1,5 @@
 import { test } from "node:test";
-import { openSha256 } from "../../adapters/index.ts";
+import { openSha256 } from "../../ports/testing/index.ts";
 import { journalDatabaseContract } from "./testing/database-contract.ts";
 import { MemoryJournal } from "./testing/memory-journal.ts";
 

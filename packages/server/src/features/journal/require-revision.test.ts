@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type BackendPair, buckets } from "../../ports/index.ts";
 import { encodeRevisionKey } from "../../state/mvcc/index.ts";
-import { MemoryBackend, MemoryDisk } from "../../testing/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { requireRevision } from "./require-revision.ts";
 
 const keyOf = (main: number) => encodeRevisionKey({ main, sub: 0, tombstone: false });

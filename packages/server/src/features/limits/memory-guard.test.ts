@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { DeleteRangeRequest, PutRequest, RequestOp, services, TxnRequest } from "@etcd-ts/proto";
 import { Admission, type ClientRequest, isDelay } from "../../member/index.ts";
 import { type HttpRequest, silentLogger } from "../../ports/index.ts";
-import { FakeClock, RecordedMetrics } from "../../testing/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
 import { MemoryGuard } from "./memory-guard.ts";
 import { limitPendingWrites, takesUploads } from "./proposal-budget.ts";
 

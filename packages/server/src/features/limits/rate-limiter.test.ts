@@ -12,7 +12,7 @@ import {
   TxnRequest,
 } from "@etcd-ts/proto";
 import { type Client, type ClientRequest, clientAddressOf, isDelay, type Refusal } from "../../member/index.ts";
-import { FakeClock, RecordedMetrics } from "../../testing/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
 import { ClientStats } from "./client-stats.ts";
 import { RateLimiter } from "./rate-limiter.ts";
 import { WaitQueue } from "./wait-queue.ts";

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type ClusterHost, FakeCluster } from "../../member/testing/index.ts";
+import { BareCluster, type BareClusterHost } from "../../member/testing/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { readRequest } from "./recovery-files.ts";
 import { RecoveryTrigger } from "./recovery-trigger.ts";
 
 /** Creates the file on a host, whose WAL is written `ageMs` later. `restart` resolves with the request of the next start. */
-function touch(cluster: FakeCluster, { disk, name }: ClusterHost, { text = "", ageMs = 0 } = {}) {
+function touch(cluster: BareCluster, { disk, name }: BareClusterHost, { text = "", ageMs = 0 } = {}) {
   const dataDir = `${name}.etcd`;
   const path = `${dataDir}/recover-quorum`;
   disk.place(path, new TextEncoder().encode(text));
@@ -25,17 +25,17 @@ function touch(cluster: FakeCluster, { disk, name }: ClusterHost, { text = "", a
 }
 
 test("the file does not survive a start on an empty volume", async () => {
-  const cluster = new FakeCluster();
+  const cluster = new BareCluster();
   assert.equal(await touch(cluster, cluster.add("empty")).restart(), undefined);
 });
 
 test("the file is void once the log has gone on", async () => {
-  const cluster = await FakeCluster.start(1);
+  const cluster = await BareCluster.start(1);
   assert.equal(await touch(cluster, cluster.hosts[0]!, { ageMs: 60_000 }).restart(), undefined);
 });
 
 test("a member with a quorum discards the file, and a leader that has just lost its quorum keeps it", async () => {
-  const cluster = await FakeCluster.start(2);
+  const cluster = await BareCluster.start(2);
   const leader = cluster.leader!;
   const shutDown = async (text: string) => {
     const { trigger, restart } = touch(cluster, leader, { text });

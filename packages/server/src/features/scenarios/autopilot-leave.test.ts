@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeCluster } from "../../member/testing/index.ts";
 import { silentLogger } from "../../ports/index.ts";
-import { FakeDisk } from "../../testing/index.ts";
+import { FakeDisk } from "../../ports/testing/index.ts";
+import { leavePath, requestLeave } from "../autopilot/index.ts";
 import { json, PeerAuth } from "../joining/index.ts";
-import { leavePath, requestLeave } from "../autopilot/leave.ts";
+import { FakeCluster } from "../testing/index.ts";
 
 /** Starts members that need no credentials, or else a client certificate, which a peer without mTLS cannot show. */
 async function start(count: number, { hasClientCertAuth = false } = {}) {

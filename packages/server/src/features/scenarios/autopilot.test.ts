@@ -3,9 +3,9 @@ import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
 import { waitMs } from "../../lib/wait.ts";
 import type { MemberOptions } from "../../member/index.ts";
-import { type ClusterHost, FakeCluster } from "../../member/testing/index.ts";
 import { silentLogger } from "../../ports/index.ts";
-import { defaultSettings } from "../autopilot/settings.ts";
+import { defaultSettings } from "../autopilot/index.ts";
+import { type ClusterHost, FakeCluster } from "../testing/index.ts";
 
 /** A cluster on fakes, with the automatic actions that its members logged. */
 class World {

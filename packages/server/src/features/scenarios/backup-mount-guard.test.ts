@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { waitMs } from "../../lib/wait.ts";
-import { FakeCluster } from "../../member/testing/index.ts";
 import { formatId } from "../../state/membership/index.ts";
-import { MemoryArchive } from "../../testing/index.ts";
+import { FakeCluster, MemoryArchive } from "../testing/index.ts";
 
 /** Returns two members that have backed up to a share. */
 async function setUp() {

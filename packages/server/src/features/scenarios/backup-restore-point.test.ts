@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, Request } from "@etcd-ts/proto";
-import { FakeHost, put, text } from "../../member/testing/index.ts";
-import { MemoryArchive } from "../../testing/index.ts";
+import { put, text } from "../../member/testing/index.ts";
+import { FakeHost, MemoryArchive } from "../testing/index.ts";
 
 const hourMs = 3_600_000;
 

@@ -15,11 +15,12 @@ import {
 } from "@etcd-ts/proto";
 import { EntryType } from "@etcd-ts/raft";
 import type { MemberOptions } from "../../member/index.ts";
-import { FakeHost, put, text } from "../../member/testing/index.ts";
+import { put, text } from "../../member/testing/index.ts";
 import { type Backend, buckets, ObjectStoreError } from "../../ports/index.ts";
-import { MemoryArchive, type ObjectOperation } from "../../testing/index.ts";
-import type { BackupOptions } from "../backup/backup-context.ts";
-import { withoutSecrets } from "../backup/without-secrets.ts";
+import type { BackupOptions } from "../backup/index.ts";
+import { withoutSecrets } from "../backup/index.ts";
+import type { ObjectOperation } from "../backup/testing/index.ts";
+import { FakeHost, MemoryArchive } from "../testing/index.ts";
 
 const hourMs = 3_600_000;
 

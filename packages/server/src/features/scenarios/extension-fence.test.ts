@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
+import { ExtensionFence } from "../../member/testing/index.ts";
+import { type PeerRelease, silentLogger } from "../../ports/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
+import { type CoreState, Extensions } from "../../state/apply/index.ts";
 import { quotaExtension } from "../limits/index.ts";
 import { type ReplicaMachine, replicaExtension } from "../replica/index.ts";
-import { type PeerRelease, silentLogger } from "../../ports/index.ts";
-import { type CoreState, Extensions } from "../../state/apply/index.ts";
-import { FakeClock } from "../../testing/index.ts";
-import { ExtensionFence } from "../../member/cluster/extension-fence.ts";
 
 /** Member 2 runs this release, 3 an earlier one, 4 Go etcd, and 5 is not identified yet. */
 const releases = new Map<bigint, PeerRelease>([

@@ -1,9 +1,10 @@
 /** Appends through a database outage, inside a whole member on fakes. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { FakeJournalCluster, trackedPut } from "../../member/testing/index.ts";
-import type { AppendRequest } from "../journal/database.ts";
+import { trackedPut } from "../../member/testing/index.ts";
+import type { AppendRequest } from "../journal/index.ts";
 import { JournalUnavailableError } from "../journal/index.ts";
+import { FakeJournalCluster } from "../testing/index.ts";
 
 /** Starts a server whose appends fail until `recover` has resolved. */
 async function fixture(t: TestContext) {

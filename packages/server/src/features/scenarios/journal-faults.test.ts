@@ -2,10 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EntryApplier } from "../../member/index.ts";
-import { FakeJournalCluster } from "../../member/testing/index.ts";
-import { MemoryBackend } from "../../testing/index.ts";
-import { JournalUnavailableError } from "../journal/index.ts";
-import { readPosition } from "../journal/position-record.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
+import { JournalUnavailableError, readPosition } from "../journal/index.ts";
+import { FakeJournalCluster } from "../testing/index.ts";
 
 test("a leader that sends heartbeats but cannot read the journal is replaced", async (t) => {
   const cluster = new FakeJournalCluster();

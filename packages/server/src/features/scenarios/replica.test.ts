@@ -11,13 +11,15 @@ import {
   PutRequest,
   Request,
 } from "@etcd-ts/proto";
-import { FakeCluster, text } from "../../member/testing/index.ts";
+import { text } from "../../member/testing/index.ts";
 import { buckets, ObjectStoreError } from "../../ports/index.ts";
+import { SeededRandom } from "../../ports/testing/index.ts";
 import type { RequestField } from "../../state/apply/index.ts";
 import { nobody } from "../../state/auth/index.ts";
-import { MemoryObjectStore, SeededRandom } from "../../testing/index.ts";
 import { readTimelineRecord } from "../backup/index.ts";
+import { MemoryObjectStore } from "../backup/testing/index.ts";
 import type { FullMember } from "../index.ts";
+import { FakeCluster } from "../testing/index.ts";
 
 /** Two clusters that share an archive and advance together. */
 class Sites {

@@ -3,13 +3,11 @@ import assert from "node:assert/strict";
 import { describe, type TestContext, test } from "node:test";
 import { PutRequest, wrapInternalRequest } from "@etcd-ts/proto";
 import type { Entry } from "@etcd-ts/raft";
-import { JournalLog } from "../journal/index.ts";
 import { equalBytes } from "../../lib/bytes.ts";
-import { RaftReplica } from "../../member/raft/raft-replica.ts";
-import type { LogConsumer, ReplicatedLog } from "../../member/replicated-log.ts";
-import { type ClusterHost, FakeCluster } from "../../member/testing/bare-cluster.ts";
-import { countOf, text } from "../../member/testing/bare-host.ts";
-import { FakeJournalCluster } from "../testing/fake-journal-cluster.ts";
+import type { LogConsumer, ReplicatedLog } from "../../member/index.ts";
+import { countOf, RaftReplica, text } from "../../member/testing/index.ts";
+import { JournalLog } from "../journal/index.ts";
+import { type ClusterHost, FakeCluster, FakeJournalCluster } from "../testing/index.ts";
 
 /** The log of one member process, and everything that it has delivered. */
 interface Tap {

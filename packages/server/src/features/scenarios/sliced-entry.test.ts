@@ -2,13 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, LeaseGrantRequest, PutRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
-import { readPosition } from "../journal/index.ts";
+import type { Member } from "../../member/index.ts";
+import { countOf, text } from "../../member/testing/index.ts";
 import { type BackendView, buckets } from "../../ports/index.ts";
 import { isFailure, readAppliedIndex } from "../../state/mvcc/index.ts";
-import { MemoryArchive } from "../../testing/index.ts";
-import type { Member } from "../../member/member.ts";
-import { FakeJournalCluster } from "../testing/fake-journal-cluster.ts";
-import { countOf, FakeCluster, FakeHost, text } from "../../member/testing/index.ts";
+import { readPosition } from "../journal/index.ts";
+import { FakeCluster, FakeHost, FakeJournalCluster, MemoryArchive } from "../testing/index.ts";
 
 const keyCount = 120;
 const options = { applySliceKeys: 1, snapshotCount: 5, snapshotCatchupEntries: 1 };

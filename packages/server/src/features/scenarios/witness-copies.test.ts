@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeCluster } from "../../member/testing/index.ts";
-import { MemoryArchive } from "../../testing/index.ts";
 import { detachFromCluster } from "../backup/index.ts";
+import { FakeCluster, MemoryArchive } from "../testing/index.ts";
 import { witnessExtension } from "../witness/index.ts";
 
 test("a restored cluster and a replica do not get the primary's witness, and an export warns of it", async () => {

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
 import { waitMs } from "../../lib/wait.ts";
-import { type ClusterHost, FakeCluster } from "../../member/testing/index.ts";
 import { ObjectStoreError, type WitnessStore } from "../../ports/index.ts";
-import { MemoryWitnessStore } from "../../testing/index.ts";
+import { MemoryWitnessStore } from "../../ports/testing/index.ts";
+import { type ClusterHost, FakeCluster } from "../testing/index.ts";
 
 const url = "memory://witness";
 const electionMs = 500;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
-import { type ClusterHost, FakeCluster, FakeJournalCluster } from "../../member/testing/index.ts";
 import { ObjectStoreError } from "../../ports/index.ts";
-import { MemoryWitnessStore } from "../../testing/index.ts";
+import { MemoryWitnessStore } from "../../ports/testing/index.ts";
 import type { FullMember } from "../index.ts";
+import { type ClusterHost, FakeCluster, FakeJournalCluster } from "../testing/index.ts";
 
 const url = "memory://witness";
 

@@ -1,11 +1,12 @@
 /** A cluster of complete members on a fake journal database. Tests control hosts and time as in `FakeCluster`. */
-import { openSha256 } from "../../adapters/index.ts";
+
+import type { MemberOptions } from "../../member/index.ts";
+import { baseOptions } from "../../member/testing/index.ts";
+import { LifeClock, openSha256, RecordedMetrics } from "../../ports/testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { type FullMember, startJournalMember } from "../index.ts";
 import { MemoryJournal } from "../journal/testing/index.ts";
-import { LifeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
-import type { MemberOptions } from "../../member/member-options.ts";
-import { type ClusterHost, FakeCluster } from "../../member/testing/bare-cluster.ts";
-import { baseOptions } from "../../member/testing/bare-host.ts";
+import { type ClusterHost, FakeCluster } from "./fake-cluster.ts";
 
 /** A `FakeCluster` whose log is a journal. A database operation and its response take a millisecond each. */
 export class FakeJournalCluster extends FakeCluster {

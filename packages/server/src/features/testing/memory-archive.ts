@@ -1,6 +1,9 @@
 /** A backup archive in memory, with the offline operations of `etcdutl`, for tests and the simulation. */
 
 import { SeededRandom } from "@etcd-ts/raft/testing";
+import { type Backend, type Clock, silentLogger } from "../../ports/index.ts";
+import { RecordedMetrics } from "../../ports/testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import {
   type ArchiveTarget,
   chooseTimeline,
@@ -10,11 +13,8 @@ import {
 } from "../backup/archive/index.ts";
 import type { Verified } from "../backup/index.ts";
 import { type Replay, restorePoint, verifyTimeline } from "../backup/index.ts";
+import { MemoryObjectStore } from "../backup/testing/index.ts";
 import { extensions } from "../index.ts";
-import { type Backend, type Clock, silentLogger } from "../../ports/index.ts";
-import { MemoryBackend } from "../../storage/backend/testing/memory-backend.ts";
-import { MemoryObjectStore } from "../backup/testing/memory-object-store.ts";
-import { RecordedMetrics } from "../../ports/testing/recorded-metrics.ts";
 
 /** Runs what is due at once, such as the next batch of a compaction, and never runs later timers. */
 const instantClock: Clock = {

@@ -11,7 +11,7 @@ import {
 } from "@etcd-ts/proto";
 import type { RequestField } from "../../state/apply/index.ts";
 import type { Member } from "../member.ts";
-import { type ClusterHost, FakeCluster } from "../testing/bare-cluster.ts";
+import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
 import { text } from "../testing/bare-host.ts";
 
 /** Proposes a request; resolves with the text of its refusal, or empty. */
@@ -22,18 +22,18 @@ function propose(member: Member, field: Parameters<Member["propose"]>[0], raw: U
 const putOf = (key: string, lease = 0n) =>
   PutRequest.encode(PutRequest.create({ key: text(key), value: text(key), lease }));
 
-async function write(cluster: FakeCluster, member: Member, keys: readonly string[]): Promise<void> {
+async function write(cluster: BareCluster, member: Member, keys: readonly string[]): Promise<void> {
   for (const key of keys) assert.equal(await cluster.finish(propose(member, "put", putOf(key))), "");
 }
 
 const numbered = (from: number, count: number) => Array.from({ length: count }, (_, i) => `key ${from + i}`);
 
-function others(cluster: FakeCluster, host: ClusterHost): ClusterHost[] {
+function others(cluster: BareCluster, host: BareClusterHost): BareClusterHost[] {
   return cluster.hosts.filter((other) => other !== host);
 }
 
-async function started(count: number, options = {}): Promise<{ cluster: FakeCluster; leader: ClusterHost }> {
-  const cluster = await FakeCluster.start(count, options);
+async function started(count: number, options = {}): Promise<{ cluster: BareCluster; leader: BareClusterHost }> {
+  const cluster = await BareCluster.start(count, options);
   await cluster.until(() => cluster.leader !== undefined);
   return { cluster, leader: cluster.leader! };
 }
@@ -107,7 +107,7 @@ function read(member: Member): Promise<number | string> {
 }
 
 /** Stops a leader's process, with all connections lost, until another member leads. */
-async function stopAndReplace(cluster: FakeCluster, leader: ClusterHost) {
+async function stopAndReplace(cluster: BareCluster, leader: BareClusterHost) {
   const rest = others(cluster, leader);
   leader.clock.pause();
   cluster.network.partition([[leader.member!.memberId], rest.map(({ member }) => member!.memberId)]);
@@ -173,7 +173,7 @@ test("a learner whose addresses change stays a learner, in every member's eyes a
 });
 
 /** Ends a member in order, with everything in its store, or by a power cut: it applies a part of its log again then. */
-async function restart(cluster: FakeCluster, host: ClusterHost, inOrder: boolean): Promise<void> {
+async function restart(cluster: BareCluster, host: BareClusterHost, inOrder: boolean): Promise<void> {
   const { member } = host;
   await cluster.until(() => member!.appliedIndex === cluster.leader!.member!.appliedIndex);
   if (inOrder) await cluster.finish(member!.stop());
@@ -208,7 +208,7 @@ test("what is refused when it is applied is refused by all, live, from the log a
     }
   }
   await cluster.run(second!);
-  const same = ({ member: one }: ClusterHost) => one!.store.currentRevision === member!.store.currentRevision;
+  const same = ({ member: one }: BareClusterHost) => one!.store.currentRevision === member!.store.currentRevision;
   await cluster.until(() => cluster.hosts.every(same));
   const hashes = await Promise.all(cluster.hosts.map((host) => cluster.finish(host.member!.store.hash())));
   assert.equal(new Set(hashes).size, 1, String(hashes));

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { LeaseGrantRequest, PutRequest } from "@etcd-ts/proto";
 import type { Member } from "../member.ts";
 import type { RequestDone } from "../requests/proposer.ts";
-import { type ClusterHost, FakeCluster } from "../testing/bare-cluster.ts";
+import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
 import { countOf, text } from "../testing/bare-host.ts";
 
 function put(member: Member, key: string): Promise<void> {
@@ -15,12 +15,12 @@ function put(member: Member, key: string): Promise<void> {
   });
 }
 
-function others(cluster: FakeCluster, host: ClusterHost): ClusterHost[] {
+function others(cluster: BareCluster, host: BareClusterHost): BareClusterHost[] {
   return cluster.hosts.filter((other) => other !== host);
 }
 
 test("a leader whose disk is stuck gives leadership away, and the others go on writing", async () => {
-  const cluster = await FakeCluster.start(3);
+  const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   const stuck = cluster.leader!;
   stuck.isStuck = true;
@@ -32,7 +32,7 @@ test("a leader whose disk is stuck gives leadership away, and the others go on w
 });
 
 test("a leader that stops hands over first, so that no election timeout has to pass", async () => {
-  const cluster = await FakeCluster.start(3);
+  const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   // Peers count as connected since the members started.
   const leader = cluster.leader!;
@@ -44,7 +44,7 @@ test("a leader that stops hands over first, so that no election timeout has to p
 });
 
 test("a member that was down when it was removed learns so from the others and says that it has to end", async () => {
-  const cluster = await FakeCluster.start(3);
+  const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   const gone = others(cluster, cluster.leader!)[0]!;
   const { memberId } = gone.member!;
@@ -59,7 +59,7 @@ test("a member that was down when it was removed learns so from the others and s
 });
 
 test("a member that runs when it is removed ends by itself, after the others have heard of it", async () => {
-  const cluster = await FakeCluster.start(3);
+  const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   await cluster.pass(6_000);
   const leader = cluster.leader!;
@@ -73,7 +73,7 @@ test("a member that runs when it is removed ends by itself, after the others hav
 });
 
 test("a leader that is cut off revokes no lease that its holder renews at the new leader (etcd-io/etcd#15247)", async () => {
-  const cluster = await FakeCluster.start(3);
+  const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   const old = cluster.leader!;
   const grant = LeaseGrantRequest.encode(LeaseGrantRequest.create({ id: 7n, ttl: 4 }));
@@ -95,7 +95,7 @@ test("a leader that is cut off revokes no lease that its holder renews at the ne
 });
 
 test("a snapshot reaches a member that was down, and what it serves is whole", async () => {
-  const cluster = await FakeCluster.start(3, { snapshotCount: 20, snapshotCatchupEntries: 5 });
+  const cluster = await BareCluster.start(3, { snapshotCount: 20, snapshotCatchupEntries: 5 });
   await cluster.until(() => cluster.leader !== undefined);
   const late = others(cluster, cluster.leader!)[0]!;
   await cluster.kill(late);
@@ -110,7 +110,7 @@ for (const [how, options] of [
   ["by a snapshot", { snapshotCount: 5, snapshotCatchupEntries: 1 }],
 ] as const) {
   test(`members that have applied the same give the same Hash of their whole stores, one that caught up ${how} too`, async () => {
-    const cluster = await FakeCluster.start(3, options);
+    const cluster = await BareCluster.start(3, options);
     await cluster.until(() => cluster.leader !== undefined);
     await cluster.pass(6_000);
     const down = others(cluster, cluster.leader!)[0]!;
@@ -133,7 +133,7 @@ for (const [how, options] of [
 
 test("writes resume within two election timeouts after the leader falls silent, every time, without etcd's split votes", async () => {
   for (let round = 0; round < 12; round++) {
-    const cluster = await FakeCluster.start(3);
+    const cluster = await BareCluster.start(3);
     await cluster.pass(round * 37);
     await cluster.until(() => cluster.leader !== undefined);
     const silent = cluster.leader!;
@@ -150,7 +150,7 @@ test("writes resume within two election timeouts after the leader falls silent, 
 
 test("a leader hands over before it is removed, so that no election timeout has to pass, whoever is asked to remove it", async () => {
   for (const asked of ["the leader", "a follower"]) {
-    const cluster = await FakeCluster.start(3);
+    const cluster = await BareCluster.start(3);
     await cluster.until(() => cluster.leader !== undefined);
     await cluster.pass(6_000);
     const old = cluster.leader!;
@@ -169,7 +169,7 @@ test("a leader hands over before it is removed, so that no election timeout has 
 test("a follower that is asked to remove the leader while clients write takes over and proposes the removal until it counts", async () => {
   // With these times the new leader has something left to apply, and takes no change yet.
   for (const offsetMs of [4, 9]) {
-    const cluster = await FakeCluster.start(3);
+    const cluster = await BareCluster.start(3);
     await cluster.until(() => cluster.leader !== undefined);
     await cluster.pass(6_000);
     cluster.network.faults.delayMsMax = 5;
@@ -189,7 +189,7 @@ test("a follower that is asked to remove the leader while clients write takes ov
 });
 
 test("membership changes that are asked for at the same time at different members all go through at once", async () => {
-  const cluster = await FakeCluster.start(3);
+  const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   const startedMs = cluster.clock.nowMs();
   const changes = cluster.hosts.map(({ member, name }) =>
@@ -203,7 +203,7 @@ test("membership changes that are asked for at the same time at different member
 });
 
 test("a member that meets an entry it cannot apply stops before it and says which it is, at every start again", async () => {
-  const cluster = await FakeCluster.start(1);
+  const cluster = await BareCluster.start(1);
   const [host] = cluster.hosts;
   await cluster.until(() => cluster.leader !== undefined);
   await cluster.finish(put(host!.member!, "a"));

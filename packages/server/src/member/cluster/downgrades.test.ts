@@ -1,10 +1,10 @@
 /** `etcdctl downgrade` in a whole cluster on fakes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeCluster } from "../testing/bare-cluster.ts";
+import { BareCluster } from "../testing/bare-cluster.ts";
 
 test("a downgrade is checked, begun once, lowers the cluster's version for everybody, and is cancelled", async () => {
-  const cluster = await FakeCluster.start(3);
+  const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   const { downgrades } = cluster.hosts.find((host) => host !== cluster.leader)!.member!.cluster;
   const refusalOf = async (call: Promise<Error | undefined>) => (await cluster.finish(call))?.message;

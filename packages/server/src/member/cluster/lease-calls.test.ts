@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentLogger } from "../../ports/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
 import { Lessor } from "../../state/lease/index.ts";
-import { FakeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { LeaseCalls } from "./lease-calls.ts";
 
 /** A member that thinks it leads, with lease 1 of 10 seconds granted a second ago. */

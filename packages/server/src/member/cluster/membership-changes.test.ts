@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ConfChange, ConfChangeType, type ProgressStatus, type Status } from "@etcd-ts/raft";
 import { silentLogger } from "../../ports/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
-import { FakeClock } from "../../testing/index.ts";
 import { type ChangeOutcome, MembershipChanges } from "./membership-changes.ts";
 
 const tooFewStarted = "etcdserver: re-configuration failed due to not enough started members";

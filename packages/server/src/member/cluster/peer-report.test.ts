@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { doctorpb, reportpb } from "@etcd-ts/proto";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
-import { FakeCluster } from "../testing/index.ts";
+import { BareCluster } from "../testing/index.ts";
 import { jsonSection, PeerReport, requestSection } from "./peer-report.ts";
 
 const author = { clusterId: 1n, memberId: 2n };
@@ -47,7 +47,7 @@ test("a report of another member, a malformed one and an error are failures", as
 });
 
 test("a member serves several sections at once and the routes of release 1.1, and writes no log entry for them", async () => {
-  const cluster = await FakeCluster.start(1);
+  const cluster = await BareCluster.start(1);
   const { member, url } = cluster.hosts[0]!;
   await cluster.finish(member!.published());
   const { appliedIndex, memberId } = member!;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeClock } from "../../ports/testing/fake-clock.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { type PublishingMember, publishSelf } from "./publish.ts";
 
 const clientUrls = ["http://127.0.0.1:2379"];

@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseGrantRequest } from "@etcd-ts/proto";
-import { FakeCluster } from "../testing/bare-cluster.ts";
+import { BareCluster } from "../testing/bare-cluster.ts";
 
 const yearMs = 365 * 24 * 3_600_000;
 
 test("when the calendar jumps, no leader is deposed, and leases live as long as they were granted for", async () => {
-  const cluster = await FakeCluster.start(3);
+  const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   const leader = cluster.leader!;
   const { term } = leader.member!;

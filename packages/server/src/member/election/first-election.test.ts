@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentLogger } from "../../ports/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
-import { FakeClock } from "../../testing/index.ts";
 import { FirstElection } from "./first-election.ts";
 
 const voters = [1n, 2n, 3n].map((id): ReadonlyMember => {

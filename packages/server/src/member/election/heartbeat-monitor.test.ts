@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MessageType, newMessage } from "@etcd-ts/raft";
 import { silentLogger } from "../../ports/index.ts";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { HeartbeatMonitor } from "./heartbeat-monitor.ts";
 
 function fixture() {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { grpcCodes } from "@etcd-ts/proto";
+import { FakeClock } from "../../ports/testing/index.ts";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
-import { FakeClock } from "../../testing/index.ts";
 import { LeaderHistory } from "./leader-history.ts";
 
 const timeout = "etcdserver: request timed out";

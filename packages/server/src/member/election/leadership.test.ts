@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ProgressStatus } from "@etcd-ts/raft";
 import { silentLogger } from "../../ports/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
-import { FakeClock } from "../../testing/index.ts";
 import { Leadership } from "./leadership.ts";
 
 /** Member 1 leads 2, 3 and the learner 4; all hold everything and are connected, 2 the longest. */

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
-import { FakeCluster } from "../testing/bare-cluster.ts";
+import { BareCluster } from "../testing/bare-cluster.ts";
 
 const put = PutRequest.encode(PutRequest.create({ key: Uint8Array.of(1), value: Uint8Array.of(1) }));
 
 test("three members that were killed take a write again within a fifth of an election timeout of their start", async () => {
-  const cluster = await FakeCluster.start(3, { initialElectionTickAdvance: true });
+  const cluster = await BareCluster.start(3, { initialElectionTickAdvance: true });
   for (let round = 0; round < 5; round++) {
     for (const host of cluster.hosts) await cluster.kill(host);
     await cluster.pass(1_000);
@@ -22,7 +22,7 @@ test("three members that were killed take a write again within a fifth of an ele
 });
 
 test("a member that comes back to a working cluster deposes nobody, however often", async () => {
-  const cluster = await FakeCluster.start(3, { initialElectionTickAdvance: true });
+  const cluster = await BareCluster.start(3, { initialElectionTickAdvance: true });
   await cluster.until(() => cluster.leader !== undefined);
   const leader = cluster.leader!;
   const { term } = leader.member!;

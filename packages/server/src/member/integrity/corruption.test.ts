@@ -4,12 +4,12 @@ import { test } from "node:test";
 import { AlarmAction, AlarmRequest, AlarmType, CompactionRequest, KeyValue, PutRequest } from "@etcd-ts/proto";
 import { buckets, type Logger } from "../../ports/index.ts";
 import type { Member } from "../member.ts";
-import { type ClusterHost, FakeCluster } from "../testing/bare-cluster.ts";
+import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
 import { text } from "../testing/bare-host.ts";
 
 /** Puts something into the log by a member, and waits until it is applied there. */
 function propose(
-  cluster: FakeCluster,
+  cluster: BareCluster,
   member: Member,
   [field, raw]: ["put" | "compaction" | "alarm", Uint8Array],
 ): Promise<void> {
@@ -30,7 +30,7 @@ const compact = (revision: number): ["compaction", Uint8Array] => [
 ];
 
 /** Stops a host, changes the value of its first key on the disk, and starts it again. */
-async function damage(cluster: FakeCluster, host: ClusterHost): Promise<void> {
+async function damage(cluster: BareCluster, host: BareClusterHost): Promise<void> {
   await cluster.pass(10_000);
   await cluster.kill(host);
   const records = host.store.bucket(buckets.key);
@@ -44,15 +44,15 @@ async function damage(cluster: FakeCluster, host: ClusterHost): Promise<void> {
   await cluster.run(host);
 }
 
-async function startWith(keys: number, hosts: number, options: Parameters<typeof FakeCluster.start>[1]) {
-  const cluster = await FakeCluster.start(hosts, options);
+async function startWith(keys: number, hosts: number, options: Parameters<typeof BareCluster.start>[1]) {
+  const cluster = await BareCluster.start(hosts, options);
   await cluster.until(() => cluster.leader !== undefined);
   for (let n = 0; n < keys; n++) await propose(cluster, cluster.leader!.member!, put(`k${n}`));
   return cluster;
 }
 
-const raised = ({ member }: ClusterHost) => member!.alarms.get(AlarmType.NONE);
-const follower = (cluster: FakeCluster) => cluster.hosts.find((host) => host !== cluster.leader)!;
+const raised = ({ member }: BareClusterHost) => member!.alarms.get(AlarmType.NONE);
+const follower = (cluster: BareCluster) => cluster.hosts.find((host) => host !== cluster.leader)!;
 
 test("--corrupt-check-time: a damaged follower is named, writes are refused until the alarm is disarmed, a restart does not end it", async () => {
   const cluster = await startWith(10, 3, { corruptCheckMs: 1_000 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { etcdError } from "@etcd-ts/proto";
 import { silentLogger } from "../../ports/index.ts";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { type AutoCompactionPolicy, AutoCompactor } from "./auto-compactor.ts";
 
 const minuteMs = 60_000;

@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseCheckpointRequest, LeaseRevokeRequest } from "@etcd-ts/proto";
 import { silentLogger } from "../../ports/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
 import { Lessor } from "../../state/lease/index.ts";
-import { FakeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { LeaseExpiry } from "./lease-expiry.ts";
 
 /** A leader with leases 1 and 2 of ten seconds; `confirm` answers what it asks the quorum. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { V2Expiry } from "./v2-expiry.ts";
 
 /** A leader whose proposals are answered by hand. */

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentLogger } from "../../ports/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
-import { FakeClock } from "../../testing/index.ts";
 import { clusterVersionOf, VersionMonitor } from "./version-monitor.ts";
 
 /** Member 1 of three, with release 3.7.1; `releases` are what the others answer. */

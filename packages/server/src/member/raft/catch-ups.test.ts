@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { CatchUps } from "./catch-ups.ts";
 
 /** Returns the state after a transfer of the given duration. */

@@ -3,20 +3,20 @@ import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
 import type { MemberCluster } from "../cluster/member-cluster.ts";
-import { type ClusterHost, FakeCluster } from "../testing/bare-cluster.ts";
+import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
 import { text } from "../testing/bare-host.ts";
 
-async function put(cluster: FakeCluster, { member }: ClusterHost): Promise<Error | undefined> {
+async function put(cluster: BareCluster, { member }: BareClusterHost): Promise<Error | undefined> {
   const request = PutRequest.encode(PutRequest.create({ key: text("k") }));
   return cluster.finish(new Promise((resolve) => member!.propose("put", request, resolve)));
 }
 
-async function pass(cluster: FakeCluster, forMs: number): Promise<void> {
+async function pass(cluster: BareCluster, forMs: number): Promise<void> {
   for (let ms = 0; ms < forMs; ms += 10) await cluster.pass(10);
 }
 
-async function started(count: number): Promise<FakeCluster> {
-  const cluster = await FakeCluster.start(count, { strictReconfigCheck: false });
+async function started(count: number): Promise<BareCluster> {
+  const cluster = await BareCluster.start(count, { strictReconfigCheck: false });
   await cluster.until(() => cluster.leader !== undefined);
   await pass(cluster, 300);
   return cluster;
@@ -71,7 +71,7 @@ test("a member that has applied a membership change still has it after a power c
   const cluster = await started(3);
   const { member: leader } = cluster.leader!;
   void leader!.cluster.changes.add({ peerUrls: ["http://m4:2380"], isLearner: true });
-  const hasLearner = ({ member }: ClusterHost) => member?.membership.members.length === 4;
+  const hasLearner = ({ member }: BareClusterHost) => member?.membership.members.length === 4;
   await cluster.until(() => cluster.hosts.every(hasLearner));
   for (const host of cluster.hosts) cluster.cutPower(host, "none");
   for (const host of cluster.hosts) {

@@ -3,7 +3,7 @@ import { mock, test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
 import { EntryType, emptyConfState, MemoryStorage } from "@etcd-ts/raft";
 import { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
-import { FakeCluster } from "../testing/index.ts";
+import { BareCluster } from "../testing/index.ts";
 import { LogTrimmer } from "./log-trimmer.ts";
 
 const mebibyte = 1024 * 1024;
@@ -76,7 +76,7 @@ test("trimming resumes after a snapshot from the leader has replaced the log", (
 });
 
 test("a member that is behind the trimmed log of a new leader catches up from a snapshot", async () => {
-  const cluster = await FakeCluster.start(3);
+  const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   const leader = cluster.leader!;
   const [behind, successor] = cluster.hosts.filter((host) => host !== leader);

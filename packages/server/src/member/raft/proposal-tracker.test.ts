@@ -5,10 +5,10 @@ import { LeaseGrantRequest, LeaseRevokeRequest, Request } from "@etcd-ts/proto";
 import { type Message, MessageType } from "@etcd-ts/raft";
 import { forwardTypes } from "../../ports/index.ts";
 import type { MemberOptions } from "../member-options.ts";
-import { FakeCluster, type TrackedPut, trackedPut } from "../testing/index.ts";
+import { BareCluster, type TrackedPut, trackedPut } from "../testing/index.ts";
 
 async function fixture(t: TestContext, options: Partial<MemberOptions> = {}) {
-  const cluster = await FakeCluster.start(3, options);
+  const cluster = await BareCluster.start(3, options);
   const { network } = cluster;
   const pass = async (ms: number) => {
     for (let passedMs = 0; passedMs < ms; passedMs += 10) await cluster.pass(10);

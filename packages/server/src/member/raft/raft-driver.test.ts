@@ -10,7 +10,7 @@ import {
   RawNode,
   Role,
 } from "@etcd-ts/raft";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import type { LogConsumer } from "../replicated-log.ts";
 import { RaftDriver } from "./raft-driver.ts";
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeHost, put } from "../testing/index.ts";
+import { BareHost, put } from "../testing/index.ts";
 
 test("a single member never syncs on the event loop, where a disk that hangs would silence it", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const { disk } = host;
   let blockingSyncs = 0;
 

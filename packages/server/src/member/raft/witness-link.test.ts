@@ -6,17 +6,17 @@ import { joined } from "../../lib/bytes.ts";
 import { buckets } from "../../ports/index.ts";
 import { parseId } from "../../state/membership/index.ts";
 import { writeDatabase } from "../../storage/bolt/index.ts";
-import { type ClusterHost, FakeCluster } from "../testing/bare-cluster.ts";
+import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
 import { text } from "../testing/bare-host.ts";
 import type { WitnessLink } from "./witness-link.ts";
 
 const setting = { id: 0xabcn, url: "file:///witness" };
 
 /** A cluster whose members share one witness record. */
-class Witnessed extends FakeCluster {
+class Witnessed extends BareCluster {
   payload: Uint8Array = new Uint8Array(0);
 
-  override async run(host: ClusterHost, state?: "new" | "existing") {
+  override async run(host: BareClusterHost, state?: "new" | "existing") {
     const member = await super.run(host, state);
     linkOf(host).connect(async (_setting, step) => {
       this.payload = step(this.payload) ?? this.payload;
@@ -29,13 +29,13 @@ class Witnessed extends FakeCluster {
     return this.until(() => this.hosts.some((host) => host.member !== undefined && linkOf(host).role === "released"));
   }
 
-  put(host: ClusterHost): Promise<Error | undefined> {
+  put(host: BareClusterHost): Promise<Error | undefined> {
     const request = PutRequest.encode(PutRequest.create({ key: text("a") }));
     return this.finish(new Promise((resolve) => host.member!.propose("put", request, resolve)));
   }
 }
 
-function linkOf({ member }: ClusterHost): WitnessLink {
+function linkOf({ member }: BareClusterHost): WitnessLink {
   return member!.cluster.witness!;
 }
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buckets } from "../../ports/index.ts";
-import { MemoryBackend } from "../../testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { readConfState, writeConfState } from "./conf-state-record.ts";
 
 test("a membership is kept as etcd's JSON, ids beyond 2^53 included", () => {

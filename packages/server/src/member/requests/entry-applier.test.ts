@@ -11,8 +11,9 @@ import {
   noBytes,
 } from "@etcd-ts/raft";
 import { silentLogger } from "../../ports/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
 import type { StateMachine } from "../../state/apply/index.ts";
-import { FakeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { Lifetime } from "../lifetime.ts";
 import { MemberEvents } from "../member-events.ts";
 import type { OpenedLog } from "../replicated-log.ts";

@@ -3,23 +3,23 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
 import { indexMarkerPath, recordClusterVersion } from "../../state/v2/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { writeDatabase } from "../../storage/bolt/index.ts";
-import { MemoryBackend, MemoryDisk } from "../../testing/index.ts";
-import { type ClusterHost, FakeCluster } from "../testing/bare-cluster.ts";
+import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
 
 const post = Request.create({ method: "POST", path: "/1/queue", val: "item" });
 
-function write(cluster: FakeCluster, { member }: ClusterHost): Promise<unknown> {
+function write(cluster: BareCluster, { member }: BareClusterHost): Promise<unknown> {
   return cluster.finish(new Promise((resolve) => member!.proposeV2(post, resolve)));
 }
 
-async function queuesOf(cluster: FakeCluster): Promise<unknown[]> {
+async function queuesOf(cluster: BareCluster): Promise<unknown[]> {
   await cluster.pass(1_000);
   return cluster.hosts.map(({ member }) => [member!.v2.index, member!.v2.peek("/1/queue")?.nodes]);
 }
 
 /** Replaces the member's live store by etcd's database file, and restarts it. */
-async function takeOver(cluster: FakeCluster, host: ClusterHost): Promise<void> {
+async function takeOver(cluster: BareCluster, host: BareClusterHost): Promise<void> {
   await cluster.finish(host.member!.stop());
   await cluster.kill(host);
   const content = {
@@ -40,8 +40,11 @@ async function takeOver(cluster: FakeCluster, host: ClusterHost): Promise<void> 
 }
 
 test("after one member is taken over, a write through another gets the same index on all, also after a restart", async () => {
-  const cluster = await FakeCluster.start(3);
-  const [imported, writer] = cluster.hosts.filter((host) => host !== cluster.leader) as [ClusterHost, ClusterHost];
+  const cluster = await BareCluster.start(3);
+  const [imported, writer] = cluster.hosts.filter((host) => host !== cluster.leader) as [
+    BareClusterHost,
+    BareClusterHost,
+  ];
   await takeOver(cluster, imported);
   // Stands for the tree that etcd generated for its last snapshot.
   for (let i = 0; i < 3; i++) imported.member!.v2.apply(recordClusterVersion("3.7.0"));
@@ -60,7 +63,7 @@ test("after one member is taken over, a write through another gets the same inde
 });
 
 test("a cluster that imported nothing is not renumbered", async () => {
-  const cluster = await FakeCluster.start(3);
+  const cluster = await BareCluster.start(3);
   await cluster.pass(1_000);
   const before = cluster.leader!.member!.v2.index;
   await write(cluster, cluster.leader!);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { Lifetime } from "../lifetime.ts";
 import { ReadRounds } from "./read-rounds.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RecordedMetrics } from "../../testing/index.ts";
+import { RecordedMetrics } from "../../ports/testing/index.ts";
 import { declareApplyTimes, declareResponseTimes } from "./request-times.ts";
 
 test("requests are counted by what they ask for and whether they succeeded", () => {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
 import type { Member } from "../member.ts";
-import { FakeCluster } from "../testing/bare-cluster.ts";
+import { BareCluster } from "../testing/bare-cluster.ts";
 import { text } from "../testing/bare-host.ts";
 
 type Call = (member: Member, done: () => void) => void;
@@ -15,7 +15,7 @@ const read: Call = (member, done) => member.linearizableRead(() => done());
 
 /** Messages for each call of so many clients, that each call again when they were answered, spread over the members. */
 async function messagesPerCall(call: Call, clients: number) {
-  const cluster = await FakeCluster.start(3);
+  const cluster = await BareCluster.start(3);
   // What the members ask each other at their start is forgotten by then.
   await cluster.pass(200);
   const { clock, network, random } = cluster;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmRequest, AlarmType } from "@etcd-ts/proto";
-import { FakeHost, put } from "../testing/bare-host.ts";
+import { BareHost, put } from "../testing/bare-host.ts";
 
 test("a flood of requests that the quota refuses puts one alarm into the log, not one for each", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const member = await host.start({ quotaBackendBytes: 1 });
   await host.until(() => member.membership.clusterVersion !== undefined);
   const before = member.appliedIndex;
@@ -17,7 +17,7 @@ test("a flood of requests that the quota refuses puts one alarm into the log, no
 });
 
 test("an alarm that was disarmed is raised again by the next request that the quota refuses", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const member = await host.start({ quotaBackendBytes: 1 });
   member.admits(1000);
   await host.until(() => member.alarms.isActive(AlarmType.NOSPACE));

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Message, MessageType, newMessage, noBytes } from "@etcd-ts/raft";
-import { type ReplicaMachine, replicaExtension } from "../../features/replica/index.ts";
 import { silentLogger } from "../../ports/index.ts";
-import { type CoreState, Extensions } from "../../state/apply/index.ts";
-import { FakeClock, FakeDisk, MemoryBackend, RecordedMetrics, SeededRandom } from "../../testing/index.ts";
+import { FakeClock, FakeDisk, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
+import { type CoreState, type Extension, Extensions } from "../../state/apply/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { SnapshotExchange, type SnapshotExchangeParts } from "./snapshot-exchange.ts";
 import { SnapshotInbox } from "./snapshot-inbox.ts";
 import { encodeContent } from "./store-content.ts";
@@ -15,8 +15,15 @@ function fixture() {
   const contents: AsyncIterable<Uint8Array>[] = [];
   const notSent: bigint[] = [];
   const auth = { isEnabled: false };
-  const replica = { readOnlyRefusal: undefined as Error | undefined };
-  const extensions = new Extensions([{ ...replicaExtension, open: () => replica as ReplicaMachine }], {} as CoreState);
+  const fence = { inUse: false };
+  const extension: Extension = {
+    kinds: ["example"],
+    keyPrefix: "example/",
+    scope: "cluster",
+    fence: { isInUse: () => fence.inUse, lack: "", remedy: "", snapshotRefusal: "unsupported" },
+    open: () => ({ apply: () => undefined, reload: () => {} }),
+  };
+  const extensions = new Extensions([extension], {} as CoreState);
   const view = () => {
     state.openViews++;
     const get = () => {
@@ -43,7 +50,7 @@ function fixture() {
     exchange.send(newMessage(MessageType.snap, to));
     for (let hop = 0; hop < 20; hop++) await undefined;
   };
-  return { state, contents, notSent, exchange, send, auth, replica };
+  return { state, contents, notSent, exchange, send, auth, fence };
 }
 
 test("with authentication enabled, the first release gets no snapshot: it would apply writes that the others deny", async () => {
@@ -55,9 +62,9 @@ test("with authentication enabled, the first release gets no snapshot: it would 
   assert.equal(contents.length, 1);
 });
 
-test("a replica sends no snapshot to a member that would accept writes", async () => {
-  const { contents, notSent, send, replica } = fixture();
-  replica.readOnlyRefusal = new Error("read-only");
+test("no snapshot is sent to a member that lacks an extension which is in use", async () => {
+  const { contents, notSent, send, fence } = fixture();
+  fence.inUse = true;
   await send(2n);
   assert.deepEqual([notSent, contents.length], [[2n], 0]);
 });

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, PutRequest } from "@etcd-ts/proto";
-import type { Survival } from "../../testing/index.ts";
-import { type ClusterHost, FakeCluster } from "../testing/bare-cluster.ts";
+import type { Survival } from "../../ports/testing/index.ts";
+import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
 import { text } from "../testing/bare-host.ts";
 
 const options = { snapshotCount: 10, snapshotCatchupEntries: 2 };
@@ -12,10 +12,10 @@ const lag = 14;
 
 /** A cluster of three of which one keeps falling behind. */
 class Laggards {
-  readonly cluster: FakeCluster;
+  readonly cluster: BareCluster;
   #written = 0;
 
-  constructor(cluster: FakeCluster) {
+  constructor(cluster: BareCluster) {
     this.cluster = cluster;
   }
 
@@ -31,12 +31,12 @@ class Laggards {
     }
   }
 
-  hasAll({ member, disk }: ClusterHost): boolean {
+  hasAll({ member, disk }: BareClusterHost): boolean {
     return member !== undefined && !disk.isOff && member.store.currentRevision === this.#written + 1;
   }
 
   /** Starts a host whose power fails at an operation of its disk; whether it caught up before. */
-  async runUntilCut(host: ClusterHost, operation: number): Promise<boolean> {
+  async runUntilCut(host: BareClusterHost, operation: number): Promise<boolean> {
     const { disk } = host;
     disk.cutPowerAt(disk.operationCount + operation);
     void this.cluster.run(host).catch(() => {});
@@ -45,12 +45,12 @@ class Laggards {
   }
 
   /** Received content that is still on the disk. */
-  async leftovers({ name, disk }: ClusterHost): Promise<string[]> {
+  async leftovers({ name, disk }: BareClusterHost): Promise<string[]> {
     return (await disk.readdir(`${name}.etcd/member/snap`)).filter((file) => file.includes(".store"));
   }
 }
 
-async function cutEverywhere(cluster: FakeCluster, survivals: readonly Survival[]): Promise<number> {
+async function cutEverywhere(cluster: BareCluster, survivals: readonly Survival[]): Promise<number> {
   const laggards = new Laggards(cluster);
   await cluster.until(() => cluster.leader !== undefined);
   const host = cluster.hosts.find((one) => one !== cluster.leader)!;
@@ -71,12 +71,12 @@ async function cutEverywhere(cluster: FakeCluster, survivals: readonly Survival[
 }
 
 test("a member whose power fails anywhere on the way to a snapshot catches up afterwards", async () => {
-  const operations = await cutEverywhere(await FakeCluster.start(3, options), ["none", "mixed"]);
+  const operations = await cutEverywhere(await BareCluster.start(3, options), ["none", "mixed"]);
   assert.ok(operations > 15, `only ${operations} operations`);
 });
 
 test("so does one that is sent the snapshot in the form of the Go etcd", async () => {
-  const cluster = new FakeCluster(options);
+  const cluster = new BareCluster(options);
   const join = cluster.network.join.bind(cluster.network);
   cluster.network.join = (self) => Object.assign(join(self), { takesPairs: async () => false });
   const operations = await cutEverywhere(await cluster.found(3), ["none", "mixed"]);

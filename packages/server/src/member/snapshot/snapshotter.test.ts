@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EntryType, MemoryStorage, noBytes } from "@etcd-ts/raft";
 import { DiskError, type DiskErrorCode, silentLogger } from "../../ports/index.ts";
-import { FakeClock, RecordedMetrics } from "../../testing/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
 import { CommitScheduler } from "../requests/commit-scheduler.ts";
 import { Snapshotter, type SnapshotterParts } from "./snapshotter.ts";
 

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buckets } from "../../ports/index.ts";
-import { FakeClock, MemoryBackend } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { StateReader, type StateReaderParts } from "./state-reader.ts";
 
 test("view() has everything that was staged until then, and its time counts as that of a snapshot", async () => {

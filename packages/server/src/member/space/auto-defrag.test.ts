@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentLogger } from "../../ports/index.ts";
-import { RecordedMetrics } from "../../testing/index.ts";
+import { RecordedMetrics } from "../../ports/testing/index.ts";
 import { AutoDefrag } from "./auto-defrag.ts";
 import type { PeerSpace } from "./space-report.ts";
 

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmType, CompactionRequest, DeleteRangeRequest, PutRequest } from "@etcd-ts/proto";
 import { silentLogger } from "../../ports/index.ts";
-import { FakeCluster } from "../testing/index.ts";
+import { BareCluster } from "../testing/index.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
 /** Three members that have been filled until the NOSPACE alarm is active. */
 async function fullCluster(autoDisarmNospace: boolean) {
-  const cluster = new FakeCluster({ quotaBackendBytes: 1_000_000, autoDisarmNospace });
+  const cluster = new BareCluster({ quotaBackendBytes: 1_000_000, autoDisarmNospace });
   const warnings: Record<string, unknown>[] = [];
   cluster.log = { ...silentLogger, warn: (message, fields) => void warnings.push({ message, ...fields }) };
   await cluster.found(3);

@@ -1,19 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EntryType } from "@etcd-ts/raft";
+import { type FakeDisk, RecordedMetrics } from "../../ports/testing/index.ts";
+import type { MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
-import { type FakeDisk, type MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
-import { countOf, FakeHost, put } from "../testing/bare-host.ts";
+import { BareHost, countOf, put } from "../testing/bare-host.ts";
 
 const walDir = "m1.etcd/member/wal";
 
-function hostWith({ disk, store }: { disk: FakeDisk; store: MemoryDisk }): FakeHost {
-  return Object.assign(new FakeHost(), { disk: disk.cutPower({ survival: "all" }), store: store.copy() });
+function hostWith({ disk, store }: { disk: FakeDisk; store: MemoryDisk }): BareHost {
+  return Object.assign(new BareHost(), { disk: disk.cutPower({ survival: "all" }), store: store.copy() });
 }
 
 /** A member of two with three keys in its store, and an older copy of its log: of an earlier term, with one key and without the peer. */
 async function storeAheadOfLog(): Promise<{ disk: FakeDisk; store: MemoryDisk }> {
-  const host = new FakeHost();
+  const host = new BareHost();
   const first = await host.start();
   await put(host, first, "a");
   await first.stop();
@@ -50,7 +51,7 @@ test("--force-new-cluster goes on from a store that is ahead of its log, with a 
 });
 
 test("a last member whose log has forgotten the commit of its peer's removal, as earlier releases allowed, elects itself", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const first = await host.start();
   const added = first.cluster.changes.add({ peerUrls: ["http://10.0.0.2:2380"], isLearner: false });
   await host.done((done) => void added.then(() => done()));

@@ -7,14 +7,19 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BoltFile } from "@etcd-ts/bbolt";
 import { LeaseGrantRequest, Request } from "@etcd-ts/proto";
-import { extensions } from "../../features/index.ts";
 import { diskErrorCodes } from "../../ports/index.ts";
+import {
+  type DiskOperation,
+  FakeDisk,
+  PowerCutError,
+  RecordedMetrics,
+  SeededRandom,
+} from "../../ports/testing/index.ts";
 import { isFailure } from "../../state/mvcc/index.ts";
 import { readDatabase } from "../../storage/bolt/index.ts";
-import { type DiskOperation, FakeDisk, PowerCutError, RecordedMetrics, SeededRandom } from "../../testing/index.ts";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
-import { baseOptions, FakeHost, put, StoreVersions } from "../testing/index.ts";
+import { BareHost, baseOptions, put, StoreVersions } from "../testing/index.ts";
 import { backUpV2 } from "./back-up-v2.ts";
 import { exportStore } from "./export-store.ts";
 import { restoreMember } from "./restore-member.ts";
@@ -31,8 +36,8 @@ const settings = {
   walTuning: { segmentSizeBytes: 8192 },
 };
 
-function hostOn(disk: FakeDisk, storePath = store): FakeHost {
-  const host = new FakeHost();
+function hostOn(disk: FakeDisk, storePath = store): BareHost {
+  const host = new BareHost();
   host.disk = disk;
   host.openBackend = () => versions.open(host.disk, storePath);
   return host;
@@ -41,14 +46,14 @@ function hostOn(disk: FakeDisk, storePath = store): FakeHost {
 const emptyDisk = () => new FakeDisk({ random: new SeededRandom(1) });
 /** Returns a copy of a disk, and turns the original off. */
 const copyOf = (disk: FakeDisk) => disk.cutPower({ survival: "all", fault: () => undefined });
-const portsOf = ({ clock, disk, log, random, openBackend }: FakeHost) => ({
+const portsOf = ({ clock, disk, log, random, openBackend }: BareHost) => ({
   clock,
   disk,
   log,
   random,
   openBackend,
   metrics: new RecordedMetrics(),
-  extensions,
+  extensions: [],
 });
 
 async function stateOf({ store: keys, lessor, v2 }: Member) {
@@ -84,7 +89,7 @@ async function stoppedMember() {
   return { disk: host.disk, state };
 }
 
-function runExport(host: FakeHost): Promise<unknown> {
+function runExport(host: BareHost): Promise<unknown> {
   const options = { dataDir, walDir: undefined, dropsV2: false };
   return exportStore(portsOf(host), { options, backend: host.openBackend() });
 }
@@ -115,7 +120,7 @@ interface Outcome {
 /** Yields what the operation leaves when it is interrupted at its first file operation, at its second, and so on to its end. */
 async function* interrupted(
   before: FakeDisk,
-  { by, run }: { by: (typeof interruptions)[number]; run(host: FakeHost): Promise<unknown> },
+  { by, run }: { by: (typeof interruptions)[number]; run(host: BareHost): Promise<unknown> },
 ): AsyncGenerator<Outcome> {
   for (let at = 1, isReached = true; isReached; at++) {
     assert.ok(at < 1000, "the operation ends");
@@ -176,7 +181,7 @@ for (const { title, walDir, volumes, ends } of layouts) {
       const source = await goMember();
       const file = await BoltFile.open(await source.disk.open(`${snap}/db`, "read"));
       const options = { ...baseOptions, walDir, revisionBump: 0 };
-      const run = (host: FakeHost) => restoreMember(portsOf(host), options, readDatabase(file, []));
+      const run = (host: BareHost) => restoreMember(portsOf(host), options, readDatabase(file, []));
       const before = emptyDisk();
       for (const path of volumes) before.place(path, Uint8Array.of(1));
       let refusals = 0;
@@ -206,7 +211,7 @@ for (const by of ["a partial power cut"] as const) {
   test(`a v2 backup that ends by ${by} never starts with keys missing, and can be run again`, async () => {
     const source = await stoppedMember();
     const [from, to] = [dataDir, "copy"].map((dir) => ({ dataDir: dir, walDir: undefined }));
-    const run = (host: FakeHost) => backUpV2(portsOf(host), { from: from!, to: to! });
+    const run = (host: BareHost) => backUpV2(portsOf(host), { from: from!, to: to! });
     const forced = { dataDir: "copy", forceNewCluster: true };
     for await (const { disk, end } of interrupted(source.disk, { by, run })) {
       const isUntouched = (await filesIn(copyOf(disk), "copy")).length === 0;
@@ -228,7 +233,7 @@ for (const by of interruptions) {
     const source = await goMember();
     const before = copyOf(source.disk);
     for (const name of ["0000000000000003.snap.db", "db.tmp.123"]) before.place(`${snap}/${name}`, Uint8Array.of(1));
-    const run = async (host: FakeHost) => void (await host.begin(settings));
+    const run = async (host: BareHost) => void (await host.begin(settings));
     for await (const { disk } of interrupted(before, { by, run })) {
       const started = await startedOn(disk);
       assert.deepEqual(started.state ?? started.refusal, source.state);

@@ -3,14 +3,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
-import { extensions } from "../../features/index.ts";
+import { RecordedMetrics } from "../../ports/testing/index.ts";
 import { entriesForRelease } from "../../state/apply/index.ts";
 import { isFailure } from "../../state/mvcc/index.ts";
+import { MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
-import { MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
-import { baseOptions, FakeHost, put } from "../testing/index.ts";
+import { BareHost, baseOptions, put } from "../testing/index.ts";
 import { type ExportedStore, type ExportOptions, exportStore } from "./export-store.ts";
 import { restoreMember } from "./restore-member.ts";
 
@@ -18,16 +18,16 @@ const options: ExportOptions = { dataDir: "m1.etcd", walDir: undefined, dropsV2:
 const database = "m1.etcd/member/snap/db";
 const of34 = { version: "3.4.23", snapshotCount: 5, snapshotCatchupEntries: 1 };
 
-function exported(host: FakeHost, changes: Partial<ExportOptions> = {}): Promise<ExportedStore> {
+function exported(host: BareHost, changes: Partial<ExportOptions> = {}): Promise<ExportedStore> {
   const { clock, disk, log } = host;
   const metrics = new RecordedMetrics();
   return exportStore(
-    { clock, disk, log, metrics, extensions },
+    { clock, disk, log, metrics, extensions: [] },
     { options: { ...options, ...changes }, backend: host.openBackend() },
   );
 }
 
-async function putV2(host: FakeHost, member: Member, key: string): Promise<void> {
+async function putV2(host: BareHost, member: Member, key: string): Promise<void> {
   const request = Request.create({ method: "PUT", path: `/1/${key}`, val: key });
   await host.done((done) => member.proposeV2(request, done));
 }
@@ -42,13 +42,13 @@ async function stateOf({ store, membership, v2 }: Member): Promise<unknown> {
 }
 
 interface Left {
-  readonly host: FakeHost;
+  readonly host: BareHost;
   readonly state: unknown;
 }
 
 /** Leaves the directory of a member that was stopped, or killed with half of its writes in the log alone. */
 async function leave(started: Partial<MemberOptions>, { isKilled = false } = {}): Promise<Left> {
-  const host = new FakeHost();
+  const host = new BareHost();
   const first = await host.start(started);
   await host.done((done) => void first.published().then(() => done()));
   await host.until(() => first.membership.clusterVersion !== undefined);
@@ -74,8 +74,8 @@ for (const isKilled of [false, true]) {
 }
 
 /** Another host with what is left of this one's disk after a power cut. */
-function leftOf({ disk, store }: FakeHost): FakeHost {
-  const copy = new FakeHost();
+function leftOf({ disk, store }: BareHost): BareHost {
+  const copy = new BareHost();
   copy.disk = disk.cutPower();
   copy.store = store.copy();
   return copy;
@@ -119,7 +119,7 @@ test("entries behind the store are left in a form that the release reads", async
   const { host } = await leave({}, { isKilled: true });
   await exported(host, { dropsV2: true });
   const { disk, clock, log } = host;
-  const deps = { disk, clock, log, metrics: new RecordedMetrics(), extensions };
+  const deps = { disk, clock, log, metrics: new RecordedMetrics(), extensions: [] };
   const dir = "m1.etcd/member/wal";
   const snapshot = (await Wal.validSnapshots(deps, { dir })).at(-1)!;
   const { wal, entries } = await Wal.open(deps, { dir, snapshot });
@@ -145,11 +145,11 @@ test("a log that is elsewhere is asked for", async () => {
 });
 
 test("a directory that was restored can be exported before its first start", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const { clock, disk, log, openBackend } = host;
   const { name, initialCluster, initialClusterToken, advertisePeerUrls } = baseOptions;
   const bootstrap = { ...options, name, initialCluster, initialClusterToken, advertisePeerUrls, revisionBump: 7 };
-  const ports = { clock, disk, log, openBackend, metrics: new RecordedMetrics(), extensions };
+  const ports = { clock, disk, log, openBackend, metrics: new RecordedMetrics(), extensions: [] };
   const { memberId } = await restoreMember(ports, bootstrap, (async function* () {})());
   await exported(host);
   host.store = new MemoryDisk();

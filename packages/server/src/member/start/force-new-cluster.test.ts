@@ -17,11 +17,11 @@ import { encodeMember, type ReadonlyMember } from "../../state/membership/index.
 import type { WalBatch } from "../../storage/wal/index.ts";
 import type { Member } from "../member.ts";
 import type { RequestDone } from "../requests/proposer.ts";
-import { countOf, FakeHost, put, text } from "../testing/bare-host.ts";
+import { BareHost, countOf, put, text } from "../testing/bare-host.ts";
 import { type ForcedStart, forceNewCluster } from "./force-new-cluster.ts";
 
 /** A member whose only peer never came: `a` and `b` are acknowledged, `c` cannot be. Ends as if its process was killed. */
-async function strand(host: FakeHost): Promise<Member> {
+async function strand(host: BareHost): Promise<Member> {
   const member = await host.start();
   await put(host, member, "a");
   await put(host, member, "b");
@@ -42,7 +42,7 @@ function memberIdsOf(member: Member): bigint[] {
 }
 
 test("a member whose peers are gone becomes a cluster of one, with its data, its IDs and the whole log of a pair", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const { memberId, clusterId } = await strand(host);
   host.disk = host.disk.killProcess();
   const stuck = await host.begin();
@@ -63,13 +63,13 @@ test("a member whose peers are gone becomes a cluster of one, with its data, its
 });
 
 test("a power cut at any write of a forced start loses nothing, whether it is forced again or not", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const { memberId } = await strand(host);
   const base = host.disk.killProcess();
   const store = host.store.copy();
   let cuts = 0;
   for (let operation = 1; ; operation++) {
-    const trial = new FakeHost();
+    const trial = new BareHost();
     trial.disk = base.cutPower({ survival: "all" });
     trial.store = store.copy();
     trial.disk.cutPowerAt(operation);
@@ -89,7 +89,7 @@ test("a power cut at any write of a forced start loses nothing, whether it is fo
 });
 
 test("forcing a member that is alone already loses no acknowledged write, though the commit index in the log lags", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const first = await host.start();
   for (let i = 0; i < 50; i++) await put(host, first, `key ${i}`);
   host.disk = host.disk.cutPower();
@@ -99,7 +99,7 @@ test("forcing a member that is alone already loses no acknowledged write, though
 });
 
 test("on an empty data directory the flag is said to be ignored", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const warnings: string[] = [];
   host.log = { ...silentLogger, warn: (message) => void warnings.push(message) };
   const member = await host.start({ forceNewCluster: true });

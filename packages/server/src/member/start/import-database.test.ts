@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseGrantRequest, Request } from "@etcd-ts/proto";
-import type { FullMember } from "../../features/index.ts";
 import type { Backend, BackendPair } from "../../ports/index.ts";
 import { isFailure, writeApplied } from "../../state/mvcc/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { writeDatabase } from "../../storage/bolt/index.ts";
-import { MemoryBackend, MemoryDisk } from "../../testing/index.ts";
-import { countOf, FakeHost, put } from "../testing/bare-host.ts";
+import type { Member } from "../member.ts";
+import { BareHost, countOf, put } from "../testing/bare-host.ts";
 
 const snapshots = "m1.etcd/member/snap";
 const early = { snapshotCount: 10, snapshotCatchupEntries: 1 };
@@ -24,7 +24,7 @@ function databaseOf(store: MemoryDisk, storageVersion?: string): Uint8Array {
   return file;
 }
 
-async function write(host: FakeHost, member: FullMember, name: string): Promise<void> {
+async function write(host: BareHost, member: Member, name: string): Promise<void> {
   for (let at = 0; at < 4; at++) {
     await put(host, member, `${name}${at}`);
     const request = Request.create({ method: "POST", path: `/1/${name}`, val: `${at}` });
@@ -33,7 +33,7 @@ async function write(host: FakeHost, member: FullMember, name: string): Promise<
 }
 
 /** Everything that clients see: keys with their revisions, leases, members, and the v2 tree with its index. */
-async function stateOf({ store, lessor, membership, v2 }: FullMember): Promise<unknown> {
+async function stateOf({ store, lessor, membership, v2 }: Member): Promise<unknown> {
   const hashed = await store.hashKv(0);
   assert.ok(!isFailure(hashed));
   const tree = v2.read({ path: "/1", recursive: true, sorted: true, nowMs: 0 }).event?.node;
@@ -41,7 +41,7 @@ async function stateOf({ store, lessor, membership, v2 }: FullMember): Promise<u
 }
 
 interface Left {
-  readonly host: FakeHost;
+  readonly host: BareHost;
   /** The database as it was in the middle of the log, and as it was at its end. */
   readonly middle: Uint8Array;
   readonly end: Uint8Array;
@@ -50,7 +50,7 @@ interface Left {
 
 /** Leaves a directory without a live store. */
 async function leave(options = {}): Promise<Left> {
-  const host = new FakeHost();
+  const host = new BareHost();
   const first = await host.start(options);
   await host.done((done) => void first.published().then(() => done()));
   const grant = LeaseGrantRequest.encode({ id: 7n, ttl: 600 });
@@ -165,7 +165,7 @@ test("what cannot be taken whole is refused with the reason, and nothing is kept
 
 test("a database without its log is no empty directory", async () => {
   const { end } = await leave();
-  const host = new FakeHost();
+  const host = new BareHost();
   host.disk.place(`${snapshots}/db`, end);
   await assert.rejects(host.begin(), /belongs to a member whose WAL is not in m1\.etcd\/member\/wal: .*--wal-dir/);
 });
@@ -181,7 +181,7 @@ test("a database that an earlier release left after its take-over is removed at 
 
 test("a database that is ahead of the log is not this member's, and is set aside instead of removed", async () => {
   const { end } = await leave();
-  const host = new FakeHost();
+  const host = new BareHost();
   await (await host.start()).stop();
   host.disk.place(`${snapshots}/db`, end);
   assert.equal(countOf(await host.start()), 0);

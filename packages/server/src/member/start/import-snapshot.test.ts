@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BulkWriter } from "@etcd-ts/bbolt";
 import { Request } from "@etcd-ts/proto";
-import { MemoryDisk } from "../../testing/index.ts";
+import { MemoryDisk } from "../../storage/backend/testing/index.ts";
 import type { Member } from "../member.ts";
-import { FakeHost } from "../testing/bare-host.ts";
+import { BareHost } from "../testing/bare-host.ts";
 
 const pageBytes = 4096;
 const database = "m1.etcd/member/snap/db";
@@ -21,8 +21,8 @@ function bbolt(bucket: string, { keys }: { keys: number }): Uint8Array {
 }
 
 /** A data directory without its live store; some keys are in the snapshot file alone, others in the log. */
-async function backedUp(): Promise<FakeHost> {
-  const host = new FakeHost();
+async function backedUp(): Promise<BareHost> {
+  const host = new BareHost();
   const member = await host.start({ snapshotCount: 5, snapshotCatchupEntries: 1 });
   await host.done((done) => void member.published().then(() => done()));
   for (let at = 0; at < 23; at++) {

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Backend, silentLogger } from "../../ports/index.ts";
+import { FakeClock, FakeDisk, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
 import { Membership } from "../../state/membership/index.ts";
 import { writeApplied } from "../../state/mvcc/index.ts";
 import { indexMarkerPath, V2Store } from "../../state/v2/index.ts";
-import { FakeClock, FakeDisk, MemoryBackend, RecordedMetrics, SeededRandom } from "../../testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { encodeEtcdSnapshot } from "../snapshot/etcd-snapshot.ts";
 import { SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
 import { membersIn } from "./members-in-tree.ts";

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { raftpb } from "@etcd-ts/proto";
 import { type Disk, silentLogger } from "../../ports/index.ts";
+import { FakeClock, FakeDisk, RecordedMetrics, SeededRandom, survivals } from "../../ports/testing/index.ts";
 import { WalCorruptionError } from "../../storage/wal/index.ts";
-import { FakeClock, FakeDisk, RecordedMetrics, SeededRandom, survivals } from "../../testing/index.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { openStorage } from "./open-storage.ts";
 

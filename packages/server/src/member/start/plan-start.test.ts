@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterDiscovery, DiscoveringMember, PeerResponse } from "../../ports/index.ts";
+import { LonelyNetwork } from "../../ports/testing/index.ts";
 import {
   computeClusterId,
   computeMemberId,
@@ -9,10 +10,10 @@ import {
   type ReadonlyMember,
 } from "../../state/membership/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
-import { LonelyNetwork } from "../../testing/index.ts";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
-import { baseOptions, FakeHost } from "../testing/bare-host.ts";
+import { BareHost } from "../testing/bare-host.ts";
+import { baseOptions } from "../testing/index.ts";
 import { clusterVersionIn, versionsIn } from "./plan-start.ts";
 
 const token = "etcd-cluster";
@@ -59,15 +60,15 @@ interface Start {
   readonly discovery?: ClusterDiscovery;
 }
 
-function hostOf({ others, discovery }: Start): FakeHost {
-  const host = new FakeHost();
+function hostOf({ others, discovery }: Start): BareHost {
+  const host = new BareHost();
   if (others !== undefined) host.peerClient = new RunningCluster(others);
   host.discovery = discovery;
   return host;
 }
 
 test("founding: ids follow from the addresses and the token, whatever the order of the flag", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const member = await host.begin(flags({ initialCluster: three.split(",").reverse().join(",") }));
   const ids = Object.values(urls).map(idOf);
   assert.deepEqual([member.memberId, member.clusterId], [idOf(urls.a), computeClusterId(ids)]);
@@ -84,7 +85,7 @@ test("founding: a member that the others know, but that never served, may still 
 });
 
 test("founding: others that do not answer are waited for a second, not longer", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   host.peerClient = { ask: () => new Promise<PeerResponse>(() => {}) };
   const begun = host.begin(flags());
   let member: Member | undefined;
@@ -248,7 +249,7 @@ for (const [name, options, start, message] of refusals) {
 }
 
 test("a member that was started before ignores every flag for starting, right or wrong", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const first = await host.start();
   const { memberId, clusterId } = first;
   await first.stop();
@@ -269,7 +270,7 @@ test("a member that was started before ignores every flag for starting, right or
 });
 
 test("a first start that was interrupted goes on with the same flags and is refused with others", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   host.discovery = { kind: "join", token, join: async () => three };
   await madeLogOnly(host);
   const asked: boolean[] = [];
@@ -292,9 +293,9 @@ test("a first start that was interrupted goes on with the same flags and is refu
 const foundedId = computeClusterId(Object.values(urls).map(idOf));
 
 /** Ends a first start when the log is there and nothing is in it. */
-async function madeLogOnly(host: FakeHost): Promise<void> {
+async function madeLogOnly(host: BareHost): Promise<void> {
   for (let operation = 1; operation < 100; operation++) {
-    const trial = new FakeHost();
+    const trial = new BareHost();
     trial.discovery = host.discovery;
     trial.disk.cutPowerAt(operation);
     await Promise.race([trial.begin(flags()), trial.disk.whenOff]);

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
-import { MemoryDisk } from "../../testing/index.ts";
-import { type ClusterHost, FakeCluster } from "../testing/bare-cluster.ts";
+import { MemoryDisk } from "../../storage/backend/testing/index.ts";
+import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
 import { countOf, text } from "../testing/bare-host.ts";
 import { damagedStorePath, scheduleRebuild } from "./rebuild-store.ts";
 
 let keys = 0;
 
-async function putSome(cluster: FakeCluster, count: number): Promise<void> {
+async function putSome(cluster: BareCluster, count: number): Promise<void> {
   for (let done = 0; done < count; done++) {
     await cluster.until(() => cluster.leader !== undefined);
     const request = PutRequest.encode(PutRequest.create({ key: text(`key ${keys++}`) }));
@@ -18,18 +18,18 @@ async function putSome(cluster: FakeCluster, count: number): Promise<void> {
 }
 
 /** Kills a member, loses its store, and does what `etcdutl rebuild` does. */
-async function loseStore(cluster: FakeCluster, host: ClusterHost): Promise<void> {
+async function loseStore(cluster: BareCluster, host: BareClusterHost): Promise<void> {
   await cluster.kill(host);
   Object.assign(host, { store: new MemoryDisk() });
   await cluster.finish(scheduleRebuild(host.disk, `${host.name}.etcd`));
 }
 
-const isPending = async (cluster: FakeCluster, host: ClusterHost) =>
+const isPending = async (cluster: BareCluster, host: BareClusterHost) =>
   (await cluster.finish(host.disk.stat(damagedStorePath(`${host.name}.etcd`)))) !== undefined;
 
 for (const missed of [0, 30]) {
   test(`a member that missed ${missed} entries rebuilds its store from a peer, and restarts from it`, async () => {
-    const cluster = await FakeCluster.start(3, { snapshotCount: 10 });
+    const cluster = await BareCluster.start(3, { snapshotCount: 10 });
     await putSome(cluster, 25);
     await cluster.pass(2_000);
     const host = cluster.hosts.find((one) => one !== cluster.leader)!;
@@ -46,11 +46,11 @@ for (const missed of [0, 30]) {
 }
 
 test("a rebuilt member keeps the entries that it acknowledged, although the sender of its snapshot lacks them", async () => {
-  const cluster = await FakeCluster.start(3, { snapshotCount: 10 });
+  const cluster = await BareCluster.start(3, { snapshotCount: 10 });
   await putSome(cluster, 12);
   await cluster.pass(2_000);
   const leader = cluster.leader!;
-  const [host, lagging] = cluster.hosts.filter((one) => one !== leader) as [ClusterHost, ClusterHost];
+  const [host, lagging] = cluster.hosts.filter((one) => one !== leader) as [BareClusterHost, BareClusterHost];
   await cluster.kill(lagging);
   await putSome(cluster, 2);
   await cluster.kill(leader);
@@ -61,26 +61,26 @@ test("a rebuilt member keeps the entries that it acknowledged, although the send
 });
 
 test("a member whose WAL begins at the first entry rebuilds its store alone", async () => {
-  const cluster = await FakeCluster.start(1);
+  const cluster = await BareCluster.start(1);
   await putSome(cluster, 5);
-  const [host] = cluster.hosts as [ClusterHost];
+  const [host] = cluster.hosts as [BareClusterHost];
   await loseStore(cluster, host);
   await cluster.run(host);
   await cluster.until(() => countOf(host.member!) === 5);
 });
 
 test("a single member whose WAL was shortened names the restore, and keeps the damaged store", async () => {
-  const cluster = await FakeCluster.start(1, { snapshotCount: 10 });
+  const cluster = await BareCluster.start(1, { snapshotCount: 10 });
   await putSome(cluster, 25);
   await cluster.pass(2_000);
-  const [host] = cluster.hosts as [ClusterHost];
+  const [host] = cluster.hosts as [BareClusterHost];
   await loseStore(cluster, host);
   await assert.rejects(cluster.run(host), /no other member to copy from.*etcdutl snapshot restore/);
   assert.equal(await isPending(cluster, host), true);
 });
 
 test("a rebuild that loses power at any disk operation is completed by the next start", async () => {
-  const cluster = await FakeCluster.start(3, { snapshotCount: 10 });
+  const cluster = await BareCluster.start(3, { snapshotCount: 10 });
   await putSome(cluster, 25);
   await cluster.pass(2_000);
   const host = cluster.hosts.find((one) => one !== cluster.leader)!;

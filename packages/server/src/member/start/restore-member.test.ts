@@ -3,10 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KeyValue } from "@etcd-ts/proto";
 import { type BackendPair, buckets, silentLogger } from "../../ports/index.ts";
+import { RecordedMetrics } from "../../ports/testing/index.ts";
 import { encodeRevisionKey } from "../../state/mvcc/index.ts";
-import { MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
-import { FakeCluster } from "../testing/bare-cluster.ts";
-import { countOf, FakeHost, put, text } from "../testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
+import { BareCluster } from "../testing/bare-cluster.ts";
+import { BareHost, countOf, put, text } from "../testing/index.ts";
 import type { Identity } from "./open-storage.ts";
 import { type RestoreOptions, restoreMember } from "./restore-member.ts";
 
@@ -38,7 +39,7 @@ async function* snapshot(revisions: readonly number[]): AsyncGenerator<BackendPa
 }
 
 function restore(
-  host: FakeHost,
+  host: BareHost,
   changes: Partial<RestoreOptions> = {},
   content: AsyncIterable<BackendPair> = snapshot([2, 5]),
 ): Promise<Identity | undefined> {
@@ -50,7 +51,7 @@ function restore(
 }
 
 test("a restored member serves the keys at their revisions and goes on behind them", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const identity = await restore(host);
   const member = await host.start();
   assert.deepEqual({ memberId: member.memberId, clusterId: member.clusterId }, identity);
@@ -61,7 +62,7 @@ test("a restored member serves the keys at their revisions and goes on behind th
 });
 
 test("a member that joins a restored cluster gets what was restored, not only what came after", async () => {
-  const cluster = new FakeCluster();
+  const cluster = new BareCluster();
   const bootstrapMembers = ["m1", "m2", "m3"].map((name) => cluster.add(name));
   const initialCluster = bootstrapMembers.map(({ name, url }) => `${name}=${url}`).join(",");
   for (const { name, url, disk, store } of bootstrapMembers) {
@@ -86,7 +87,7 @@ test("a member that joins a restored cluster gets what was restored, not only wh
 });
 
 test("revisions that jump count as compacted up to the last, where etcd's tool leaves an empty record", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   await restore(host, { revisionBump: 1000 });
   const member = await host.start();
   assert.deepEqual([member.store.currentRevision, member.store.compactRevision], [1005, 1005]);
@@ -106,14 +107,14 @@ for (const [what, changes, complaint] of [
   ["a snapshot that fails its check", { verify: () => Promise.reject(new Error("sha256")) }, /sha256/],
 ] as const) {
   test(`restoreMember() refuses ${what} and writes nothing`, async () => {
-    const host = new FakeHost();
+    const host = new BareHost();
     await assert.rejects(restore(host, changes), complaint);
     assert.equal(await host.disk.stat("m1.etcd"), undefined);
   });
 }
 
 test("restoreMember() leaves a data directory alone that is in use", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   await restore(host);
   await assert.rejects(restore(host), /data-dir "m1.etcd" not empty/);
 });
@@ -123,7 +124,7 @@ for (const [where, isThere] of [
   ["that was empty", true],
 ] as const) {
   test(`restoreMember() leaves a data directory ${where} as it was when the snapshot turns out to be damaged`, async () => {
-    const host = new FakeHost();
+    const host = new BareHost();
     if (isThere) await host.disk.mkdir("m1.etcd");
     const before = await host.disk.stat("m1.etcd");
     async function* damaged() {
@@ -137,7 +138,7 @@ for (const [where, isThere] of [
 }
 
 test("the largest bump leaves exact revisions", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   await restore(host, { revisionBump: 9e15 - 5 });
   const member = await host.start();
   await put(host, member, "later");
@@ -145,7 +146,7 @@ test("the largest bump leaves exact revisions", async () => {
 });
 
 test("a bump passes a compaction that removed the last record", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   async function* compacted() {
     yield* snapshot([2]);
     const value = encodeRevisionKey({ main: 500, sub: 0, tombstone: false });
@@ -158,7 +159,7 @@ test("a bump passes a compaction that removed the last record", async () => {
 });
 
 test("while the snapshot is being checked, neither a member nor a second restore takes the directory", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const verify = async () => {
     await assert.rejects(host.begin(), /has not finished/);
     await assert.rejects(restore(host), /another restore is writing/);
@@ -168,7 +169,7 @@ test("while the snapshot is being checked, neither a member nor a second restore
 });
 
 test("a directory whose member was removed by hand is restored into, unless that member still runs", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   await host.start();
   await host.disk.remove("m1.etcd/member");
   await assert.rejects(restore(host), /is in use by another process/);
@@ -179,7 +180,7 @@ test("a directory whose member was removed by hand is restored into, unless that
 
 for (const isRetry of [false, true]) {
   test(`${isRetry ? "a retry" : "a restore"} never empties a WAL directory that it did not write`, async () => {
-    const host = new FakeHost();
+    const host = new BareHost();
     if (isRetry) host.disk.place("m1.etcd/RESTORE_INCOMPLETE", text("wal-dir /mine\n"));
     const segment = "/other/0000000000000000-0000000000000000.wal";
     host.disk.place(segment, text("log"));
@@ -189,7 +190,7 @@ for (const isRetry of [false, true]) {
 }
 
 test("what a killed restore of an earlier release left does not start as an empty cluster", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   await host.disk.mkdir("m1.etcd/member/store");
   await assert.rejects(host.begin(), /a restore was interrupted: remove m1.etcd\/member/);
 });

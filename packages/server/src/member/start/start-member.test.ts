@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseGrantRequest, PutRequest } from "@etcd-ts/proto";
-import type { FullMember } from "../../features/index.ts";
 import { silentLogger } from "../../ports/index.ts";
-import { FakeDisk } from "../../testing/index.ts";
+import { FakeDisk } from "../../ports/testing/index.ts";
+import type { Member } from "../member.ts";
 import type { RequestDone } from "../requests/proposer.ts";
-import { countOf, FakeHost, put, text } from "../testing/bare-host.ts";
+import { BareHost, countOf, put, text } from "../testing/bare-host.ts";
 
 test("a member founds its cluster with etcd's ids and serves what was put", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const member = await host.start();
   await put(host, member, "a");
   await host.done((done) => member.linearizableRead(done));
@@ -21,7 +21,7 @@ test("a member founds its cluster with etcd's ids and serves what was put", asyn
 });
 
 test("an orderly stop keeps everything, ids included", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const first = await host.start();
   const { memberId, clusterId } = first;
   for (const key of ["a", "b", "c"]) await put(host, first, key);
@@ -33,7 +33,7 @@ test("an orderly stop keeps everything, ids included", async () => {
 });
 
 test("a power cut loses nothing that was answered, though the store had committed none of it", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const first = await host.start();
   for (let i = 0; i < 50; i++) await put(host, first, `key ${i}`);
   host.disk = host.disk.cutPower();
@@ -44,7 +44,7 @@ test("a power cut loses nothing that was answered, though the store had committe
 });
 
 test("a single member answers a put when its log is synced, and not before (etcd-io/etcd#14370)", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   let syncMs = 0;
   const { clock, random } = host;
   const delayMs = ({ kind }: { kind: string }) => (kind === "datasync" ? syncMs : 0);
@@ -68,7 +68,7 @@ test("a single member answers a put when its log is synced, and not before (etcd
 });
 
 test("raft snapshots let go of the log, and a member starts from the last one", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const options = { snapshotCount: 20, snapshotCatchupEntries: 5, maxSnapshots: 2 };
   const first = await host.start(options);
   for (let i = 0; i < 120; i++) await put(host, first, `key ${i % 7}`);
@@ -86,12 +86,12 @@ test("raft snapshots let go of the log, and a member starts from the last one", 
 });
 
 test("a second member waits while the first holds the directory, says so once, and has its data then", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const first = await host.start();
   await put(host, first, "a");
   const said: string[] = [];
   host.log = { ...silentLogger, warn: (message) => void said.push(message) };
-  let second: FullMember | undefined;
+  let second: Member | undefined;
   void host.begin().then((member) => {
     second = member;
   });
@@ -104,7 +104,7 @@ test("a second member waits while the first holds the directory, says so once, a
 });
 
 test("an expired lease is revoked through the log, with its keys, at one revision", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const member = await host.start();
   const grant = LeaseGrantRequest.encode(LeaseGrantRequest.create({ id: 5n, ttl: 3 }));
   await host.done((done) => member.propose("leaseGrant", grant, done as RequestDone<"leaseGrant">));
@@ -123,7 +123,7 @@ test("an expired lease is revoked through the log, with its keys, at one revisio
 });
 
 test("a disk that only pretended to sync is found out when the store went further than the log (etcd-io/etcd#14102)", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   let isLying = false;
   const fault = ({ kind }: { kind: string }) => (isLying && kind === "datasync" ? "skip" : undefined);
   host.disk = new FakeDisk({ random: host.random, fault });
@@ -137,7 +137,7 @@ test("a disk that only pretended to sync is found out when the store went furthe
 });
 
 test("a store from a longer log than the one at hand is refused: synced writes were lost (etcd-io/etcd#14102)", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const first = await host.start();
   await put(host, first, "a");
   await first.stop();
@@ -146,7 +146,7 @@ test("a store from a longer log than the one at hand is refused: synced writes w
 });
 
 test("a store whose log is elsewhere is no empty directory, and gets no log of its own", async () => {
-  const host = new FakeHost();
+  const host = new BareHost();
   const walDir = "/fast/wal";
   const first = await host.start({ walDir });
   await put(host, first, "a");

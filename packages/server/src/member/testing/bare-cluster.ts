@@ -1,28 +1,27 @@
 /**
- * A cluster of complete members on fakes, in one process. Each host has a disk and a live store that outlive its member; all
+ * A cluster of members on fakes, in one process. Each host has a disk and a live store that outlive its member; all
  * share one clock and one network. Tests can stall disks, and kill and restart members. Time advances only while a test waits.
  */
 import assert from "node:assert/strict";
-import { type FullMember, type FullMemberPorts, startMember } from "../../features/index.ts";
-import { type Logger, silentLogger } from "../../ports/index.ts";
+import { type Logger, SimulatedNetwork, silentLogger } from "../../ports/index.ts";
 import {
   type DiskOperation,
   FakeClock,
   FakeDisk,
   LifeClock,
-  MemoryBackend,
-  MemoryDisk,
-  MemoryNetwork,
   RecordedMetrics,
   SeededRandom,
   type Survival,
-} from "../../testing/index.ts";
+} from "../../ports/testing/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
+import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { drainMicrotasks } from "./adapters/drain-microtasks.ts";
-import { baseOptions } from "./bare-host.ts";
+import { baseOptions } from "./base-options.ts";
+import { type StartMember, startBareMember } from "./start-bare-member.ts";
 
 /** One host of the cluster. */
-export interface ClusterHost {
+export interface HostOf<Started extends Member> {
   readonly name: string;
   readonly url: string;
   disk: FakeDisk;
@@ -36,33 +35,28 @@ export interface ClusterHost {
   /** The clock of the host's current process. */
   clock: LifeClock;
   /** The running member; undefined while the process is down. */
-  member: FullMember | undefined;
+  member: Started | undefined;
   /** The reasons why the member stopped on its own: fatal errors or removal. */
   readonly ends: string[];
 }
 
-/** A cluster of members on fakes, whose hosts can be stopped and started. */
-export class FakeCluster {
+/** A cluster of members on fakes, whose hosts can be stopped and started. A subclass chooses the kind of member. */
+export abstract class ClusterFixture<Started extends Member = Member> {
+  protected abstract readonly startMember: StartMember<Started>;
   readonly clock = new FakeClock();
   readonly random = new SeededRandom(13);
-  readonly network = new MemoryNetwork({ clock: this.clock, random: this.random });
-  readonly hosts: ClusterHost[] = [];
+  readonly network: SimulatedNetwork;
+  readonly hosts: HostOf<Started>[] = [];
   /** The logger for members that start after it is set. */
   log: Logger = silentLogger;
-  /** Returns further ports for each member that starts. */
-  morePorts: () => Partial<FullMemberPorts> = () => ({});
   readonly #options: Partial<MemberOptions>;
 
-  constructor(options: Partial<MemberOptions> = {}) {
+  constructor(options: Partial<MemberOptions> = {}, extensionKinds: readonly string[] = []) {
+    this.network = new SimulatedNetwork({ clock: this.clock, random: this.random, extensionKinds });
     this.#options = options;
   }
 
-  /** Bootstraps a cluster and waits until every member has a cluster version. */
-  static start(count: number, options: Partial<MemberOptions> = {}): Promise<FakeCluster> {
-    return new FakeCluster(options).found(count);
-  }
-
-  /** Like `start`, for this instance, which must not have hosts yet. */
+  /** Bootstraps the cluster, which must have no hosts yet, and waits until every member has a cluster version. */
   async found(count: number): Promise<this> {
     for (let i = 1; i <= count; i++) this.add(`m${i}`);
     await Promise.all(this.hosts.map((host) => this.run(host)));
@@ -71,9 +65,9 @@ export class FakeCluster {
   }
 
   /** Adds a host without starting its member. */
-  add(name: string): ClusterHost {
+  add(name: string): HostOf<Started> {
     const url = `http://${name}:2380`;
-    const host: ClusterHost = {
+    const host: HostOf<Started> = {
       name,
       url,
       disk: new FakeDisk({
@@ -94,11 +88,11 @@ export class FakeCluster {
   }
 
   /** Starts a host's member; resolves when it runs. */
-  async run(host: ClusterHost, state: "new" | "existing" = "new"): Promise<FullMember> {
+  async run(host: HostOf<Started>, state: "new" | "existing" = "new"): Promise<Started> {
     const { random, network } = this;
     const clock = new LifeClock(this.clock);
     host.clock = clock;
-    const starting = startMember(
+    const starting = this.startMember(
       {
         clock,
         random,
@@ -108,7 +102,6 @@ export class FakeCluster {
         openBackend: () => new MemoryBackend({ disk: host.store }),
         openNetwork: (self) => network.join(self),
         peerClient: network.client,
-        ...this.morePorts(),
       },
       {
         ...baseOptions,
@@ -133,7 +126,7 @@ export class FakeCluster {
   }
 
   /** Kills a host's process, like SIGKILL. Data that it wrote survives, even without fsync. */
-  async kill(host: ClusterHost): Promise<void> {
+  async kill(host: HostOf<Started>): Promise<void> {
     host.clock.end();
     host.disk = host.disk.killProcess();
     this.network.leave(host.member!.memberId);
@@ -141,7 +134,7 @@ export class FakeCluster {
   }
 
   /** Simulates a power loss, or recovers the disk after an injected one. `survival` selects which unsynced writes survive. */
-  cutPower(host: ClusterHost, survival: Survival): void {
+  cutPower(host: HostOf<Started>, survival: Survival): void {
     host.clock.end();
     host.disk = host.disk.cutPower({ survival });
     if (host.member !== undefined) this.network.leave(host.member.memberId);
@@ -150,7 +143,7 @@ export class FakeCluster {
   }
 
   /** The host whose member considers itself the leader and is recognized by a majority. */
-  get leader(): ClusterHost | undefined {
+  get leader(): HostOf<Started> | undefined {
     const running = this.hosts.filter(({ member }) => member !== undefined);
     return running.find(
       ({ member }) =>
@@ -162,20 +155,20 @@ export class FakeCluster {
   /** Advances time and runs pending work until the condition holds. */
   async until(condition: () => boolean): Promise<void> {
     for (let round = 0; round < 5_000 && !condition(); round++) await this.pass(10);
-    assert.ok(condition(), "waited in vain");
+    assert.ok(condition(), "the condition did not hold within 50 simulated seconds");
   }
 
   /**
-   * Advances time until the promise settles or `isInVain` returns true. Waiting any longer would speed up the shared clock for
+   * Advances time until the promise settles or `isAbandoned` returns true. Waiting any longer would speed up the shared clock for
    * other waiters.
    */
-  async finish<T>(promise: Promise<T>, isInVain = () => false): Promise<T> {
+  async finish<T>(promise: Promise<T>, isAbandoned = () => false): Promise<T> {
     let isSettled = false;
     const watched = promise.finally(() => {
       isSettled = true;
     });
     watched.catch(() => {});
-    await this.until(() => isSettled || isInVain());
+    await this.until(() => isSettled || isAbandoned());
     return watched;
   }
 
@@ -187,7 +180,20 @@ export class FakeCluster {
   }
 }
 
-function delayOf({ isStuck, fsyncMs }: ClusterHost, { kind, path }: DiskOperation): number {
+/** One host of a `BareCluster`. */
+export type BareClusterHost = HostOf<Member>;
+
+/** A cluster whose members have no optional features. */
+export class BareCluster extends ClusterFixture {
+  protected readonly startMember = startBareMember;
+
+  /** Bootstraps a cluster and waits until every member has a cluster version. */
+  static start(count: number, options: Partial<MemberOptions> = {}): Promise<BareCluster> {
+    return new BareCluster(options).found(count);
+  }
+}
+
+function delayOf({ isStuck, fsyncMs }: HostOf<Member>, { kind, path }: DiskOperation): number {
   if (kind !== "datasync" || !path.includes("/wal")) return 0;
   return isStuck ? 1e9 : fsyncMs;
 }

@@ -4,8 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { PutRequest, RangeRequest } from "@etcd-ts/proto";
-import type { BackupOptions } from "../../features/backup/index.ts";
-import { type FullMember, startMember } from "../../features/index.ts";
 import {
   type Backend,
   type ClusterDiscovery,
@@ -14,25 +12,19 @@ import {
   type PeerClient,
   silentLogger,
 } from "../../ports/index.ts";
+import { FakeClock, FakeDisk, LonelyNetwork, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
 import { isFailure } from "../../state/mvcc/index.ts";
-import {
-  baseOptions,
-  FakeClock,
-  FakeDisk,
-  LonelyNetwork,
-  MemoryBackend,
-  MemoryDisk,
-  RecordedMetrics,
-  SeededRandom,
-} from "../../testing/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
+import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import type { RequestDone } from "../requests/proposer.ts";
 import { drainMicrotasks } from "./adapters/drain-microtasks.ts";
+import { baseOptions } from "./base-options.ts";
+import { type StartMember, startBareMember } from "./start-bare-member.ts";
 
-export { baseOptions };
-
-/** A fake host whose disk persists across member restarts. */
-export class FakeHost {
+/** A fake host whose disk persists across member restarts. A subclass chooses the kind of member. */
+export abstract class HostFixture<Started extends Member = Member> {
+  protected abstract readonly startMember: StartMember<Started>;
   readonly clock = new FakeClock();
   readonly random = new SeededRandom(7);
   disk = new FakeDisk({ random: this.random });
@@ -45,20 +37,18 @@ export class FakeHost {
   discovery: ClusterDiscovery | undefined;
   /** Hashes passwords in entries that contain them in plain text. */
   passwords: Pick<Passwords, "hash"> | undefined;
-  /** Returns the backup destination for the next start. */
-  backup: (() => BackupOptions) | undefined;
   /** Resolves a host name to an address. */
   addressOf = async (host: string): Promise<string> => host;
 
   /** Starts the member and waits until it serves. */
-  async start(options: Partial<MemberOptions> = {}): Promise<FullMember> {
+  async start(options: Partial<MemberOptions> = {}): Promise<Started> {
     const member = await this.begin(options);
     await this.until(() => member.serving);
     return member;
   }
 
   /** Starts the member without waiting until it serves. */
-  begin(options: Partial<MemberOptions> = {}): Promise<FullMember> {
+  begin(options: Partial<MemberOptions> = {}): Promise<Started> {
     const { clock, random, disk, log, peerClient, discovery, passwords, addressOf, openBackend } = this;
     const dns = { address: addressOf, services: async () => [] };
     const openNetwork = () => new LonelyNetwork();
@@ -75,16 +65,15 @@ export class FakeHost {
       discovery,
       passwords,
       dns,
-      backup: this.backup?.(),
     };
     const onFatal = (error: Error) => assert.fail(error.message);
-    return startMember(ports, { ...baseOptions, ...options }, { onFatal, onRemoved() {} });
+    return this.startMember(ports, { ...baseOptions, ...options }, { onFatal, onRemoved() {} });
   }
 
   /** Advances time and runs pending work until the condition holds. */
   async until(condition: () => boolean): Promise<void> {
     for (let round = 0; round < 10_000 && !condition(); round++) await this.pass(10);
-    assert.ok(condition(), "waited in vain");
+    assert.ok(condition(), "the condition did not hold within 100 simulated seconds");
   }
 
   /** Runs pending work and advances the clock by `byMs`. */
@@ -104,17 +93,22 @@ export class FakeHost {
   }
 }
 
+/** A fake host whose member has no optional features. */
+export class BareHost extends HostFixture {
+  protected readonly startMember = startBareMember;
+}
+
 /** Returns the bytes of a text in UTF-8. */
 export const text = (value: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(value);
 
 /** Puts a key with its own name as the value, and waits. */
-export function put(host: FakeHost, member: FullMember, key: string): Promise<unknown> {
+export function put(host: HostFixture, member: Member, key: string): Promise<unknown> {
   const request = PutRequest.encode(PutRequest.create({ key: text(key), value: text(key) }));
   return host.done((done) => member.propose("put", request, done as RequestDone<"put">));
 }
 
 /** Returns the number of keys in the member's store. */
-export function countOf(member: FullMember): number {
+export function countOf(member: Member): number {
   const all = RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), countOnly: true });
   const result = member.store.range(all);
   assert.ok(!isFailure(result));

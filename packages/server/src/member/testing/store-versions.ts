@@ -4,7 +4,8 @@
  * directory.
  */
 import { type BackendPair, DiskError } from "../../ports/index.ts";
-import { type FakeDisk, MemoryBackend, MemoryDisk } from "../../testing/index.ts";
+import type { FakeDisk } from "../../ports/testing/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
 
 /** Holds every version of the stores of one test, and opens the one that a disk names. */
 export class StoreVersions {

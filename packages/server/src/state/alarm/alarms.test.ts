@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { AlarmType } from "@etcd-ts/proto";
 import fc from "fast-check";
 import { buckets } from "../../ports/index.ts";
-import { MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
+import { RecordedMetrics } from "../../ports/testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { Alarms } from "./alarms.ts";
 
 test("an alarm shows in the metrics from the time it is raised, also after a restart", () => {

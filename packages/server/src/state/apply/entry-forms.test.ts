@@ -9,9 +9,9 @@ import {
   wrapInternalRequest,
 } from "@etcd-ts/proto";
 import { type Entry, EntryType } from "@etcd-ts/raft";
-import { fromHex, recordedEntries, toHex } from "../../testing/index.ts";
 import { entriesForRelease } from "./entry-forms.ts";
 import { readLogRequest } from "./log-request.ts";
+import { fromHex, recordedEntries, toHex } from "./testing/index.ts";
 
 const entry = (data: Uint8Array, index = 1): Entry => ({ term: 1, index, type: EntryType.normal, data });
 const inForm = (digits: string, release: string) =>

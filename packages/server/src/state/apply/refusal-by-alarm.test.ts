@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmType, PutRequest, RangeRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
-import { MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
+import { RecordedMetrics } from "../../ports/testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { Alarms } from "../alarm/index.ts";
 import { refusalByAlarm, txnGrowth } from "./refusal-by-alarm.ts";
 

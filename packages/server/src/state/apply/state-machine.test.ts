@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EMPTY_BYTES, wrapInternalRequest } from "@etcd-ts/proto";
-import { fromHex, MemoryBackend, recordedEntries } from "../../testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import type { Auth } from "../auth/index.ts";
 import { Membership } from "../membership/index.ts";
 import { type CoreState, Extensions } from "./extension.ts";
 import { StateMachine } from "./state-machine.ts";
+import { fromHex, recordedEntries } from "./testing/index.ts";
 import { UnknownRequestError } from "./unknown-request.ts";
 
 /** A machine with nothing but a membership: whatever else an entry touched would throw. */

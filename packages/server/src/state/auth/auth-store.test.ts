@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { authpb, EMPTY_BYTES } from "@etcd-ts/proto";
 import fc from "fast-check";
 import { buckets } from "../../ports/index.ts";
-import { MemoryBackend } from "../../testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { AuthStore } from "./auth-store.ts";
 
 const { READ, WRITE, READWRITE } = authpb.PermissionType;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { SimpleTokens } from "./simple-tokens.ts";
 
 test("a token lives on with each use and ends its time after the last one", () => {

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { silentLogger } from "../../ports/index.ts";
-import { FakeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { Lessor } from "./index.ts";
 
 /** Everything by search through one list; time is compared, never queued. */

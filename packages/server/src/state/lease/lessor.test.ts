@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { buckets, silentLogger } from "../../ports/index.ts";
-import { FakeClock, MemoryBackend, RecordedMetrics, SeededRandom } from "../../testing/index.ts";
+import { FakeClock, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { chooseLeaseId, LeaseCorruptError, Lessor, type LessorOptions, minLeaseTtl } from "./index.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { buckets } from "../../ports/index.ts";
-import { MemoryBackend } from "../../testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import type { ReadonlyMember } from "./member-json.ts";
 import { Membership, type MembershipChange, MembershipCorruptionError } from "./membership.ts";
 import { canAddVoter, canPromote, canRemoveVoter } from "./quorum-safety.ts";

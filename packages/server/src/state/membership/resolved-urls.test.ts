@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FakeClock } from "../../testing/index.ts";
+import { FakeClock } from "../../ports/testing/index.ts";
 import { compareResolved, type ResolvedUrls, resolveUrls } from "./resolved-urls.ts";
 
 const names: Record<string, string> = { m1: "10.0.0.1", also: "10.0.0.1", six: "fd00::1" };

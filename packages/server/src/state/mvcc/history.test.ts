@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentLogger } from "../../ports/index.ts";
-import { FakeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { type LeaseAttachments, MvccStore } from "./index.ts";
 
 const leases: LeaseAttachments = { exists: () => true, attach() {}, detach() {} };

@@ -11,7 +11,8 @@ import {
   TxnRequest,
 } from "@etcd-ts/proto";
 import { silentLogger } from "../../ports/index.ts";
-import { FakeClock, MemoryBackend, MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { applyDeleteRange, applyPut, applyTxn, type LeaseAttachments, MvccStore, TxnReading } from "./index.ts";
 
 const leases: LeaseAttachments = { exists: () => true, attach() {}, detach() {} };

@@ -3,7 +3,8 @@ import { test } from "node:test";
 import { DeleteRangeRequest, RangeRequest } from "@etcd-ts/proto";
 import { atOnce } from "../../lib/slices.ts";
 import { silentLogger } from "../../ports/index.ts";
-import { FakeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { applyDeleteRangeInSlices, MvccStore } from "./index.ts";
 
 const leases = { exists: () => true, attach() {}, detach() {} };

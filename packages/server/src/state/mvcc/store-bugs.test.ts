@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest, WatchResponse } from "@etcd-ts/proto";
 import { buckets, silentLogger } from "../../ports/index.ts";
-import { FakeClock, MemoryBackend, MemoryDisk, RecordedMetrics, SeededRandom } from "../../testing/index.ts";
+import { FakeClock, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { applyDeleteRange, applyPut, applyTxn, type LeaseAttachments, MvccStore } from "./index.ts";
 import { WatchHub } from "./watch/index.ts";
 

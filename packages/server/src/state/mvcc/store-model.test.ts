@@ -11,7 +11,8 @@ import {
 } from "@etcd-ts/proto";
 import fc from "fast-check";
 import { silentLogger } from "../../ports/index.ts";
-import { FakeClock, MemoryBackend, MemoryDisk, RecordedMetrics } from "../../testing/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
 import {
   applyDeleteRange,
   applyPut,

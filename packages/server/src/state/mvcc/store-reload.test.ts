@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdError, KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
 import { type BackendPair, buckets, silentLogger } from "../../ports/index.ts";
-import { FakeClock, MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
+import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { applyPut, isFailure, MvccStore, type RangeCursor } from "./index.ts";
 
 const noLeases = { exists: () => false, attach() {}, detach() {} };

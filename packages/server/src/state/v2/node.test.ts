@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
-import { MemoryBackend } from "../../testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import type { NodeView } from "./node.ts";
 import { V2Store } from "./v2-store.ts";
 

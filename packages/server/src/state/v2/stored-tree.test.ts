@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
 import { joined } from "../../lib/bytes.ts";
 import { buckets } from "../../ports/index.ts";
-import { MemoryBackend } from "../../testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { storedKeysPieces, storedSnapshotPieces, type TreeView } from "./stored-tree.ts";
 import { V2CorruptError } from "./v2-records.ts";
 import { V2Store } from "./v2-store.ts";

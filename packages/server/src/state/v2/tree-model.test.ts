@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
 import fc from "fast-check";
 import { buckets } from "../../ports/index.ts";
-import { MemoryBackend } from "../../testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { decodeV2Snapshot } from "./etcd-snapshot.ts";
 import type { V2Result } from "./event.ts";
 import type { NodeView } from "./node.ts";

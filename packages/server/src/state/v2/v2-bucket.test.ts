@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
 import { buckets } from "../../ports/index.ts";
-import { MemoryBackend } from "../../testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { loadV2Bucket } from "./v2-bucket.ts";
 import { V2CorruptError } from "./v2-records.ts";
 import { V2Store } from "./v2-store.ts";

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
-import { MemoryBackend, RecordedMetrics } from "../../testing/index.ts";
+import { RecordedMetrics } from "../../ports/testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { declareV2Metrics } from "./v2-metrics.ts";
 import { V2Store } from "./v2-store.ts";
 

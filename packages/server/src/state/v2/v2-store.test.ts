@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
-import { MemoryBackend } from "../../testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { V2SnapshotError } from "./etcd-snapshot.ts";
 import type { V2Event } from "./event.ts";
 import { formatEvent, storedForm } from "./event-json.ts";

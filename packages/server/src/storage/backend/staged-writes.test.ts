@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom } from "../../testing/index.ts";
+import { SeededRandom } from "../../ports/testing/index.ts";
 import { type Staged, StagedWrites } from "./staged-writes.ts";
 
 const keyOf = (n: number) => Uint8Array.of(n >> 8, n);

@@ -4,7 +4,7 @@ import { BoltFile, BulkWriter, type WriteBytes } from "@etcd-ts/bbolt";
 import { authpb } from "@etcd-ts/proto";
 import { compareBytes } from "../../lib/bytes.ts";
 import { backendKeyBytesMax, buckets } from "../../ports/index.ts";
-import { MemoryBackend } from "../../testing/index.ts";
+import { MemoryBackend } from "../backend/testing/index.ts";
 import { settleImportedSize } from "./imported-size.ts";
 import { readDatabase } from "./read-database.ts";
 import { writeDatabase } from "./write-database.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BoltFile, type FileLayout } from "@etcd-ts/bbolt";
 import { type BackendView, type Bucket, buckets } from "../../ports/index.ts";
-import { MemoryBackend } from "../../testing/index.ts";
+import { MemoryBackend } from "../backend/testing/index.ts";
 import { writeDatabase } from "./write-database.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);

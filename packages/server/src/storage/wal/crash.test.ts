@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import type { DiskOperation } from "../../testing/index.ts";
+import type { DiskOperation } from "../../ports/testing/index.ts";
 import { liveHistory } from "./testing/crash-history.ts";
 
 const seeds = 600;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { raftpb, snappb, type walpb } from "@etcd-ts/proto";
-import type { DiskOperation } from "../../testing/index.ts";
+import type { DiskOperation } from "../../ports/testing/index.ts";
 import { updateCrc32c } from "./crc32c.ts";
 import { SnapshotFiles } from "./snapshot-files.ts";
 import { type WalFakes, walFakes } from "./testing/wal-fixture.ts";

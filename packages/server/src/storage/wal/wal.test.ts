@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { DiskOperation } from "../../testing/index.ts";
+import type { DiskOperation } from "../../ports/testing/index.ts";
 import {
   appended,
   createWal,

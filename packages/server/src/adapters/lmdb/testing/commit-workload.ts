@@ -5,7 +5,7 @@
  */
 import { writeSync } from "node:fs";
 import { type BackendPair, buckets } from "../../../ports/index.ts";
-import { SeededRandom } from "../../../testing/index.ts";
+import { SeededRandom } from "../../../ports/testing/index.ts";
 import { LmdbBackend } from "../lmdb-backend.ts";
 import { alwaysLarge, changeAtRandom, contentOf } from "./store-fixture.ts";
 

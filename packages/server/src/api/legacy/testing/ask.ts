@@ -1,6 +1,6 @@
 /** Calls a dialect's handler as a client would, without a socket. */
 import type { HttpHandler, HttpResponse } from "../../../ports/index.ts";
-import { FakeClock } from "../../../testing/index.ts";
+import { FakeClock } from "../../../ports/testing/index.ts";
 import { dialectHandlers } from "./dialect-handlers.ts";
 import { type Dialect, InProcessMember } from "./in-process-member.ts";
 

@@ -1,7 +1,7 @@
 /** The whole of what a generation serves on its client and its peer port, put together as a server would. */
 import type { Clock, HttpHandler, HttpRoute, Passwords } from "../../../ports/index.ts";
 import { silentLogger } from "../../../ports/index.ts";
-import { RecordedMetrics } from "../../../testing/index.ts";
+import { RecordedMetrics } from "../../../ports/testing/index.ts";
 import {
   corsForms,
   firstRoute,

@@ -23,7 +23,7 @@ import {
   type V2Watcher,
   type WatchOptions,
 } from "../../../state/v2/index.ts";
-import { MemoryBackend } from "../../../testing/index.ts";
+import { MemoryBackend } from "../../../storage/backend/testing/index.ts";
 import type { ClusterMember, MembershipOutcome, SelfStats, V2Member } from "../../v2/index.ts";
 
 import { recordFirstClusterConfig } from "../index.ts";

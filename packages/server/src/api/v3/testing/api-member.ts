@@ -2,7 +2,7 @@
 import type { MethodInfo } from "@etcd-ts/proto";
 import { Metadata, type PeerInfo } from "@etcd-ts/wire";
 import type { FullMember } from "../../../features/index.ts";
-import { FakeHost } from "../../../member/testing/index.ts";
+import { FakeHost } from "../../../features/testing/index.ts";
 import { type Logger, type Passwords, silentLogger, type TokenSigner } from "../../../ports/index.ts";
 import type { Caller } from "../caller.ts";
 import type { LocalCalls } from "../local-calls.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MemoryObjectStore } from "../../../testing/index.ts";
+import { MemoryObjectStore } from "../testing/index.ts";
 import { checkpointName, partName } from "./object-names.ts";
 import { pruneTimeline } from "./prune-timeline.ts";
 import { Timeline } from "./timeline.ts";

@@ -1,6 +1,7 @@
 /** An object store in memory, for tests and the simulation. */
-import { isHeartbeatName } from "../archive/index.ts";
+
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../../ports/index.ts";
+import { isHeartbeatName } from "../archive/index.ts";
 
 /** An operation of the store, and the object or folder that it is about. */
 export interface ObjectOperation {

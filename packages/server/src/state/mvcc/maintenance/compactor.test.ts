@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
 import { buckets, silentLogger } from "../../../ports/index.ts";
-import { FakeClock, MemoryBackend, MemoryDisk, RecordedMetrics } from "../../../testing/index.ts";
+import { FakeClock, RecordedMetrics } from "../../../ports/testing/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../../storage/backend/testing/index.ts";
 import {
   applyDeleteRange,
   applyPut,

@@ -8,7 +8,8 @@ import { KeyValue } from "@etcd-ts/proto";
 import { crc32c } from "@node-rs/crc32";
 import fc from "fast-check";
 import { type BackendPair, buckets, silentLogger } from "../../../ports/index.ts";
-import { FakeClock, MemoryBackend, MemoryDisk, RecordedMetrics } from "../../../testing/index.ts";
+import { FakeClock, RecordedMetrics } from "../../../ports/testing/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../../storage/backend/testing/index.ts";
 import { encodeRevisionKey, type HashKv, isFailure, type LeaseAttachments, MvccStore } from "../index.ts";
 
 const leases: LeaseAttachments = { exists: () => true, attach() {}, detach() {} };

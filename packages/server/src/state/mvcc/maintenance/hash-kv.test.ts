@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, PutRequest } from "@etcd-ts/proto";
 import { silentLogger } from "../../../ports/index.ts";
-import { FakeClock, MemoryBackend, RecordedMetrics } from "../../../testing/index.ts";
+import { FakeClock, RecordedMetrics } from "../../../ports/testing/index.ts";
+import { MemoryBackend } from "../../../storage/backend/testing/index.ts";
 import { applyDeleteRange, applyPut, type HashKv, isFailure, type LeaseAttachments, MvccStore } from "../index.ts";
 
 const leases: LeaseAttachments = { exists: () => true, attach() {}, detach() {} };

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { buckets } from "../../../ports/index.ts";
-import { FakeClock, MemoryBackend } from "../../../testing/index.ts";
+import { FakeClock } from "../../../ports/testing/index.ts";
+import { MemoryBackend } from "../../../storage/backend/testing/index.ts";
 import { hashStore } from "./hash-store.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest, RangeRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
 import { silentLogger } from "../../../ports/index.ts";
-import { FakeClock, MemoryBackend, MemoryDisk, RecordedMetrics } from "../../../testing/index.ts";
+import { FakeClock, RecordedMetrics } from "../../../ports/testing/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../../storage/backend/testing/index.ts";
 import { applyPut, applyTxn, isFailure, type LeaseAttachments, MvccStore, TxnReading } from "../index.ts";
 
 const leases: LeaseAttachments = { exists: () => true, attach() {}, detach() {} };

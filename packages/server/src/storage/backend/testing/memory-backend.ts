@@ -6,7 +6,6 @@
  * `BackendOverlay` and invalidates borrowed buffers, as the LMDB backend does, so that tests exercise both.
  */
 
-import { RamContent } from "../../../adapters/memory/index.ts";
 import { assert } from "../../../lib/assert.ts";
 import type { SortedBytesMap } from "../../../lib/sorted-bytes-map.ts";
 import type {
@@ -19,6 +18,7 @@ import type {
   VisitEntry,
 } from "../../../ports/index.ts";
 import { BackendOverlay, CommitQueue, type Layer, stageLast } from "../index.ts";
+import { RamContent } from "../ram-content.ts";
 
 /** Called when a commit has been cut and before it is durable; may wait, and may throw to fail it. */
 export type BeforeCommit = () => Promise<void>;

@@ -12,7 +12,7 @@ import {
   FakeDisk,
   RecordedMetrics,
   SeededRandom,
-} from "../../../testing/index.ts";
+} from "../../../ports/testing/index.ts";
 import type { WalBatch } from "../log-writer.ts";
 import { syncModes } from "../sync-policy.ts";
 import { Wal, type WalDeps } from "../wal.ts";

@@ -1,7 +1,13 @@
 /** Test helpers that create, fill and read a WAL on a fake disk. */
 import type { raftpb } from "@etcd-ts/proto";
 import { silentLogger } from "../../../ports/index.ts";
-import { FakeClock, FakeDisk, type FakeDiskOptions, RecordedMetrics, SeededRandom } from "../../../testing/index.ts";
+import {
+  FakeClock,
+  FakeDisk,
+  type FakeDiskOptions,
+  RecordedMetrics,
+  SeededRandom,
+} from "../../../ports/testing/index.ts";
 import type { WalBatch } from "../log-writer.ts";
 import { type OpenedWal, Wal, type WalDeps, type WalTuning } from "../wal.ts";
 

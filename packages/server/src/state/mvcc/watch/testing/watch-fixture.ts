@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { WatchResponse } from "@etcd-ts/proto";
 import { joined } from "../../../../lib/bytes.ts";
 import { silentLogger } from "../../../../ports/index.ts";
-import { FakeClock, RecordedMetrics } from "../../../../testing/index.ts";
+import { FakeClock, RecordedMetrics } from "../../../../ports/testing/index.ts";
 import { eventTypes } from "../../stored-event.ts";
 import { WatchHub, type WatchHubOptions, type WatchRequest, type WatchSink, type WatchStream } from "../index.ts";
 import type { PieceSink } from "../outbox.ts";

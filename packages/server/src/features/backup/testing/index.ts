@@ -1,0 +1,1 @@
+export { keyIdOfObject, MemoryObjectStore, type ObjectOperation } from "./memory-object-store.ts";

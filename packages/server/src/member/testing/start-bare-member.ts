@@ -1,0 +1,18 @@
+/** Starts a member without the optional features, which tests of this folder cannot import. */
+import { Member } from "../member.ts";
+import type { MemberOptions, MemberPorts } from "../member-options.ts";
+import { type MemberCallbacks, startRaftMember } from "../start/start-member.ts";
+
+/** Starts the kind of member that a fixture runs. */
+export type StartMember<Started extends Member> = (
+  ports: MemberPorts,
+  options: MemberOptions,
+  callbacks: MemberCallbacks,
+) => Promise<Started>;
+
+/** Starts a member on Raft that has no features and no extensions. */
+export const startBareMember: StartMember<Member> = (ports, options, callbacks) =>
+  startRaftMember({ extensions: [], ...ports }, options, {
+    ...callbacks,
+    create: (start, replication) => new Member(start, replication),
+  });

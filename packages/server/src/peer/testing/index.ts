@@ -1,0 +1,1 @@
+export { WireLinks } from "./wire-links.ts";

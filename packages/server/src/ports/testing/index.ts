@@ -1,0 +1,10 @@
+export { SeededRandom } from "@etcd-ts/raft/testing";
+export { openSha256 } from "./adapters/sha256.ts";
+export { type DiskFault, type DiskOperation, PowerCutError } from "./disk-operation.ts";
+export { FakeClock } from "./fake-clock.ts";
+export { FakeDisk, type FakeDiskOptions } from "./fake-disk.ts";
+export { type Survival, survivals } from "./fake-file.ts";
+export { LifeClock } from "./life-clock.ts";
+export { LonelyNetwork } from "./lonely-network.ts";
+export { MemoryWitnessStore, type WitnessOperation } from "./memory-witness-store.ts";
+export { RecordedMetrics } from "./recorded-metrics.ts";

@@ -1,0 +1,1 @@
+export { fromHex, recordedEntries, toHex } from "./recorded-entries.ts";

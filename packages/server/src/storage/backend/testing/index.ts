@@ -1,0 +1,1 @@
+export { type BeforeCommit, MemoryBackend, MemoryDisk } from "./memory-backend.ts";
