@@ -1,14 +1,14 @@
 /** An in-memory backend for embedded members. A commit is a copy-on-write copy of all bucket maps. */
 
 import { assert } from "../../lib/assert.ts";
-import {
-  type Backend,
-  type BackendEntry,
-  type BackendPair,
-  type BackendView,
-  type Bucket,
-  type SliceRange,
-  type VisitEntry,
+import type {
+  Backend,
+  BackendEntry,
+  BackendPair,
+  BackendView,
+  Bucket,
+  SliceRange,
+  VisitEntry,
 } from "../../ports/index.ts";
 import { CommitQueue, RamContent, stageLast } from "../../storage/backend/index.ts";
 
