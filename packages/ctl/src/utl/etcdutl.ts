@@ -11,8 +11,10 @@ import {
   showHelp,
   versionText,
 } from "../cli/index.ts";
-import type { Archives, DataFiles, Shell } from "../ports/index.ts";
+import type { Archives, DataFiles, Provisioning, Shell } from "../ports/index.ts";
 import { formats } from "../print/index.ts";
+import { certCommand } from "./provision/cert-command.ts";
+import { initCommand } from "./provision/init-command.ts";
 import { rebuildCommand } from "./rebuild-command.ts";
 import { recoverQuorumCommand } from "./recover-quorum-command.ts";
 import { rejoinCommand } from "./rejoin-command.ts";
@@ -50,6 +52,8 @@ const rootCommand: Command<UtlSession> = {
     snapshotCommand,
     hashKvCommand,
     exportCommand,
+    initCommand,
+    certCommand,
     rebuildCommand,
     recoverQuorumCommand,
     rejoinCommand,
@@ -74,12 +78,12 @@ const rootCommand: Command<UtlSession> = {
 export function runEtcdutl(
   shell: Shell,
   files: DataFiles,
-  { archives }: { readonly archives: Archives },
+  { archives, provisioning }: { readonly archives: Archives; readonly provisioning: Provisioning },
 ): Promise<number> {
   const program: Program<UtlSession> = {
     root: rootCommand,
     output: shell,
-    contextOf: (invocation) => new UtlSession(invocation, { shell, files, archives, program }),
+    contextOf: (invocation) => new UtlSession(invocation, { shell, files, archives, provisioning, program }),
   };
   return runProgram(program, shell.words);
 }

@@ -2,7 +2,7 @@
  * Everything that a command of `etcdutl` works with: flags, arguments, files, and a way to show what it found.
  */
 import type { FlagValues, Invocation, Program } from "../cli/index.ts";
-import { type Archives, type DataFiles, ExitError, exitCodes, type Shell } from "../ports/index.ts";
+import { type Archives, type DataFiles, ExitError, exitCodes, type Provisioning, type Shell } from "../ports/index.ts";
 import { type Format, formats, showView, type View } from "../print/index.ts";
 
 /** One run of one command. */
@@ -10,6 +10,7 @@ export class UtlSession {
   readonly shell: Shell;
   readonly files: DataFiles;
   readonly archives: Archives;
+  readonly provisioning: Provisioning;
   readonly flags: FlagValues;
   readonly args: readonly string[];
   readonly program: Program<UtlSession>;
@@ -20,6 +21,7 @@ export class UtlSession {
       readonly shell: Shell;
       readonly files: DataFiles;
       readonly archives: Archives;
+      readonly provisioning: Provisioning;
       readonly program: Program<UtlSession>;
     },
   ) {
@@ -28,6 +30,7 @@ export class UtlSession {
     this.shell = world.shell;
     this.files = world.files;
     this.archives = world.archives;
+    this.provisioning = world.provisioning;
     this.program = world.program;
   }
 

@@ -30,6 +30,7 @@ export { NodeDns } from "./net/node-dns.ts";
 export { TcpGateway, type TcpGatewayOptions } from "./net/tcp-gateway.ts";
 export { handleDaemonSignals } from "./os/daemon-signals.ts";
 export { watchDescriptors } from "./os/descriptor-watch.ts";
+export { tryLockDescriptor } from "./os/file-lock.ts";
 export { releaseMemoryWhenIdle } from "./os/idle-release.ts";
 export { retainNativeLibraries } from "./os/native-libraries.ts";
 export { NodeClock } from "./os/node-clock.ts";

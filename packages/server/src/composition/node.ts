@@ -13,8 +13,9 @@ export {
   PageServer,
   PinoLogger,
   type ServiceState,
+  tryLockDescriptor,
 } from "../adapters/index.ts";
-export { isArchiveUrl } from "../features/backup/archive/index.ts";
+export { isArchiveUrl, parseArchiveUrl } from "../features/backup/archive/index.ts";
 export { parseWithDays } from "../lib/go-duration.ts";
 export type { HttpHandler, HttpResponse, HttpRoute, Logger, Metrics } from "../ports/index.ts";
 export { openProxyListener, type ProxyListenerOptions, type ProxyTls } from "./client/open-proxy-listener.ts";

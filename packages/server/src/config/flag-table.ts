@@ -100,6 +100,12 @@ const member: FlagGroup = {
       "",
       "Path to a dedicated directory for the write-ahead log (WAL), for example on a separate disk.",
     ),
+    row(
+      "paths-relative-to-config-file",
+      "switch",
+      "false",
+      "In a config file: resolve relative paths from the file's folder instead of the working directory. Applies to the …-file and …-dir settings, discovery certificates and log files.",
+    ),
     row("snapshot-count", "unsigned", "10000", "Number of applied entries that triggers a Raft snapshot.", {
       value34: "100000",
     }),

@@ -13,6 +13,7 @@ import { type Environment, environmentName, readEnvironment } from "./environmen
 import { parseSwitch } from "./flag-value.ts";
 import { type BuildInfo, helpText, usageText, versionText } from "./help.ts";
 import { isFlagOf02, legacyRow, modernFlags } from "./legacy-flags.ts";
+import { resolveRelativePaths } from "./relative-paths.ts";
 import type { ServerConfig } from "./server-config.ts";
 import { resolveSettings, type SettingSource, type SourcedFlag } from "./settings.ts";
 
@@ -85,9 +86,11 @@ function fromFile(path: string, input: ConfigInput): ConfigResult {
   const warnings: string[] = [];
   const flags = parseConfigFile(text.value, { ...input, warn: (line) => warnings.push(line) });
   if (!flags.ok) return refused(`${flags.error} (${path})`);
+  const resolved = resolveRelativePaths(flags.value, path);
+  if (!resolved.ok) return refused(resolved.error);
   const note = `loaded server configuration, other configuration command line flags and environment variables will be ignored if provided: ${path}`;
   return finish(
-    flags.value.map((flag) => ({ flag, source: file })),
+    resolved.value.map((flag) => ({ flag, source: file })),
     { input, warnings: [note, ...warnings] },
   );
 }

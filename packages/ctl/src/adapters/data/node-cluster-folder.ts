@@ -1,0 +1,148 @@
+/**
+ * A cluster's folder on disk. A commit writes its files below `ca/staging`, renames that to `ca/pending`, and then moves them into
+ * place. The rename is the commit point: the next command discards `staging` and completes `pending`.
+ */
+import {
+  chownSync,
+  closeSync,
+  existsSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { tryLockDescriptor } from "@etcd-ts/server/node";
+import { type ClusterFolder, ExitError, exitCodes } from "../../ports/index.ts";
+
+const privateFile = 0o600;
+const privateFolder = 0o700;
+const lockPollMs = 50;
+const lockWaitMsMax = 60_000;
+
+/** Opens the folder, waits for other commands that use it, and completes an interrupted commit. */
+export async function openClusterFolder(dir: string): Promise<ClusterFolder> {
+  const folder = new NodeClusterFolder(dir);
+  try {
+    if (folder.exists("ca/lock") || folder.exists("ca/cluster.json")) await folder.lockAndRecover();
+  } catch (error) {
+    folder.close();
+    throw error;
+  }
+  return folder;
+}
+
+class NodeClusterFolder implements ClusterFolder {
+  readonly #dir: string;
+  readonly #staging: string;
+  readonly #pending: string;
+  /** The descriptor of the lock file; undefined until a new folder is created. */
+  #lock: number | undefined;
+
+  constructor(dir: string) {
+    this.#dir = dir;
+    this.#staging = join(dir, "ca/staging");
+    this.#pending = join(dir, "ca/pending");
+  }
+
+  async lockAndRecover(): Promise<void> {
+    this.#lock = openSync(join(this.#dir, "ca/lock"), "a", privateFile);
+    for (let waitedMs = 0; !tryLockDescriptor(this.#lock); waitedMs += lockPollMs) {
+      if (waitedMs >= lockWaitMsMax) throw this.#inUse();
+      await sleep(lockPollMs);
+    }
+
+    rmSync(this.#staging, { recursive: true, force: true });
+    if (existsSync(this.#pending)) moveInto(this.#pending, this.#dir);
+  }
+
+  read(path: string): string | undefined {
+    return this.exists(path) ? readFileSync(join(this.#dir, path), "utf8") : undefined;
+  }
+
+  exists(path: string): boolean {
+    // Unlike `existsSync`, this throws if the path cannot be accessed.
+    return statSync(join(this.#dir, path), { throwIfNoEntry: false }) !== undefined;
+  }
+
+  commit(files: ReadonlyMap<string, string>): void {
+    if (this.#lock === undefined) this.#create();
+
+    for (const [path, content] of files) {
+      const staged = join(this.#staging, path);
+      mkdirSync(dirname(staged), { recursive: true, mode: privateFolder });
+      writeFileSync(staged, content, { mode: privateFile, flush: true });
+    }
+    syncTree(this.#staging);
+
+    renameSync(this.#staging, this.#pending);
+    syncFolder(dirname(this.#pending));
+    moveInto(this.#pending, this.#dir);
+  }
+
+  remove(path: string): void {
+    rmSync(join(this.#dir, path), { force: true });
+  }
+
+  close(): void {
+    if (this.#lock !== undefined) closeSync(this.#lock);
+    this.#lock = undefined;
+  }
+
+  #create(): void {
+    const ca = join(this.#dir, "ca");
+    mkdirSync(this.#dir, { recursive: true });
+    mkdirSync(ca, { recursive: true, mode: privateFolder });
+    if (readdirSync(ca).length > 0)
+      throw new ExitError(exitCodes.error, `${ca} already exists, and init overwrites nothing: choose another folder`);
+
+    // Of two commands that create the same cluster, only one can create the lock file.
+    this.#lock = openSync(join(ca, "lock"), "wx", privateFile);
+    if (!tryLockDescriptor(this.#lock) || this.exists("ca/cluster.json")) throw this.#inUse();
+  }
+
+  #inUse(): ExitError {
+    return new ExitError(exitCodes.error, `another etcdutl command is using ${this.#dir}: try again when it has ended`);
+  }
+}
+
+/** Moves the entries of one folder into another, merging subfolders, and removes it. It can be repeated after a crash. */
+function moveInto(from: string, to: string): void {
+  for (const entry of readdirSync(from, { withFileTypes: true })) {
+    const source = join(from, entry.name);
+    const target = join(to, entry.name);
+    const existing = statSync(target, { throwIfNoEntry: false });
+    if (existing !== undefined && entry.isDirectory()) {
+      moveInto(source, target);
+      continue;
+    }
+
+    // After `sudo etcdutl cert renew`, a member that runs in this folder must still be able to read its files.
+    if (existing !== undefined && process.geteuid?.() === 0) chownSync(source, existing.uid, existing.gid);
+    renameSync(source, target);
+  }
+  syncFolder(to);
+  rmdirSync(from);
+}
+
+function syncTree(folder: string): void {
+  for (const entry of readdirSync(folder, { withFileTypes: true }))
+    if (entry.isDirectory()) syncTree(join(folder, entry.name));
+  syncFolder(folder);
+}
+
+function syncFolder(folder: string): void {
+  const descriptor = openSync(folder, "r");
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}

@@ -1,0 +1,41 @@
+/** The platform of `etcdutl init` and `etcdutl cert`, on Node. */
+import type { IncomingMessage } from "node:http";
+import { parseArchiveUrl } from "@etcd-ts/server/node";
+import { TlsDialer } from "@etcd-ts/wire/node";
+import type { Probe, ProbeResult, Provisioning } from "../../ports/index.ts";
+import { openClusterFolder } from "./node-cluster-folder.ts";
+import { nodePki } from "./node-pki.ts";
+
+const probeTimeoutMs = 10_000;
+const responseLengthMax = 1 << 20;
+/** The errors of a connection that the server has ended, with or without a TLS alert. */
+const closedByServer = /^(ECONNRESET|EPIPE|ERR_SSL_.*ALERT.*)$/;
+
+/** Gives `etcdutl init` and `etcdutl cert` this machine's cryptography, disk and network. */
+export const nodeProvisioning: Provisioning = {
+  pki: nodePki,
+  openFolder: openClusterFolder,
+  probe,
+  checkStoreUrl: (url) => void parseArchiveUrl(url),
+};
+
+async function probe({ url, ca, cert, key }: Probe): Promise<ProbeResult> {
+  const { get } = await import("node:https");
+  const signal = AbortSignal.timeout(probeTimeoutMs);
+  const options = { ...new TlsDialer({ ca, cert, key }).requestOptions(), signal };
+
+  try {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      get(url, options, resolve).on("error", reject);
+    });
+    let text = "";
+    for await (const chunk of response.setEncoding("utf8")) {
+      text += chunk;
+      if (text.length > responseLengthMax) break;
+    }
+    return { ok: true, text };
+  } catch (error) {
+    const { code = "", message } = error as NodeJS.ErrnoException;
+    return { ok: false, error: signal.aborted ? "timed out" : message || code, isClosed: closedByServer.test(code) };
+  }
+}

@@ -1,0 +1,113 @@
+/** The changes that one command makes to a cluster's folder. They collect in memory, so a command that fails has written nothing. */
+import { shellWord } from "@etcd-ts/server";
+import { type ClusterFolder, ExitError, type Pki, type Shell } from "../../ports/index.ts";
+import { fileErrorText } from "../../text/index.ts";
+import type { UtlSession } from "../utl-session.ts";
+import { type ClusterRecord, parseRecord, recordPath } from "./cluster-record.ts";
+import { refusal } from "./refusal.ts";
+
+/** A cluster's record and files, including the changes that are not committed yet. */
+export class ClusterDraft {
+  readonly record: ClusterRecord;
+  readonly pki: Pki;
+  readonly nowMs: number;
+  readonly #dir: string;
+  readonly #shell: Shell;
+  readonly #folder: ClusterFolder;
+  readonly #changes = new Map<string, string>();
+
+  constructor(session: UtlSession, { folder, record }: { folder: ClusterFolder; record: ClusterRecord }) {
+    this.record = record;
+    this.pki = session.provisioning.pki;
+    this.nowMs = session.shell.nowMs();
+    this.#dir = dirOf(session);
+    this.#shell = session.shell;
+    this.#folder = folder;
+  }
+
+  /** Returns a path in the folder as the user would type it. Without an argument, returns the folder itself. */
+  shown(path?: string): string {
+    return shellWord(path === undefined ? this.#dir : `${this.#dir.replace(/\/+$/, "")}/${path}`);
+  }
+
+  read(path: string): string | undefined {
+    return this.#changes.get(path) ?? this.#folder.read(path);
+  }
+
+  /** Returns the content of a file that cannot be recreated, and throws if it is missing. */
+  readRequired(path: string): string {
+    const content = this.read(path);
+    if (content === undefined)
+      throw refusal(`${this.shown(path)} is missing: restore it from your copy of ${this.shown("ca")}`);
+    return content;
+  }
+
+  /** Throws if a file or folder already exists. */
+  requireAbsent(path: string): void {
+    if (this.#folder.exists(path))
+      throw refusal(
+        `${this.shown(path)} already exists, and nothing is overwritten: move it away, or choose another name`,
+      );
+  }
+
+  write(path: string, content: string): void {
+    if (this.read(path) !== content) this.#changes.set(path, content);
+  }
+
+  /** Writes the changes and the record, then deletes the `obsolete` files. */
+  commit(obsolete: readonly string[] = []): void {
+    this.#changes.set(recordPath, `${JSON.stringify(this.record, undefined, 2)}\n`);
+
+    // With a listener, Ctrl-C does not end the process between two files.
+    const stopListening = this.#shell.onInterrupt(() => {});
+    try {
+      this.#folder.commit(this.#changes);
+      for (const path of obsolete) this.#folder.remove(path);
+    } finally {
+      stopListening();
+    }
+  }
+}
+
+/** How a command gets the record if the folder has none, and what it does with the draft. */
+export interface DraftUse {
+  /** Returns the record of a new cluster. Without it, a folder that `init` has not written is an error. */
+  readonly create?: () => ClusterRecord;
+  readonly use: (draft: ClusterDraft) => Promise<void> | void;
+}
+
+/** Locks the folder that the command's first argument names, and passes its draft to `use`. */
+export async function withDraft(session: UtlSession, { create, use }: DraftUse): Promise<void> {
+  const dir = dirOf(session);
+  let folder: ClusterFolder | undefined;
+  try {
+    folder = await session.provisioning.openFolder(dir);
+    const record = readRecord(folder, dir) ?? create?.();
+    if (record === undefined)
+      throw refusal(
+        `${dir}/${recordPath} does not exist: give the folder that "etcdutl init" wrote, which contains ca/`,
+      );
+
+    await use(new ClusterDraft(session, { folder, record }));
+  } catch (error) {
+    const isFileError = !(error instanceof ExitError) && error instanceof Error && "syscall" in error;
+    throw isFileError ? refusal(fileErrorText(error as Error)) : error;
+  } finally {
+    folder?.close();
+  }
+}
+
+function dirOf({ args: [dir = ""] }: UtlSession): string {
+  if (dir === "") throw refusal("the cluster's folder is missing: give it as the first argument");
+  return dir;
+}
+
+function readRecord(folder: ClusterFolder, dir: string): ClusterRecord | undefined {
+  const text = folder.read(recordPath);
+  if (text === undefined) return undefined;
+
+  const record = parseRecord(text);
+  if (record === undefined)
+    throw refusal(`${dir}/${recordPath} is damaged or was written by a newer release: restore it, or upgrade etcdutl`);
+  return record;
+}

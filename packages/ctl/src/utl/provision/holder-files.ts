@@ -1,0 +1,103 @@
+/** The folder of a member or user: its certificates, and its `etcd.yaml` or `env`. */
+import type { CertificateRequest } from "../../ports/index.ts";
+import { dayMs, periodOf, readCa, writeTrust } from "./cluster-cas.ts";
+import type { ClusterDraft } from "./cluster-draft.ts";
+import {
+  type CertificateName,
+  caKindOf,
+  certificatesOf,
+  type Holder,
+  type Issued,
+  issuingGeneration,
+} from "./cluster-record.ts";
+import { memberConfig } from "./member-config.ts";
+import { refusal } from "./refusal.ts";
+import { userEnvironment } from "./user-environment.ts";
+
+/** The path of the backup's encryption key, of which each member gets a copy. */
+export const backupKeyPath = "ca/backup.key";
+
+/** An expired certificate stays in the record for this long, in case this machine's clock is ahead. */
+const expiredRetentionMs = 365 * dayMs;
+const loopbackAddresses = ["127.0.0.1", "::1"];
+
+/** Adds members or users to the record, and writes their folders. Throws if one of the folders exists. */
+export async function addHolders(draft: ClusterDraft, holders: readonly Holder[]): Promise<void> {
+  for (const { folder } of holders) draft.requireAbsent(folder);
+  draft.record.holders.push(...holders);
+
+  for (const holder of holders) await issueCertificates(draft, { holder, keepsKeys: false });
+  await writeTrust(draft, holders);
+}
+
+/**
+ * Writes new certificates into a holder's folder, and any of its other files that are missing. With `keepsKeys`, existing keys are
+ * certified again, so that a program that reads the files during the change always finds a matching pair.
+ */
+export async function issueCertificates(
+  draft: ClusterDraft,
+  { holder, keepsKeys }: { holder: Holder; keepsKeys: boolean },
+): Promise<void> {
+  const { pki, record, nowMs } = draft;
+  const generation = issuingGeneration(record, holder);
+  const period = periodOf(draft, holder.validityMs);
+
+  for (const name of certificatesOf(holder)) {
+    const ca = readCa(draft, { kind: caKindOf(name), generation });
+    if (pki.expiryOf(ca.cert) <= nowMs)
+      throw refusal(`the CA has expired: first run "etcdutl cert renew ${draft.shown()}"`);
+
+    const path = `${holder.folder}/tls/${name}`;
+    const old = { cert: draft.read(`${path}.crt`) ?? "", key: draft.read(`${path}.key`) ?? "" };
+    const key = keepsKeys && pki.isPair(old) ? old.key : pki.createKey();
+    const serial = newSerial(draft);
+    const request = { ...identityOf(holder, name), ...period, key, serial, organization: record.settings.name };
+    draft.write(`${path}.key`, key);
+    draft.write(`${path}.crt`, await pki.issue(request, ca));
+
+    const isObsolete = (issued: Issued) =>
+      issued.folder === holder.folder && issued.name === name && issued.expiresMs + expiredRetentionMs < nowMs;
+    record.issued = record.issued.filter((issued) => !isObsolete(issued));
+    record.issued.push({ folder: holder.folder, name, serial, generation, expiresMs: period.notAfterMs });
+  }
+
+  writeMissingSettings(draft, holder);
+}
+
+/** Returns a random serial number. Its first byte keeps it positive and of a fixed length. */
+export function newSerial({ pki }: ClusterDraft): string {
+  return `01${pki.randomHex(16)}`;
+}
+
+type Identity = Pick<CertificateRequest, "name" | "hasCommonName" | "hosts" | "usages">;
+
+/**
+ * Returns what a certificate allows. The client port's certificate is valid only for servers, so it cannot log in. The peer port's is
+ * also a client certificate, but of a CA that client ports do not trust.
+ */
+function identityOf(holder: Holder, certificate: CertificateName): Identity {
+  if (holder.kind === "user")
+    return { name: holder.name, hasCommonName: !holder.isBrowser, hosts: [], usages: ["client"] };
+
+  // The space keeps the common name from being taken for a user or a host.
+  const subject = { name: `member ${holder.name}`, hasCommonName: true };
+  // Members on one machine connect to each other from a loopback address, and so does an SSH tunnel.
+  const hosts = [holder.host, ...loopbackAddresses];
+  return certificate === "peer"
+    ? { ...subject, hosts: [...new Set(hosts)], usages: ["server", "client"] }
+    : { ...subject, hosts: [...new Set([...hosts, "localhost", ...holder.sans])], usages: ["server"] };
+}
+
+function writeMissingSettings(draft: ClusterDraft, holder: Holder): void {
+  const writeMissing = (name: string, content: () => string): void => {
+    const path = `${holder.folder}/${name}`;
+    if (draft.read(path) === undefined) draft.write(path, content());
+  };
+
+  if (holder.kind === "user") {
+    writeMissing("env", () => userEnvironment(draft.record, holder));
+    return;
+  }
+  writeMissing("etcd.yaml", () => memberConfig(draft.record, holder));
+  if (draft.record.settings.backupUrl !== "") writeMissing("backup.key", () => draft.readRequired(backupKeyPath));
+}

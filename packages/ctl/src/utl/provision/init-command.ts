@@ -1,0 +1,186 @@
+/** `etcdutl init`: writes the configuration and certificates of a new cluster, or of further members. It uses no network. */
+import { readGoDuration } from "@etcd-ts/proto";
+import type { Command, Flag } from "../../cli/index.ts";
+import { goQuote } from "../../text/index.ts";
+import type { UtlSession } from "../utl-session.ts";
+import { createCas } from "./cluster-cas.ts";
+import { type ClusterDraft, withDraft } from "./cluster-draft.ts";
+import { type ClusterRecord, type Member, membersOf, type User } from "./cluster-record.ts";
+import { addHolders, backupKeyPath } from "./holder-files.ts";
+import { isLoopback, kindOfHost, parseHost } from "./hosts.ts";
+import { addedMembersText, newClusterText } from "./init-texts.ts";
+import { planMembers } from "./plan-members.ts";
+import { refusal } from "./refusal.ts";
+import { readValidityMs, validityFlag } from "./validity-flag.ts";
+
+/** The flags that apply to the whole cluster, and so only to its first `init`. */
+const clusterFlags: readonly Flag[] = [
+  {
+    name: "cluster-name",
+    kind: "string",
+    preset: "",
+    usage: "Name of the cluster (default: etcd- and a random suffix)",
+  },
+  {
+    name: "witness-url",
+    kind: "string",
+    preset: "",
+    usage: "Witness for two members: s3://BUCKET/PREFIX or file:///SHARED/FOLDER",
+  },
+  {
+    name: "backup-url",
+    kind: "string",
+    preset: "",
+    usage: "Destination of a continuous backup, which is encrypted with a generated key",
+  },
+  {
+    name: "auto-compaction-retention",
+    kind: "string",
+    preset: "1h",
+    usage: "How long old revisions are kept; 0 leaves compaction to Kubernetes",
+  },
+  {
+    name: "peer-skip-client-san-verification",
+    kind: "bool",
+    preset: "false",
+    usage: "Let members connect from other addresses than their HOST, as behind NAT",
+  },
+];
+
+const memberFlags: readonly Flag[] = [
+  { name: "client-port", kind: "stringSlice", preset: "2379", usage: "Client port, or one for each member" },
+  { name: "peer-port", kind: "stringSlice", preset: "2380", usage: "Peer port, or one for each member" },
+  {
+    name: "metrics-port",
+    kind: "stringSlice",
+    preset: "2381",
+    usage: "Port on 127.0.0.1 for metrics and health checks, or one for each member; 0 for none",
+  },
+  {
+    name: "san",
+    kind: "stringSlice",
+    preset: "",
+    usage: "Further DNS names or IP addresses under which clients reach the members, such as a load balancer's",
+  },
+  validityFlag,
+];
+
+/** Describes `etcdutl init` and runs it. */
+export const initCommand: Command<UtlSession> = {
+  use: "init DIR NAME=HOST...",
+  short: "Writes the configuration and certificates of a secure cluster",
+  long: `Writes a folder for each member, DIR/admin for the administrator, and DIR/ca with the keys of the certificate authorities (CAs).
+The cluster has mutual TLS and authentication from its first request. HOST is a DNS name or an IP address.
+Members on the same host get ports that are 10 apart. Run it again with new names to add members. Nothing is overwritten.`,
+  example: `  etcdutl init cluster m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3
+  etcdutl init cluster m4=10.0.0.4`,
+  flags: [...memberFlags, ...clusterFlags],
+  async run(session) {
+    const [dir = "", ...members] = session.args;
+    if (members.length === 0 || /^[^/]*=[^/]*$/.test(dir))
+      throw refusal(
+        "expected a folder and then the members, as in: etcdutl init cluster m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3",
+      );
+
+    await withDraft(session, {
+      create: () => newRecord(session),
+      use: (draft) => (draft.record.holders.length === 0 ? createCluster(session, draft) : addMembers(session, draft)),
+    });
+  },
+};
+
+async function createCluster(session: UtlSession, draft: ClusterDraft): Promise<void> {
+  const members = readMembers(session, draft.record);
+  const admin: User = {
+    kind: "user",
+    folder: "admin",
+    name: "root",
+    isBrowser: false,
+    validityMs: readValidityMs(session),
+  };
+
+  await createCas(draft, draft.record.generation);
+  if (draft.record.settings.backupUrl !== "") draft.write(backupKeyPath, `${draft.pki.randomHex(32)}\n`);
+  await addHolders(draft, [...members, admin]);
+  draft.commit();
+
+  session.shell.out(newClusterText(draft));
+}
+
+async function addMembers(session: UtlSession, draft: ClusterDraft): Promise<void> {
+  const members = readMembers(session, draft.record);
+  const clusterFlag = clusterFlags.find(({ name }) => session.flags.isSet(name));
+  if (clusterFlag !== undefined)
+    throw refusal(
+      `--${clusterFlag.name} applies only to a new cluster: new members get the settings in ${draft.shown("ca/cluster.json")}`,
+    );
+
+  await addHolders(draft, members);
+  draft.commit();
+
+  session.shell.out(addedMembersText(draft, members));
+}
+
+function newRecord(session: UtlSession): ClusterRecord {
+  const { flags, provisioning } = session;
+  const name = flags.text("cluster-name") || `etcd-${provisioning.pki.randomHex(6)}`;
+  // The server takes its default token to mean that the cluster has no name.
+  if (!/^[a-z\d][\w.-]{0,63}$/i.test(name) || name === "etcd-cluster")
+    throw refusal(
+      `invalid --cluster-name ${goQuote(name)}: use up to 64 letters, digits, ".", "_" and "-", and not "etcd-cluster"`,
+    );
+
+  const compactionRetention = flags.text("auto-compaction-retention");
+  const isDuration = readGoDuration(compactionRetention).ok && !compactionRetention.startsWith("-");
+  if (!isDuration && !/^\d+$/.test(compactionRetention))
+    throw refusal(
+      `invalid --auto-compaction-retention ${goQuote(compactionRetention)}: use a duration such as 30m or 72h, or 0`,
+    );
+
+  const settings = {
+    name,
+    witnessUrl: readStoreUrl(session, "witness-url"),
+    backupUrl: readStoreUrl(session, "backup-url"),
+    compactionRetention,
+    skipsPeerSanVerification: flags.isOn("peer-skip-client-san-verification"),
+  };
+  return { format: 1, settings, generation: 1, rotation: "none", holders: [], issued: [] };
+}
+
+function readStoreUrl({ flags, provisioning }: UtlSession, flag: string): string {
+  const url = flags.text(flag);
+  try {
+    if (url !== "") provisioning.checkStoreUrl(url);
+  } catch (error) {
+    throw refusal(`invalid --${flag}: ${(error as Error).message}`);
+  }
+  return url;
+}
+
+/** Returns the members that the command line adds to the record. */
+function readMembers(session: UtlSession, record: ClusterRecord): Member[] {
+  const { args, flags } = session;
+  const existing = membersOf(record);
+  const added = planMembers(args.slice(1), { flags, existing });
+
+  const kinds = [...existing, ...added].filter(({ host }) => !isLoopback(host)).map(({ host }) => kindOfHost(host));
+  if (kinds.includes("ipv4") && kinds.includes("ipv6") && !record.settings.skipsPeerSanVerification)
+    throw refusal(
+      "with both IPv4 and IPv6 hosts, members connect from addresses that their certificates lack: use one kind, or create the cluster with --peer-skip-client-san-verification",
+    );
+
+  const shared = {
+    kind: "member",
+    sans: flags.list("san").map(parseSan),
+    bootstrapExpect: existing.length === 0 ? added.length : 0,
+    validityMs: readValidityMs(session),
+  } as const;
+  return added.map((address) => ({ ...shared, ...address, folder: address.name }));
+}
+
+function parseSan(text: string): string {
+  const host = parseHost(text);
+  if (host === undefined)
+    throw refusal(`invalid --san ${goQuote(text)}: give a DNS name or IP address, without a scheme, port or wildcard`);
+  return host;
+}

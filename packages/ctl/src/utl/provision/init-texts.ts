@@ -1,0 +1,56 @@
+/** The next steps that `etcdutl init` prints. */
+import type { ClusterDraft } from "./cluster-draft.ts";
+import { type Member, membersOf } from "./cluster-record.ts";
+import { backupKeyPath } from "./holder-files.ts";
+import { clientUrlOf, isLoopback } from "./hosts.ts";
+import { joinLine } from "./member-config.ts";
+import { endpointsLine } from "./user-environment.ts";
+
+/** Returns what to do with the folders of a new cluster. */
+export function newClusterText(draft: ClusterDraft): string {
+  const { settings } = draft.record;
+  const members = membersOf(draft.record);
+  const notes = [
+    `Keep ${draft.shown("ca")} private and backed up: its keys give full access, and "etcdutl cert" needs them.`,
+    `The certificates expire on ${expiryDate(draft)}. Renew them with: etcdutl cert renew ${draft.shown()}`,
+  ];
+  if (settings.backupUrl !== "") notes.push(`The backup cannot be restored without ${draft.shown(backupKeyPath)}.`);
+  if (members.length === 2 && settings.witnessUrl === "")
+    notes.push('Two members stop when either fails. Add a third, or a witness with "etcdctl witness set".');
+
+  return `Created the cluster ${settings.name} in ${draft.shown()}.
+
+${startText(draft, members)}
+When all members run, use the cluster as root:
+  . ${draft.shown("admin/env")}
+  etcdctl doctor
+
+${notes.join("\n")}
+`;
+}
+
+/** Returns what to do with the folders of members that were added to a cluster. */
+export function addedMembersText(draft: ClusterDraft, added: readonly Member[]): string {
+  return `Added ${added.map(({ name }) => name).join(", ")} to the cluster ${draft.record.settings.name} in ${draft.shown()}.
+
+${startText(draft, added)}
+A new member joins the running cluster by itself. Then replace this line in the other members' etcd.yaml, for their next start:
+  ${joinLine(draft.record)}
+and this line in the env files:
+  ${endpointsLine(draft.record)}
+`;
+}
+
+function startText(draft: ClusterDraft, members: readonly Member[]): string {
+  const isLocal = members.every(({ host }) => isLoopback(host));
+  const title = isLocal ? "Start each member:" : "Copy each member's folder to its host, and start it there:";
+  const lines = members.map((member) => {
+    const path = `${member.folder}/etcd.yaml`;
+    return `  etcd --config-file ${isLocal ? draft.shown(path) : path}   # ${clientUrlOf(member)}\n`;
+  });
+  return `${title}\n${lines.join("")}`;
+}
+
+function expiryDate({ record }: ClusterDraft): string {
+  return new Date(Math.min(...record.issued.map(({ expiresMs }) => expiresMs))).toISOString().slice(0, 10);
+}

@@ -1,0 +1,87 @@
+/** The text of a member's `etcd.yaml`: mutual TLS, authentication, `join`, and the settings of the production checklist. */
+import { type ClusterRecord, type Member, membersOf } from "./cluster-record.ts";
+import { clientUrlOf, kindOfHost, peerUrlOf, urlOf } from "./hosts.ts";
+
+/** Returns the `join` setting that lists all members. */
+export function joinLine(record: ClusterRecord): string {
+  return `join: ${quoted(membersOf(record).map(peerUrlOf).join(","))}`;
+}
+
+/** Returns the config file of a member. */
+export function memberConfig(record: ClusterRecord, member: Member): string {
+  const sections = [
+    [
+      '# Written by "etcdutl init". You can edit it. Start the member with: etcd --config-file etcd.yaml',
+      `name: ${quoted(member.name)}`,
+      "paths-relative-to-config-file: true",
+      "data-dir: data",
+    ],
+    addressLines(member),
+    clusterLines(record, member),
+    ["client-transport-security:", ...tlsLines({ certificate: "server", ca: "client" })],
+    [
+      "peer-transport-security:",
+      ...tlsLines({ certificate: "peer", ca: "peer" }),
+      "  # Set this to true on all members if they connect from other addresses than their own, as behind NAT.",
+      `  skip-client-san-verification: ${record.settings.skipsPeerSanVerification}`,
+    ],
+    operationLines(record),
+  ];
+  return sections.map((lines) => `${lines.join("\n")}\n`).join("\n");
+}
+
+function addressLines(member: Member): string[] {
+  // A listener needs an IP address. 0.0.0.0 stands for all of them, including those of IPv6.
+  const listenHost = kindOfHost(member.host) === "dns" && member.host !== "localhost" ? "0.0.0.0" : member.host;
+  const metrics = [
+    "# /metrics, /livez and /readyz, without TLS or a login.",
+    `listen-metrics-urls: "http://127.0.0.1:${member.metricsPort}"`,
+  ];
+  return [
+    `listen-client-urls: ${quoted(urlOf(listenHost, member.clientPort))}`,
+    `advertise-client-urls: ${quoted(clientUrlOf(member))}`,
+    `listen-peer-urls: ${quoted(urlOf(listenHost, member.peerPort))}`,
+    `initial-advertise-peer-urls: ${quoted(peerUrlOf(member))}`,
+    ...(member.metricsPort === 0 ? [] : metrics),
+  ];
+}
+
+function clusterLines(record: ClusterRecord, { bootstrapExpect }: Member): string[] {
+  return [
+    "# The cluster's name, and the peer URLs of all its members.",
+    `initial-cluster-token: ${quoted(record.settings.name)}`,
+    joinLine(record),
+    ...(bootstrapExpect === 0 ? [] : [`bootstrap-expect: ${bootstrapExpect}`]),
+    "# The cluster starts with authentication enabled. A client certificate with the common name root logs in as root.",
+    "initial-root-auth: certificate",
+  ];
+}
+
+function tlsLines({ certificate, ca }: { certificate: string; ca: string }): string[] {
+  return [
+    `  cert-file: tls/${certificate}.crt`,
+    `  key-file: tls/${certificate}.key`,
+    "  client-cert-auth: true",
+    `  trusted-ca-file: tls/${ca}-ca.crt`,
+    `  crl-file: tls/${ca}.crl`,
+  ];
+}
+
+function operationLines({ settings }: ClusterRecord): string[] {
+  const { compactionRetention, witnessUrl, backupUrl } = settings;
+  return [
+    "enable-v2: false",
+    "# How long old revisions stay readable. 0 leaves compaction to a client, such as Kubernetes.",
+    "auto-compaction-mode: periodic",
+    `auto-compaction-retention: ${quoted(compactionRetention)}`,
+    "# auto is the container's limit or the machine's memory. On a shared machine, set a size such as 2GiB.",
+    "memory-limit: auto",
+    ...(witnessUrl === "" ? [] : [`witness-url: ${quoted(witnessUrl)}`]),
+    ...(backupUrl === "" ? [] : [`backup-url: ${quoted(backupUrl)}`, "backup-key-file: backup.key"]),
+  ];
+}
+
+/** A JSON string is also a YAML string. */
+function quoted(text: string): string {
+  return JSON.stringify(text);
+}

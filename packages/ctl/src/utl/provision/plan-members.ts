@@ -1,0 +1,107 @@
+/** Turns the `NAME=HOST` arguments and port flags of `etcdutl init` into members whose names and ports do not collide. */
+import type { FlagValues } from "../../cli/index.ts";
+import { goQuote } from "../../text/index.ts";
+import type { MemberAddress } from "./cluster-record.ts";
+import { isLoopback, parseHost } from "./hosts.ts";
+import { refusal } from "./refusal.ts";
+
+/** A name is also a folder, and part of a common name, which has at most 64 characters. */
+const memberName = /^[a-z\d][\w.-]{0,56}$/i;
+const reservedNames = ["admin", "ca", "users"];
+const portFlags = ["client-port", "peer-port", "metrics-port"] as const;
+/** The distance between the ports of members on one host. */
+const portStride = 10;
+const portMax = 65_535;
+
+interface Planning {
+  readonly flags: FlagValues;
+  readonly existing: readonly MemberAddress[];
+}
+
+/** Returns the new members, in the order of the arguments. Throws if an argument or port is unusable. */
+export function planMembers(args: readonly string[], { flags, existing }: Planning): MemberAddress[] {
+  const members = [...existing];
+  for (const [index, arg] of args.entries()) {
+    const { name, host } = parseMember(arg);
+    // Some file systems ignore case.
+    if (members.some((other) => other.name.toLowerCase() === name.toLowerCase()))
+      throw refusal(`the cluster already has a member named ${name}, and init overwrites nothing`);
+
+    const [first] = members;
+    if (first !== undefined && isLoopback(first.host) !== isLoopback(host))
+      throw refusal(
+        `${first.host} and ${host} cannot be in one cluster: other machines cannot reach a loopback address`,
+      );
+
+    const neighbours = members.filter((other) => other.host === host || isLoopback(host));
+    const wanted = portFlags.map((flag) => readPort(flags, { flag, index, count: args.length }));
+    const [clientPort = 0, peerPort = 0, metricsPort = 0] = choosePorts(wanted, { name, neighbours });
+    members.push({ name, host, clientPort, peerPort, metricsPort });
+  }
+  return members.slice(existing.length);
+}
+
+function parseMember(arg: string): { name: string; host: string } {
+  const [, name, hostText] = /^([^=]*)=(.*)$/s.exec(arg) ?? [];
+  if (name === undefined || hostText === undefined)
+    throw refusal(`invalid member ${goQuote(arg)}: expected NAME=HOST, such as m1=10.0.0.1`);
+
+  if (!memberName.test(name))
+    throw refusal(
+      `invalid member name ${goQuote(name)}: use up to 57 letters, digits, ".", "_" and "-", starting with a letter or digit`,
+    );
+  if (reservedNames.includes(name.toLowerCase()))
+    throw refusal(`a member cannot be named ${name}, because init uses that folder: choose another name`);
+
+  const host = parseHost(hostText);
+  if (host === undefined)
+    throw refusal(
+      `invalid host ${goQuote(hostText)} of ${name}: give a DNS name or IP address, without a scheme or port (see --client-port and --peer-port)`,
+    );
+  if (host === "0.0.0.0" || host === "::")
+    throw refusal(`invalid host ${host} of ${name}: give the address at which clients and other members reach it`);
+  return { name, host };
+}
+
+interface WantedPort {
+  readonly port: number;
+  /** Whether the flag gave it for this member alone, so that it must not be moved. */
+  readonly isFixed: boolean;
+}
+
+function readPort(
+  flags: FlagValues,
+  { flag, index, count }: { flag: (typeof portFlags)[number]; index: number; count: number },
+): WantedPort {
+  const values = flags.list(flag);
+  if (values.length !== 1 && values.length !== count)
+    throw refusal(`--${flag} has ${values.length} ports for ${count} members: give one port, or one for each member`);
+
+  const text = values[values.length === 1 ? 0 : index] ?? "";
+  const port = Number(text);
+  const portMin = flag === "metrics-port" ? 0 : 1;
+  if (!/^\d+$/.test(text) || port < portMin || port > portMax)
+    throw refusal(`invalid --${flag} ${goQuote(text)}: expected a number from ${portMin} to ${portMax}`);
+  return { port, isFixed: port === 0 || (flags.isSet(flag) && values.length === count) };
+}
+
+/** Returns the wanted ports. Those that are not fixed move up together until no member on the same host has one of them. */
+function choosePorts(
+  wanted: readonly WantedPort[],
+  { name, neighbours }: { name: string; neighbours: readonly MemberAddress[] },
+): number[] {
+  const taken = new Set(neighbours.flatMap((other) => [other.clientPort, other.peerPort, other.metricsPort]));
+  const isTakenAt = (offset: number) => wanted.some(({ port, isFixed }) => !isFixed && taken.has(port + offset));
+  let offset = 0;
+  while (isTakenAt(offset)) offset += portStride;
+
+  const ports = wanted.map(({ port, isFixed }) => (isFixed ? port : port + offset));
+  for (const port of ports.filter((one) => one !== 0)) {
+    if (port > portMax || taken.has(port))
+      throw refusal(
+        `${name} cannot use port ${port}, which is taken on its host or too high: set --client-port, --peer-port and --metrics-port`,
+      );
+    taken.add(port);
+  }
+  return ports;
+}

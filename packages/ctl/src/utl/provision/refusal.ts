@@ -1,0 +1,7 @@
+/** The error with which `etcdutl init` and `etcdutl cert` stop before they have changed anything. */
+import { ExitError, exitCodes } from "../../ports/index.ts";
+
+/** Returns an error that prints the message and exits with code 1. */
+export function refusal(message: string): ExitError {
+  return new ExitError(exitCodes.error, message);
+}

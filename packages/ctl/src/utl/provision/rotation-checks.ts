@@ -1,0 +1,104 @@
+/**
+ * Checks which CAs the running members really use, by connecting to both of their ports. The probes present short-lived certificates that
+ * exist only in memory and name no user.
+ */
+import type { Credentials, ProbeResult } from "../../ports/index.ts";
+import { goQuote } from "../../text/index.ts";
+import type { UtlSession } from "../utl-session.ts";
+import { caBundle, dayMs, periodOf, readCa } from "./cluster-cas.ts";
+import type { ClusterDraft } from "./cluster-draft.ts";
+import { type CaKind, caKinds, type Member, membersOf } from "./cluster-record.ts";
+import { newSerial } from "./holder-files.ts";
+import { clientUrlOf, peerUrlOf } from "./hosts.ts";
+
+/** The behaviour that a step requires of every port. Each expectation includes those before it. */
+export type Expectation = "accepts new" | "presents new" | "rejects old";
+
+/** A member looks for changed files at most once a second, so a probe just after a copy can be too early. */
+const reloadDelayMs = 1100;
+
+interface Check {
+  readonly session: UtlSession;
+  readonly draft: ClusterDraft;
+  readonly expectation: Expectation;
+}
+
+/** Returns one line for each port that does not meet the expectation, and for each member of the cluster that the record lacks. */
+export async function findRotationProblems(check: Check): Promise<string[]> {
+  const problems = await checkAllPorts(check);
+  if (problems.length === 0) return [];
+
+  await check.session.shell.sleep(reloadDelayMs);
+  return checkAllPorts(check);
+}
+
+async function checkAllPorts(check: Check): Promise<string[]> {
+  const ports = membersOf(check.draft.record).flatMap((member) => caKinds.map((kind) => ({ member, kind })));
+  const problems = await Promise.all(ports.map((port) => checkPort(check, port)));
+  return [...new Set(problems.flat())];
+}
+
+async function checkPort(
+  { session, draft, expectation }: Check,
+  { member, kind }: { member: Member; kind: CaKind },
+): Promise<string[]> {
+  const oldCa = readCa(draft, { kind, generation: draft.record.generation });
+  const newCa = readCa(draft, { kind, generation: draft.record.generation + 1 });
+  const origin = kind === "peer" ? peerUrlOf(member) : clientUrlOf(member);
+  const url = `${origin}/${kind === "peer" ? "members" : "version"}`;
+  const ca = expectation === "accepts new" ? caBundle(draft, kind) : newCa.cert;
+  const probeWith = async (issuer: Credentials): Promise<ProbeResult> =>
+    session.provisioning.probe({ url, ca, ...(await probeCredentials(draft, issuer)) });
+  const port = `${member.name} at ${origin}`;
+
+  const withNew = await probeWith(newCa);
+  if (!withNew.ok)
+    return [
+      withNew.isClosed
+        ? `${port} does not accept certificates of the new CA`
+        : `${port} failed the check: ${withNew.error}`,
+    ];
+
+  if (expectation === "rejects old") {
+    const withOld = await probeWith(oldCa);
+    if (withOld.ok) return [`${port} still accepts certificates of the old CA`];
+    if (!withOld.isClosed) return [`${port} failed the check: ${withOld.error}`];
+  }
+
+  return kind === "peer" ? checkMemberList(draft, { port, text: withNew.text }) : [];
+}
+
+async function probeCredentials(draft: ClusterDraft, ca: Credentials): Promise<Credentials> {
+  const key = draft.pki.createKey();
+  const request = {
+    ...periodOf(draft, dayMs),
+    key,
+    serial: newSerial(draft),
+    organization: draft.record.settings.name,
+    name: "etcdutl cert rotate",
+    hasCommonName: false,
+    // A peer port accepts a certificate without SANs from any address.
+    hosts: [],
+    usages: ["client"] as const,
+  };
+  return { key, cert: await draft.pki.issue(request, ca) };
+}
+
+/** A member that the record lacks would get no new files, and the rotation would cut it off. */
+function checkMemberList(draft: ClusterDraft, { port, text }: { port: string; text: string }): string[] {
+  let names: string[];
+  try {
+    const listed = JSON.parse(text) as { readonly name?: string; readonly peerURLs: readonly string[] }[];
+    names = listed.map(({ name, peerURLs }) => name || peerURLs.join(","));
+  } catch {
+    return [`${port} has no member list: wait until it has joined the cluster`];
+  }
+
+  const known = new Set(membersOf(draft.record).flatMap((member) => [member.name, peerUrlOf(member)]));
+  return names
+    .filter((name) => !known.has(name))
+    .map(
+      (name) =>
+        `the cluster has a member ${goQuote(name)} that ${draft.shown()} lacks: remove it, or add it with "etcdutl init"`,
+    );
+}

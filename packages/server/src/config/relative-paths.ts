@@ -1,0 +1,51 @@
+/**
+ * `paths-relative-to-config-file`, which lets a folder with a config file and its certificates be moved as a whole.
+ * Without it, relative paths start at the working directory, as in etcd.
+ */
+import type { Parsed } from "../state/membership/index.ts";
+import type { TypedFlag } from "./command-line.ts";
+import { flagRows } from "./flag-table.ts";
+import { parseSwitch } from "./flag-value.ts";
+
+const pathFlags = /-(file|dir)$|^discovery-(cert|key|cacert)$|^audit-log$|^log-outputs$/;
+const pathLists = new Set(["backup-key-file", "log-outputs"]);
+/** Log destinations that are not relative paths. */
+const logStreams = /^(default|stdout|stderr|systemd\/journal|file:.*)$/;
+
+/** Returns the flags of the config file at `configPath`. If the file opts in, their relative paths start at its folder. */
+export function resolveRelativePaths(flags: readonly TypedFlag[], configPath: string): Parsed<readonly TypedFlag[]> {
+  const optIn = parseSwitch(lastValue(flags, "paths-relative-to-config-file") ?? "false");
+  if (!optIn.ok || !optIn.value) return { ok: true, value: flags };
+
+  const folder = configPath.slice(0, configPath.lastIndexOf("/") + 1);
+  const resolved: TypedFlag[] = [];
+  for (const flag of withDataDir(flags)) {
+    if (!pathFlags.test(flag.name) || flag.row?.kind === "switch") {
+      resolved.push(flag);
+      continue;
+    }
+
+    const isList = pathLists.has(flag.name);
+    const isLog = flag.name === "audit-log" || flag.name === "log-outputs";
+    const isRelative = (path: string) => path !== "" && !path.startsWith("/") && !(isLog && logStreams.test(path));
+    const paths = isList ? flag.text.split(",") : [flag.text];
+    if (isList && folder.includes(",") && paths.some(isRelative)) {
+      const error = `${flag.name} is a comma-separated list, so it cannot be relative to ${folder}: rename that folder`;
+      return { ok: false, error };
+    }
+    resolved.push({ ...flag, text: paths.map((path) => (isRelative(path) ? folder + path : path)).join(",") });
+  }
+  return { ok: true, value: resolved };
+}
+
+/** Makes the default data directory explicit, because it is a relative path too. */
+function withDataDir(flags: readonly TypedFlag[]): readonly TypedFlag[] {
+  if (lastValue(flags, "data-dir") !== undefined) return flags;
+
+  const text = `${lastValue(flags, "name") ?? "default"}.etcd`;
+  return [...flags, { name: "data-dir", row: flagRows.get("data-dir"), text }];
+}
+
+function lastValue(flags: readonly TypedFlag[], name: string): string | undefined {
+  return flags.findLast((flag) => flag.name === name)?.text;
+}
