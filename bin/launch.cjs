@@ -6,22 +6,25 @@ const { existsSync, writeFileSync } = require("node:fs");
 const { basename, join } = require("node:path");
 const { setFlagsFromString } = require("node:v8");
 
-/** Runs the command `name`. Unless it `endsSoon`, it is a server, and V8 is tuned when it emits `settled` on the process. */
-module.exports = function launch(name, { endsSoon = false } = {}) {
+/** Runs the command `name`. Unless `isShortLived` is set, it is a server, and V8 is tuned once it emits `settled` on the process. */
+module.exports = function launch(name, { isShortLived = false } = {}) {
   const bundle = join(__dirname, "../dist", `${name}.cjs`);
   if (!existsSync(bundle)) {
     console.error(`${name} is not built yet: run \`npm start\` or \`npm test\` once in this folder`);
     process.exitCode = 1;
     return;
   }
+
   // The heap was sized from this flag when Node started. V8 accepts the precompiled code of Node's own modules only while all flags have
   // their defaults, and compiling those again would take as long as the rest of the start.
   setFlagsFromString("--max-semi-space-size=0");
-  if (!endsSoon) {
-    callProcess("etcd");
-    // After the start, for the same reason.
+
+  if (!isShortLived) {
+    setProcessName("etcd");
+    // Tuning changes a V8 flag, so for the same reason it waits until startup is over.
     process.once("settled", tuneForServing);
   }
+
   require(bundle);
 };
 
@@ -32,12 +35,12 @@ function tuneForServing() {
   setFlagsFromString("--heap-growing-percent=300");
 }
 
-/** Gives the process the name and command line by which `pgrep`, `pidof` and kube-bench look for a server: both would start with `node`. */
-function callProcess(name) {
+/** Sets the process name and command line, so that `pgrep`, `pidof` and kube-bench find `etcd` instead of `node`. */
+function setProcessName(name) {
   const [, script = name, ...args] = process.argv;
   process.title = [basename(script) === name ? script : name, ...args].join(" ");
 
-  // The title has also replaced the short name, with its first 15 bytes.
+  // Setting the title has also overwritten the short name (`comm`) with its first 15 bytes.
   try {
     writeFileSync("/proc/self/comm", name);
   } catch {

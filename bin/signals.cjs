@@ -1,7 +1,7 @@
-// Makes a command ignore the signals that Go programs ignore. Every launcher loads this first. Libraries never do, because the signals
-// of a program that embeds a member are its own.
+// Makes a command ignore the signals that Go programs ignore. Every launcher loads this first. Libraries never do, because a program
+// that embeds a member handles its own signals.
 //
-// On SIGUSR1, Node would open its inspector, which gives every local user the process without a password. The others would kill it.
+// On SIGUSR1, Node would open its inspector, which lets any local user run code in the process. The other signals would kill it.
 for (const signal of ["SIGUSR1", "SIGUSR2", "SIGALRM"]) process.on(signal, () => {});
 
 const nodeOptions = [...process.execArgv, process.env.NODE_OPTIONS ?? ""].join(" ");

@@ -45,8 +45,10 @@ async function readDeclarations(entry) {
     { ...options, readme: "none", skipErrorChecking: true, logLevel: "Error" },
     [],
   );
+
   const compilerOptions = { strict: true, module: ts.ModuleKind.NodeNext, target: ts.ScriptTarget.ES2023, types: [] };
   app.options.setCompilerOptions([entry], compilerOptions, undefined);
+
   const project = await app.convert();
   if (project === undefined) throw new Error(`TypeDoc could not read ${entry}`);
   return project.children.toSorted((one, two) => one.name.localeCompare(two.name, "en"));
@@ -59,6 +61,7 @@ function describeExport(declaration) {
   const isListedAtBase = (member) => bases.some((base) => member.inheritedFrom?.name.startsWith(`${base.name}.`));
   const members = (declaration.children ?? type?.declaration?.children ?? []).filter((one) => !isListedAtBase(one));
   const definition = type !== undefined && members.length === 0 ? `${name}${generics(typeParameters)}: ${type}` : "";
+
   return [
     `### ${name}`,
     definition !== "" ? `\`${definition}\`` : "",
@@ -72,12 +75,15 @@ function describeMember(member) {
   const { name, flags, getSignature, type } = member;
   const item = (code, ...commented) =>
     plumbing.test(code) ? [] : [`- \`${code}\` ${commented.map(summaryOf).find(Boolean) ?? ""}`.trimEnd()];
+
   // The types of `services` spell out every path and message. The names of the methods are enough.
   if (member.parent.name === "services")
     return [`- \`${name}\`: ${type.declaration.children.map((method) => `\`${method.name}\``).join(", ")}`];
+
   const signatures = member.signatures ?? (flags.isOptional ? undefined : type?.declaration?.signatures);
   if (signatures === undefined)
     return item(`${name}${flags.isOptional ? "?" : ""}: ${type ?? getSignature.type}`, member, getSignature);
+
   return signatures.flatMap((signature) => {
     const shown = (signature.parameters ?? []).filter((one) => !(one.flags.isOptional && plumbing.test(`${one.type}`)));
     const parameters = shown.map(

@@ -1,4 +1,4 @@
-// Makes the dashboard's page with Vite, and puts it where the server finds it: each file beside its packed forms, which browsers are sent.
+// Builds the dashboard with Vite, and copies it to where the server finds it, together with Brotli and gzip versions of its files.
 import { spawnSync } from "node:child_process";
 import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -9,10 +9,10 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const source = join(root, "packages/dashboard");
 const made = join(source, "dist/page");
 
-/** The last file that a build writes; newer than every source once the page is made. */
+/** The last file that a build writes; it is newer than every source if the build is up to date. */
 export const madePage = join(made, "index.html");
 
-/** Makes the page anew when one of its sources was changed since. */
+/** Rebuilds the dashboard if one of its sources has changed since the last build. */
 export function buildPage() {
   const madeMs = statSync(madePage, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   const folders = [join(source, "src"), join(root, "packages/data/src")];
@@ -24,13 +24,14 @@ export function buildPage() {
     join(root, "package-lock.json"),
   ];
   if (all.every((path) => statSync(path).mtimeMs < madeMs)) return;
+
   const tool = join(root, "node_modules/vite/bin/vite.js");
   const done = spawnSync(process.execPath, [tool, "build", "--logLevel=warn"], { cwd: source, stdio: "inherit" });
   if (done.error) throw done.error;
   if (done.status !== 0) throw new Error("the dashboard's page could not be made");
 }
 
-/** Copies the page into a folder, with `x.br` and `x.gz` beside each file `x` that becomes smaller. */
+/** Copies the page into a folder, and adds `x.br` and `x.gz` for each file `x` that compresses. */
 export function copyPage(folder) {
   cpSync(made, folder, { recursive: true });
   for (const path of filesBelow(folder)) {

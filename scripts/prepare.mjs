@@ -1,6 +1,6 @@
-// npm runs this as the last part of an installation in a clone, and for whoever installs from git: compiles what was fetched.
+// npm runs this after `npm install` in a clone, and when the package is installed from git. It builds the project.
 import { existsSync } from "node:fs";
 import { build, compiler } from "./setup.mjs";
 
-// `npm ci --omit=dev`: what was built before stays, and runs.
+// After `npm ci --omit=dev` there is no compiler, so the existing build is kept.
 if (existsSync(compiler)) build();

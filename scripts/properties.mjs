@@ -1,5 +1,5 @@
-// `npm run suite -- properties [--minutes N] [--seed N] [NAME…]`: the tests that draw their input (of those whose path holds one of the names), with a
-// new seed each round, until one fails or the time is over, ten minutes by default. With a seed, one round of that.
+// `npm run suite -- properties [--minutes N] [--seed N] [NAME…]`: runs the property tests, or those whose path contains one of the names,
+// with a new seed each round, until one fails or the time is up (default: ten minutes). With `--seed`, it runs one round.
 import { spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -10,17 +10,18 @@ const options = { minutes: { type: "string", default: "10" }, seed: { type: "str
 const { values, positionals: wanted } = parseArgs({ options, allowPositionals: true });
 const { minutes, seed: only } = values;
 for (const [name, value] of Object.entries(values)) {
-  if (!/^\d+$/.test(value)) throw new Error(`--${name} wants a whole number, not ${value}`);
+  if (!/^\d+$/.test(value)) throw new Error(`--${name} must be a whole number, not ${value}`);
 }
 
 install();
 build();
+
 const files = testFiles(testFolders()).filter(
   (file) =>
     (wanted.length === 0 || wanted.some((name) => file.includes(name))) &&
     readFileSync(file, "utf8").includes('from "fast-check"'),
 );
-if (files.length === 0) throw new Error(`no test file that draws its input matches ${wanted.join(" ")}`);
+if (files.length === 0) throw new Error(`no file with property tests matches ${wanted.join(" ")}`);
 
 const endMs = performance.now() + Number(minutes) * 60_000;
 do {
@@ -33,11 +34,13 @@ do {
     encoding: "utf8",
     maxBuffer: 2 ** 28,
   });
+
   if (status !== 0) {
     console.error(
-      `${stdout}\nseed ${seed} failed; again with: npm run suite -- properties --seed ${seed} ${wanted.join(" ")}`,
+      `${stdout}\nseed ${seed} failed. To reproduce: npm run suite -- properties --seed ${seed} ${wanted.join(" ")}`,
     );
     process.exit(1);
   }
+
   console.log(`seed ${seed}: ${files.length} files passed in ${Math.round((performance.now() - begunMs) / 1000)} s`);
 } while (only === undefined && performance.now() < endMs);

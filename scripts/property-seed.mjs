@@ -1,5 +1,5 @@
-// Loaded before every test file: the one place that says from which seed tests draw their input. The same seed draws the same, so `npm test`
-// and continuous integration see the same each time; `npm run suite -- properties` goes on with other seeds.
+// Loaded before every test file: fixes the seed of the property tests, so that `npm test` and CI generate the same inputs
+// in every run. `npm run suite -- properties` tries other seeds.
 import fc from "fast-check";
 
 const seed = Number(process.env.ETCD_TS_SEED ?? 1);
@@ -8,7 +8,7 @@ fc.configureGlobal({
   seed,
   reporter: (run) => {
     if (!run.failed) return;
-    const again = `The same input again: npm run suite -- properties --seed ${seed} NAME, a part of the test file's path`;
+    const again = `To reproduce: npm run suite -- properties --seed ${seed} NAME, where NAME is part of the test file's path`;
     throw new Error(`${fc.defaultReportMessage(run)}\n${again}`, { cause: run.errorInstance });
   },
 });

@@ -42,12 +42,14 @@ export function licensesOf(folders) {
   const prefix = dirname(dirname(process.execPath));
   const ofNode = ["LICENSE", "share/doc/nodejs/LICENSE"].map((path) => join(prefix, path)).find(existsSync);
   if (ofNode === undefined) throw new Error(`Node's LICENSE is not in ${prefix}; use a build from nodejs.org`);
+
   const texts = folders.map((folder) => {
     const files = readdirSync(join(root, folder)).filter((file) => /^(licen[cs]e|notice|copying)/i.test(file));
     const { version, license = "see the package" } = locked[folder];
     const contents = files.sort().map((file) => readFileSync(join(root, folder, file), "utf8").trim());
     return [`${nameOf(folder)} ${version} (${license})`, ...contents].join("\n\n");
   });
+
   const runtime = [`Node.js ${process.version}\n\n${readFileSync(ofNode, "utf8")}`];
   if (libatomic !== undefined) runtime.push(libatomicNotice());
   return `${[...runtime, ...texts].join(`\n\n${"-".repeat(80)}\n\n`)}\n`;
@@ -75,6 +77,7 @@ export function sbomOf(folders, { version, commit }) {
         : undefined,
     };
   });
+
   const node = {
     type: "application",
     name: "node",
@@ -83,6 +86,7 @@ export function sbomOf(folders, { version, commit }) {
   };
   if (libatomic !== undefined)
     libraries.push({ type: "library", name: "libatomic", licenses: [{ expression: libatomicLicense }] });
+
   const component = { type: "application", name: "etcd-ts", version, properties: [{ name: "commit", value: commit }] };
   const document = {
     bomFormat: "CycloneDX",

@@ -14,9 +14,11 @@ export function writeTarball(file, { parent, name }) {
     const source = join(parent, name, path);
     const stat = statSync(source);
     if (!stat.isFile()) continue;
+
     const header = headerOf(`${name}/${path}`, { size: stat.size, mode: stat.mode & 0o100 ? 0o755 : 0o644 });
     blocks.push(header, readFileSync(source), Buffer.alloc(-stat.size & (blockBytes - 1)));
   }
+
   writeFileSync(file, gzipSync(Buffer.concat([...blocks, Buffer.alloc(2 * blockBytes)])));
 }
 
@@ -26,6 +28,7 @@ function headerOf(path, { size, mode }) {
   const prefix = path.slice(0, cut);
   const name = path.slice(cut + 1);
   if (Buffer.byteLength(prefix) > 155 || Buffer.byteLength(name) > 100) throw new Error(`too long for tar: ${path}`);
+
   const octal = (value, digits) => `${value.toString(8).padStart(digits, "0")}\0`;
   const header = Buffer.alloc(blockBytes);
   header.write(name, 0);
@@ -35,6 +38,8 @@ function headerOf(path, { size, mode }) {
   );
   header.write("ustar\u000000", 257);
   header.write(prefix, 345);
+
+  // The checksum covers the whole header, with spaces in its own field.
   const checksum = header.reduce((sum, byte) => sum + byte, 0);
   header.write(octal(checksum, 6), 148);
   return header;

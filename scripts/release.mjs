@@ -15,6 +15,7 @@ const name = `etcd-ts-v${version}-${process.platform}-${process.arch === "x64" ?
 
 if (Object.entries(process.config.variables).some(([key, value]) => key.startsWith("node_shared") && value === true))
   fail(`${process.execPath} needs shared libraries that the archive would lack; use a build from nodejs.org`);
+
 mkdirSync(out, { recursive: true });
 if (readdirSync(out).length > 0) fail(`${out} is not empty; delete it or name another folder`);
 if (!/^[0-9a-f]+$/.test(commit)) console.warn(`warning: these sources are not those of a commit (${commit})`);
@@ -22,20 +23,17 @@ if (!/^[0-9a-f]+$/.test(commit)) console.warn(`warning: these sources are not th
 run(process.execPath, [join(root, "scripts/version.mjs"), "--check"]);
 install();
 build();
+
 const work = mkdtempSync(join(tmpdir(), "etcd-ts-release-"));
 process.on("exit", () => rmSync(work, { recursive: true, force: true }));
+
 writePackage("./packages/client", `etcd-ts-client-${version}.tgz`);
 const unpacked = writePackage(".", `etcd-ts-${version}.tgz`);
 writeTarball(join(out, `etcd-ts-chart-${version}.tgz`), { parent: join(root, "deploy/helm"), name: "etcd-ts" });
 writeArchive(unpacked);
-const sums = readdirSync(out)
-  .sort()
-  .map(
-    (file) =>
-      `${createHash("sha256")
-        .update(readFileSync(join(out, file)))
-        .digest("hex")}  ${file}\n`,
-  );
+
+// Written last, so that it covers every other file.
+const sums = readdirSync(out).sort().map(checksumLine);
 writeFileSync(join(out, "SHA256SUMS"), sums.join(""));
 process.stdout.write(sums.join(""));
 
@@ -52,12 +50,14 @@ function writePackage(source, file) {
 function writeArchive(packageFolder) {
   const folder = join(work, name);
   renameSync(packageFolder, folder);
+
   const packages = runtimePackages();
   for (const path of packages)
     cpSync(join(root, path), join(folder, path), {
       recursive: true,
       filter: (source) => basename(source) !== "node_modules",
     });
+
   cpSync(process.execPath, join(folder, "runtime/node"));
   if (libatomic !== undefined) cpSync(libatomic, join(folder, "runtime/lib/libatomic.so.1"), { dereference: true });
 
@@ -77,7 +77,14 @@ function writeArchive(packageFolder) {
     writeFileSync(join(folder, file), text);
     writeFileSync(join(out, `${name}.${file}`), text);
   }
+
   writeTarball(join(out, `${name}.tar.gz`), { parent: work, name });
+}
+
+/** Returns the line of SHA256SUMS for a file of the release. */
+function checksumLine(file) {
+  const content = readFileSync(join(out, file));
+  return `${createHash("sha256").update(content).digest("hex")}  ${file}\n`;
 }
 
 function fail(message) {

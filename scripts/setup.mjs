@@ -1,4 +1,4 @@
-// Makes a fresh clone runnable: installs what package-lock.json names, then compiles.
+// Makes a fresh clone runnable: installs the dependencies in package-lock.json, then compiles.
 // Uses only Node's own modules, because it runs before anything is installed.
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
@@ -13,10 +13,10 @@ export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 /** The compiler's file, which is missing after `npm ci --omit=dev`. */
 export const compiler = join(root, "node_modules/typescript-native/bin/tsc");
 
-/** Node's arguments for tests, so that those that draw their input draw the same again. */
+/** Node's arguments for tests, which fix the seed of the property tests. */
 export const seeded = ["--import", pathToFileURL(join(root, "scripts/property-seed.mjs")).href];
 
-/** Runs a command with inherited output; ends this process with its exit code when it fails. */
+/** Runs a command with inherited output; if it fails, this process exits with the same code. */
 export function run(command, args, options = {}) {
   const done = spawnSync(command, args, { cwd: root, stdio: "inherit", ...options });
   if (done.error) throw done.error;
@@ -28,6 +28,7 @@ export function install() {
   const lock = join(root, "package-lock.json");
   const stamp = join(root, "node_modules", ".installed-lock");
   if (existsSync(stamp) && lockedDependencies(stamp) === lockedDependencies(lock)) return;
+
   run("npm", ["ci", "--no-audit", "--no-fund", "--loglevel=error"], { shell: process.platform === "win32" });
   writeFileSync(stamp, readFileSync(lock));
 }
@@ -38,11 +39,12 @@ function lockedDependencies(path) {
   return JSON.stringify(Object.entries(packages).filter(([folder]) => folder.includes("node_modules/")));
 }
 
-/** Compiles every package and makes `dist/` of them; incremental, so a second call takes a moment. */
+/** Compiles every package and bundles them into `dist/`. The build is incremental. */
 export function build() {
   run(process.execPath, [compiler, "-b"]);
   buildPage();
   bundle();
+
   const file = join(root, "dist/build.json");
   const text = `${JSON.stringify(describeBuild())}\n`;
   if (!existsSync(file) || readFileSync(file, "utf8") !== text) writeFileSync(file, text);
@@ -51,16 +53,18 @@ export function build() {
 /** Returns the version and commit of these sources. The commit ends in `-dirty` if tracked files have changed since. */
 export function describeBuild() {
   const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+
   // `git archive` fills in this file. npm installs from GitHub through such an archive, which has no `.git`.
   const archived = readFileSync(join(root, "scripts/commit.txt"), "utf8").trim();
   if (/^[0-9a-f]+$/.test(archived)) return { version, commit: archived };
+
   const describe = ["describe", "--always", "--dirty", "--abbrev=40", "--exclude=*"];
   const described =
     existsSync(join(root, ".git")) && spawnSync("git", describe, { cwd: root, encoding: "utf8" }).stdout?.trim();
   return { version, commit: described || "unknown" };
 }
 
-/** Lists the compiled test files below the given folders; a test whose source is gone does not count. */
+/** Lists the compiled test files below the given folders; stale output of deleted sources is left out. */
 export function testFiles(folders) {
   const found = [];
   const walk = (folder) => {
@@ -70,6 +74,7 @@ export function testFiles(folders) {
       else if (name.endsWith(".test.js") && existsSync(sourceOf(path))) found.push(path);
     }
   };
+
   for (const folder of folders) if (existsSync(join(root, folder))) walk(join(root, folder));
   return found.sort();
 }

@@ -1,5 +1,5 @@
-// `npm start`: install what is missing, compile, then become the server; so package.json gives Node the options that bin/etcd does.
-// Arguments pass through.
+// `npm start`: installs missing dependencies, builds, and runs the server in this process with the given arguments.
+// It bypasses the shell line of bin/etcd, so package.json passes the semi-space size to Node.
 import "../bin/signals.cjs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -7,5 +7,6 @@ import { build, install, root } from "./setup.mjs";
 
 install();
 build();
+
 process.argv.splice(1, 1, join(root, "bin/etcd"));
 createRequire(import.meta.url)("../bin/launch.cjs")("etcd");

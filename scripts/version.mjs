@@ -15,8 +15,10 @@ const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"))
 for (const [file, pattern] of Object.entries(copies)) {
   const text = readFileSync(join(root, file), "utf8");
   if (text.search(pattern) < 0) throw new Error(`${file} has no version`);
+
   const updated = text.replace(pattern, version);
   if (updated === text) continue;
+
   if (process.argv.includes("--check")) {
     console.error(`${file} does not have version ${version}; run \`npm run version\``);
     process.exitCode = 1;
