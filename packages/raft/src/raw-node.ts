@@ -1,6 +1,6 @@
-// One Raft node, driven by its owner: feed it ticks, messages and proposals, take the work it wants done (Ready), do it,
-// say so. Synchronous and deterministic: the same calls with the same random numbers give the same results.
-// The owner's duties, in their order, are in this package's README.
+// One Raft node, driven by its owner: pass in ticks, messages and proposals, take the resulting work (a Ready), do it,
+// and report completion. Synchronous and deterministic: the same calls with the same random numbers give the same results.
+// This package's README lists the owner's duties in order.
 
 import {
   type ConfChange,
@@ -51,7 +51,7 @@ import { decodeWitnessRecord, type WitnessRequest } from "./witness-record.ts";
 /** The outcome of a message: handled, a proposal that was dropped, or a message that this node must not be sent. */
 export type StepResult = StepOutcome | "local-message" | "unknown-peer";
 
-/** A first member of a new group, with what the application wants to keep about it. */
+/** An initial member of a new group. `context` is opaque application data for its membership entry. */
 export interface BootstrapPeer {
   id: bigint;
   context: Uint8Array;
@@ -66,21 +66,22 @@ export class RawNode {
   #leader: bigint;
   #role: Role;
   #hardState: HardState;
-  /** Messages that this node takes when the last Ready is advanced; empty when no Ready is out. */
+  /** Messages that this node steps when the last Ready is advanced; empty when no Ready is outstanding. */
   #onAdvance: Message[] = [];
   #awaitsAdvance = false;
 
-  /** Throws a RangeError for a wrong configuration; resumes from what the storage holds. */
+  /** Throws a RangeError for an invalid configuration. Resumes from the state in the storage. */
   constructor(config: RaftConfig) {
     this.#config = checkConfig(config);
     this.#appliesUnstable = !this.#config.asyncStorageWrites;
     this.#raft = createRaft(this.#config);
+
     this.#leader = this.#raft.leader;
     this.#role = this.#raft.role;
     this.#hardState = this.#raft.hardState();
   }
 
-  /** Lets one tick of time pass. */
+  /** Advances the logical clock by one tick. */
   tick(): void {
     tick(this.#raft);
   }
@@ -90,19 +91,20 @@ export class RawNode {
     this.#raft.electionElapsed = 0;
   }
 
-  /** Stands for election now, if this node may. */
+  /** Starts an election now, if this node is eligible. */
   campaign(): void {
     hup(this.#raft, timeoutCampaign(this.#raft));
   }
 
-  /** Proposes one entry. A node that does not lead passes it on; "accepted" is no promise that it will be committed. */
+  /** Proposes one entry. A follower forwards it to the leader. "accepted" does not guarantee that it will be committed. */
   propose(data: Uint8Array): ProposeResult {
     return this.#propose([newEntry(EntryType.normal, data)]);
   }
 
-  /** Proposes entries that follow each other; all are taken, or none. The buffers belong to the log from now on. */
+  /** Proposes consecutive entries, and accepts all or none. The log takes ownership of the buffers. */
   proposeBatch(datas: readonly Uint8Array[]): ProposeResult {
     if (datas.length === 0) return "accepted";
+
     const entries: Entry[] = [];
     for (let i = 0; i < datas.length; i++) entries.push(newEntry(EntryType.normal, datas[i]!));
     return this.#propose(entries);
@@ -117,7 +119,7 @@ export class RawNode {
   }
 
   /**
-   * Takes a committed membership change into force; to be called for every such entry when it is applied. Returns the
+   * Puts a committed membership change into effect. Call it for every such entry when it is applied. Returns the
    * membership for snapshots. A change that the application refuses is applied with node id 0n, or not at all.
    */
   applyConfChange(change: ConfChange | ConfChangeV2): ConfState {
@@ -133,13 +135,14 @@ export class RawNode {
     limitCommit(this.#raft, index);
   }
 
-  /** Takes a message from another node, or the response of a storage thread. */
+  /** Processes a message from another node, or the response of a storage thread. */
   step(message: Message): StepResult {
     if (!isStorageThread(message.from)) {
       if (isLocalType(message.type)) return "local-message";
       if (isResponseType(message.type) && this.#raft.tracker.progress(message.from) === undefined)
         return "unknown-peer";
     }
+
     return step(this.#raft, message);
   }
 
@@ -166,19 +169,24 @@ export class RawNode {
   /** Takes the outstanding work. It must be done; without asynchronous storage writes, `advance` must follow. */
   ready(): Ready {
     if (this.#awaitsAdvance) fail("ready taken again before the last one was advanced");
+
     const ready = this.#collect();
     if (this.#config.asyncStorageWrites) this.#addStorageMessages(ready);
     else this.#addDeferredMessages(ready);
+
+    // Last, because the steps above read the queues that this clears.
     this.#accept(ready);
     return ready;
   }
 
-  /** Says that the last Ready is done: stored, sent and applied. Not with asynchronous storage writes. */
+  /** Reports that the last Ready is stored, sent and applied. Do not call it with asynchronous storage writes. */
   advance(_ready?: Ready): void {
     if (this.#config.asyncStorageWrites) fail("advance called with asynchronous storage writes");
+
     const answers = this.#onAdvance;
     this.#onAdvance = [];
     this.#awaitsAdvance = false;
+
     for (let i = 0; i < answers.length; i++) step(this.#raft, answers[i]!);
   }
 
@@ -196,18 +204,18 @@ export class RawNode {
     step(this.#raft, request);
   }
 
-  /** Makes a follower forget its leader, so that it may vote for another at once. Nothing with lease-based reads. */
+  /** Makes a follower forget its leader, so that it may vote for another at once. Has no effect with lease-based reads. */
   forgetLeader(): void {
     step(this.#raft, newMessage(MessageType.forgetLeader, noNode));
   }
 
-  /** Says that messages to a node are being lost. */
+  /** Reports that messages to a node are being lost. */
   reportUnreachable(id: bigint): void {
     const progress = this.#raft.tracker.progress(id);
     if (this.#raft.role === Role.leader && progress !== undefined) takeUnreachable(progress);
   }
 
-  /** Says how sending a snapshot to a node ended. Owed for every snapshot message, or the node gets nothing more. */
+  /** Reports the result of sending a snapshot. Call it for every snapshot message, or replication to that node stays paused. */
   reportSnapshot(id: bigint, ok: boolean): void {
     const progress = this.#raft.tracker.progress(id);
     if (this.#raft.role === Role.leader && progress !== undefined) takeSnapshotStatus(progress, ok);
@@ -240,24 +248,25 @@ export class RawNode {
     return this.#raft.witness?.role ?? "none";
   }
 
-  /** Everything about the node; allocates. */
+  /** Returns the full status of the node, which allocates. */
   status(): Status {
     return statusOf(this.#raft);
   }
 
-  /** The cheap part of the status. */
+  /** Returns the part of the status that is cheap to compute. */
   basicStatus(): BasicStatus {
     return basicStatusOf(this.#raft);
   }
 
   /**
    * Starts a new group: the storage must be empty. The members are entries of the log, committed from the start, so that
-   * every member that starts with the same list has the same log. A storage that starts with a membership needs none of it.
+   * every member that starts with the same list has the same log. A storage that starts with a membership needs no bootstrap.
    */
   bootstrap(peers: readonly BootstrapPeer[]): void {
     const raft = this.#raft;
     if (peers.length === 0) fail("a group needs at least one member");
     if (raft.log.lastIndex() !== 0) fail(`a log that ends at ${raft.log.lastIndex()} cannot be bootstrapped`);
+
     becomeFollower(raft, 1, noNode);
     const changes = peers.map(({ id, context }) => ({ id: 0n, type: ConfChangeType.addNode, nodeId: id, context }));
     raft.log.append(
@@ -269,29 +278,36 @@ export class RawNode {
       })),
     );
     raft.log.committed = changes.length;
+
+    // Applied now, so that the node can campaign before its owner has applied the entries.
     for (const change of changes) applyConfChange(raft, change);
+
+    // An empty previous state makes the first Ready carry the hard state.
     this.#hardState = { term: 0, vote: noNode, commit: 0 };
   }
 
-  /** Fixes the present election timeout; the next change of role or term draws a new one. For tests and simulations. */
+  /** Fixes the current election timeout; the next change of role or term draws a new one. For tests and simulations. */
   pinElectionTimeout(ticks: number): void {
     this.#raft.electionTimeout = ticks;
   }
 
   #propose(entries: Entry[]): ProposeResult {
     if (this.#raft.role === Role.leader) return proposeOnLeader(this.#raft, entries);
+
     const message = newMessage(MessageType.prop, noNode);
     message.from = this.#raft.id;
     message.entries = entries;
     return step(this.#raft, message) === "ok" ? "accepted" : "dropped";
   }
 
+  /** Gathers the outstanding work without changing any state. */
   #collect(): Ready {
     const raft = this.#raft;
     const { unstable } = raft.log;
     const hardState = raft.hardState();
     const entries = unstable.hasNextEntries ? unstable.nextEntries() : [];
     const isSameRole = raft.leader === this.#leader && raft.role === this.#role;
+
     return {
       softState: isSameRole ? undefined : { leader: raft.leader, role: raft.role },
       hardState: sameHardState(hardState, this.#hardState) || isEmptyHardState(hardState) ? undefined : hardState,
@@ -311,28 +327,32 @@ export class RawNode {
     if (ready.committedEntries.length > 0) ready.messages.push(storageApply(raft, ready.committedEntries));
   }
 
-  /** Messages that wait for durability follow the others; those to this node itself are taken when the work is done. */
+  /** Messages that wait for durability follow the others; those to this node itself are stepped in `advance`. */
   #addDeferredMessages(ready: Ready): void {
     const raft = this.#raft;
     for (const message of raft.messagesAfterAppend) {
       if (message.to === raft.id) this.#onAdvance.push(message);
       else ready.messages.push(message);
     }
+
     const appended = storageAppendDone(raft, ready);
     if (appended !== undefined) this.#onAdvance.push(appended);
     if (ready.committedEntries.length > 0) this.#onAdvance.push(storageApplyDone(raft, ready.committedEntries));
     this.#awaitsAdvance = true;
   }
 
+  /** Marks the work in `ready` as handed out, so that the next Ready does not repeat it. */
   #accept(ready: Ready): void {
     const raft = this.#raft;
     this.#leader = raft.leader;
     this.#role = raft.role;
     if (ready.hardState !== undefined) this.#hardState = ready.hardState;
+
     raft.messages = [];
     raft.messagesAfterAppend = [];
     raft.readStates = [];
     if (raft.witness !== undefined) raft.witness.unsent = undefined;
+
     raft.log.unstable.acceptInProgress();
     if (ready.committedEntries.length > 0) raft.log.acceptApplying(ready.committedEntries, this.#appliesUnstable);
   }

@@ -34,6 +34,7 @@ export class GrpcUnaryCall extends GrpcServerCall implements UnaryCall {
   ) {
     super(owner, id, request.head);
     this.#handler = request.handler;
+
     const { limits, nowMs, guard } = owner.connection;
     this.guardMs = Math.ceil(nowMs + limits.requestDeadlineMs);
     guard.wakeAt(this.guardMs);
@@ -65,10 +66,12 @@ export class GrpcUnaryCall extends GrpcServerCall implements UnaryCall {
       pieces.shut();
       return pieces;
     }
+
     this.isAnswered = true;
     this.guardMs = 0;
     this.owner.writer.head(this.id, undefined);
     this.hasHead = true;
+
     this.#pieces = pieces;
     this.answerBytes = sizeBytes;
     pieces.begin();
@@ -90,6 +93,7 @@ export class GrpcUnaryCall extends GrpcServerCall implements UnaryCall {
 
   #forgetPieces(code: number): void {
     if (this.#pieces === undefined) return;
+
     this.#pieces.shut();
     this.#pieces = undefined;
     this.owner.observer.onCallHandled(this.path, code, this);
@@ -98,22 +102,27 @@ export class GrpcUnaryCall extends GrpcServerCall implements UnaryCall {
   fail(status: GrpcStatus): void {
     this.#pieces?.abort();
     if (this.isAnswered) return;
+
     this.guardMs = 0;
     this.finish(status);
   }
 
+  /** Returns whether the response can be written straight into the output buffer, without queuing or splitting it. */
   #isDirect(sizeBytes: number): boolean {
     return !this.isAnswered && canSendMessage(this, sizeBytes);
   }
 
+  /** Completes a call whose whole response is in the output buffer. */
   #finished(messageSize: number): void {
     const { connection, owner } = this;
     spendWindow(this, messageSize);
     this.isAnswered = true;
     this.guardMs = 0;
     this.answerBytes = messageSize;
+
     owner.observer.onMessageSent(this.path);
     owner.observer.onCallHandled(this.path, GrpcCode.ok, this);
+
     connection.hasSent(true);
     connection.finishLocal(this);
     if (connection.out.length > flushSizeBytes) connection.writeOut();
@@ -129,6 +138,7 @@ export class GrpcUnaryCall extends GrpcServerCall implements UnaryCall {
     owner.writer.head(this.id, undefined);
     this.hasHead = true;
     send();
+
     this.answerBytes = messageSize;
     owner.observer.onMessageSent(this.path);
     this.finish(trailers === undefined ? okStatus : { ...okStatus, metadata: trailers });
@@ -142,6 +152,7 @@ export class GrpcUnaryCall extends GrpcServerCall implements UnaryCall {
     this.#hasMessage = true;
     this.guardMs = 0;
     this.message = message;
+
     this.owner.observer.onMessageReceived(this.path);
     this.#handler(this);
   }

@@ -99,6 +99,7 @@ export class CallGate implements V3Methods {
     this.#callers = callers;
     this.#log = log;
     this.#reporting = { admission: member.admission, clientOf: (call) => callers.clientOf(call) };
+
     member.cluster.leaders.onMissing(() => {
       for (const stream of this.#streams.all()) if (needsLeader(stream)) stream.lose(statusOf(etcdError("noLeader")));
     });
@@ -110,7 +111,7 @@ export class CallGate implements V3Methods {
     });
   }
 
-  /** Registers the handler of a method; what it throws becomes the call's error. */
+  /** Registers the handler of a method; an exception from it becomes the call's error. */
   unary(path: string, handler: (call: UnaryCall) => void): void {
     const serve = (call: AdmittedUnary) => {
       try {
@@ -123,6 +124,7 @@ export class CallGate implements V3Methods {
     const { permission, kind, isProposedWithoutUser: isUnnamed } = methodRulesOf(path);
     const route = this.#withAdmission<AdmittedUnary>({ rule: permission, handler: serve, refuse });
     const isTxn = path === services.KV.Txn.path;
+
     const check = (call: AdmittedUnary) => {
       const isLeaderless = this.#member.leaderId === 0n;
       const refusal = this.#refusalOf(call, { isLeaderless, isForLearner: () => isForLearners(call) });
@@ -131,11 +133,13 @@ export class CallGate implements V3Methods {
       else if (isUnnamed && this.#member.auth.store.user("root") !== undefined) this.#authorizeCaughtUp(call, route);
       else route.handler(call);
     };
+
     const checked = (received: UnaryCall) => {
       const call = new AdmittedUnary(received, isTxn ? kindOfTxn(received.message) : kind, this.#reporting);
       if (this.#member.leaderId === 0n && needsLeader(call)) this.#afterElection(call, check);
       else check(call);
     };
+
     this.#unary.set(path, checked);
     this.#server.unary(path, checked);
   }
@@ -148,6 +152,7 @@ export class CallGate implements V3Methods {
       handler: (call) => handler(this.#track(call)),
       refuse: (call, status) => call.end(status),
     });
+
     const checked = (received: StreamCall) => {
       const call = new AdmittedStream(received, rules.kind, this.#reporting);
       const isLeaderless = this.#member.cluster.leaders.isMissing;
@@ -158,6 +163,7 @@ export class CallGate implements V3Methods {
       else if (this.#callers.isEnabled) this.#authorize(call, route);
       else route.handler(call);
     };
+
     this.#stream.set(path, checked);
     this.#server.stream(path, checked);
   }
@@ -191,12 +197,14 @@ export class CallGate implements V3Methods {
     return { ...route, handler };
   }
 
+  /** Runs the handler after a delay that `Admission` has imposed, unless the call is cancelled or rejected meanwhile. */
   #wait<Call extends AdmittedUnary | AdmittedStream>(
     call: Call,
     { delay, route }: { readonly delay: Delay; readonly route: Route<Call> },
   ): void {
     let abandon = () => false;
     call.onCancelUnreported(() => abandon() && route.refuse(call, statusOf(etcdError("canceled"))));
+
     abandon = delay.start(call.deadlineMs, (refusal) => {
       if (refusal !== undefined) route.refuse(call, statusOfRefusal(refusal));
       else if (call.cancelled) route.refuse(call, statusOf(etcdError("canceled")));
@@ -233,6 +241,7 @@ export class CallGate implements V3Methods {
     });
   }
 
+  /** Applies the method's authorization rule to a caller whose token needs no further lookup. */
   #authorizeKnown<Call extends ServerCall>(call: Call, { rule, handler, refuse }: Route<Call>): void {
     try {
       if (rule === "user") this.#callers.mustBeKnown(call);
@@ -240,6 +249,7 @@ export class CallGate implements V3Methods {
     } catch (error) {
       return refuse(call, statusOf(error));
     }
+
     handler(call);
   }
 
@@ -296,11 +306,14 @@ function kindOfTxn(message: Uint8Array): RequestKind {
 function startsWithWrite(message: Uint8Array): boolean {
   for (let at = 0; at < message.length; ) {
     const tag = message[at++];
+
+    // The field's length is a varint.
     let length = 0;
     for (let scale = 1, more = true; more && at < message.length; scale *= 128) {
       more = message[at]! >= 0x80;
       length += (message[at++]! & 0x7f) * scale;
     }
+
     if (tag !== compareTag) return tag === successTag && length > 0 && [putTag, deleteTag].includes(message[at]!);
     at += length;
   }

@@ -25,6 +25,7 @@ export function kvHandlers(
 ): Handlers<"KV"> {
   const { maxTxnOps } = member.options;
   const checks: CheckOptions = { maxTxnOps, lenientFromKey: true, lenientSort: isOf34(member) };
+
   return {
     Range: rangeHandler(router, { member, reads }),
     RangeStream: rangeStreamHandler(router, { member, reads }),
@@ -47,18 +48,25 @@ function put(router: V3Router, member: V3Member, call: UnaryCall): void {
   const request = PutRequest.decode(call.message);
   const refusal = checkPut(request);
   if (refusal !== undefined) throw etcdError(refusal.error);
+
+  // Every member enforces the NOSPACE alarm when it applies the entry. This check raises that alarm.
   if (!member.admits(putCostBytes(request))) throw etcdError("noSpace");
+
+  // Runs when this member has applied the entry, or when the proposal has failed.
   const done: RequestDone<"put"> = (error, response) => {
     if (response === undefined) return failCall(router, call, error);
     response.header = member.header(response.header?.revision ?? 0);
     call.reply(raw.PutResponseRaw.encode(response));
   };
+
+  // The original bytes go into the log, so the request is never encoded again.
   member.propose("put", call.message, done, router.callers.of(call), clientWaitOf(call));
 }
 
 function deleteRange({ router, member, reads, call }: ReadTxnParts): void {
   const refusal = checkDeleteRange(DeleteRangeRequest.decode(call.message));
   if (refusal !== undefined) throw etcdError(refusal.error);
+
   const done: RequestDone<"deleteRange"> = (error, response) => {
     if (response === undefined) return failCall(router, call, error);
     response.header = member.header(response.header?.revision ?? 0);
@@ -71,8 +79,12 @@ function txn({ router, member, reads, call }: ReadTxnParts, checks: CheckOptions
   const request = TxnRequest.decode(call.message);
   const refusal = checkTxn(request, checks);
   if (refusal !== undefined) throw etcdError(refusal.error);
+
+  // A transaction that cannot write is served like a range, without a log entry.
   if (isReadOnly(request)) return readTxn({ router, member, reads, call }, request);
+
   if (!member.admits(txnCostBytes(request))) throw etcdError("noSpace");
+
   const done: RequestDone<"txn"> = (error, response) => {
     if (response === undefined) return failCall(router, call, error);
     respondToWriteTxn({ router, member, reads, call }, response);

@@ -102,6 +102,7 @@ export class StateMachine {
     this.#state = state;
     this.#extensions = extensions;
     this.#isForeign = isForeign;
+
     this.#v2 = new V2Machine({ ...state, readOnlyRefusal: () => this.#readOnlyRefusal });
     this.#appliers = {
       ...this.#createKeyAppliers(),
@@ -130,25 +131,24 @@ export class StateMachine {
   ): AppliedRequest | Slices<AppliedRequest> {
     const read = readOrRefuse(data, known);
     if ("request" in read) return [read.id, this.#applyV2(read.request, index), read.request.method];
+
     const { id, field, raw, username, authRevision } = read;
     if (field === undefined) throw new UnknownRequestError(data);
     if (field in withoutEffect) return [id, { error: undefined, response: undefined }, field];
+
     try {
       const readOnly = this.#readOnlyRefusal;
       if (readOnly !== undefined && !this.#isAllowedWhenReadOnly(field, raw)) throw readOnly;
+
       const from = { username, authRevision, index };
       if (field === "deleteRange" || field === "txn" || field === "leaseRevoke") {
-        const slices =
-          field === "txn"
-            ? this.#txn(raw, from)
-            : field === "deleteRange"
-              ? this.#deleteRange(raw, from)
-              : this.#revoke(raw, from);
+        // All checks run in the first slice, so it must run inside this `try`.
+        const slices = this.#slicesOf(field, raw, from);
         const step = slices.next();
-        return step.done === true
-          ? [id, { error: undefined, response: step.value }, field]
-          : rest(slices, { id, field });
+        if (step.done === true) return [id, { error: undefined, response: step.value }, field];
+        return rest(slices, { id, field });
       }
+
       const response =
         field === "extension"
           ? this.#applyExtension(raw, from, data)
@@ -159,10 +159,22 @@ export class StateMachine {
     }
   }
 
+  #slicesOf(field: SlicedField, raw: Uint8Array, by: EntryOrigin): Slices<AppliedResponses[SlicedField]> {
+    switch (field) {
+      case "deleteRange":
+        return this.#deleteRange(raw, by);
+      case "txn":
+        return this.#txn(raw, by);
+      case "leaseRevoke":
+        return this.#revoke(raw, by);
+    }
+  }
+
   *#deleteRange(raw: Uint8Array, by: EntryOrigin): Slices<AppliedResponses["deleteRange"]> {
     const { store, lessor, auth } = this.#state;
     const request = DeleteRangeRequest.decode(raw);
     this.#mustBeAllowed("shrinks", auth.authorizer.refusalOfDeleteRange(by, request));
+
     return this.#written(yield* applyDeleteRangeInSlices(store, request, { leases: lessor }));
   }
 
@@ -170,9 +182,11 @@ export class StateMachine {
     const { store, lessor, auth, quotas } = this.#state;
     const request = TxnRequest.decode(raw);
     this.#mustBeAllowed(txnGrowth(request), auth.authorizer.refusalOfTxn(by, request));
+
     const checkQuotas = (operations: readonly RequestOp[]) =>
       reject(quotas.prefixes.refusalOfOperations(operations, this.#mayRead(by)));
     const checkOperations = quotas.prefixes.size > 0 ? checkQuotas : undefined;
+
     return this.#written(
       yield* applyTxnInSlices(store, request, { leases: lessor, defersRanges: true, checkOperations }),
     );
@@ -187,10 +201,12 @@ export class StateMachine {
     const { store, lessor, auth } = this.#state;
     const { id } = LeaseRevokeRequest.decode(raw);
     this.#mustBeAllowed("shrinks", auth.authorizer.refusalOfLeaseUse(by, id));
+
     const keys = lessor.end(id);
     if (keys === undefined) throw etcdError("leaseNotFound");
+
     const changes = yield* store.writeInSlices(lessor, function* (txn) {
-      // Moving a key costs a small part of deleting it.
+      // Sorting a key costs much less than deleting it, so these slices can be larger.
       const sorted = yield* sortInSlices(keys, (a, b) => (a < b ? -1 : 1), { keysMax: 8 * store.sliceKeys });
       for (const key of sorted) yield* txn.deleteInSlices(intervalOf(keyBytes(key), EMPTY_BYTES));
     });
@@ -201,11 +217,14 @@ export class StateMachine {
     const { kind, payload } = ExtensionRequest.decode(raw);
     const extension = this.#extensions.ofKind(kind);
     if (extension === undefined) throw new UnknownRequestError(data);
+
     if (extension.scope === "data") this.#mustBeAllowed("shrinks");
     else if (this.#isForeign) return undefined;
+
     const denial =
       extension.authorizesItself === true ? undefined : this.#state.auth.authorizer.refusalUnlessRoot(from);
     if (denial !== undefined) throw etcdError(denial);
+
     return this.#extensions.stateOf(extension).apply(payload, from);
   }
 
@@ -236,12 +255,14 @@ export class StateMachine {
     if (generation !== undefined) this.#state.membership.applyGeneration(generation);
     if (witness !== undefined) this.#state.membership.applyWitness(witness.change, witness.index);
     if (change === undefined) return { error: undefined, response: undefined };
+
     const { membership, log } = this.#state;
     const refusal = membership.validate(change);
     if (refusal !== undefined) {
       log.warn("skipped a membership change that is no longer valid", { reason: refusal });
       return { error: etcdError(refusalForClients[refusal]), response: undefined };
     }
+
     membership.apply(change);
     this.#v2.recordChange(change, { legacy });
     return { error: undefined, response: membership.members };
@@ -255,13 +276,17 @@ export class StateMachine {
     return {
       put: (raw, by) => {
         const request = PutRequest.decode(raw);
+
+        // These checks depend on replicated state, so they run here, in log order, with the same result on every member.
         this.#mustBeAllowed("grows", authorizer.refusalOfPut(by, request));
         if (quotas.prefixes.size > 0) reject(quotas.prefixes.refusalOfPut(request, this.#mayRead(by)));
+
         return this.#written(applyPut(store, request, leases));
       },
       compaction: (raw) => {
         const { revision } = CompactionRequest.decode(raw);
         this.#mustBeAllowed("shrinks");
+
         const compaction = store.compact(revision);
         if (isFailure(compaction)) throw etcdError(compaction.error);
         return { revision: store.currentRevision, done: compaction.done };
@@ -269,6 +294,7 @@ export class StateMachine {
       leaseGrant: (raw) => {
         const { id, ttl } = LeaseGrantRequest.decode(raw);
         this.#mustBeAllowed("grows");
+
         const granted = lessor.grant(id, ttl);
         if (granted.outcome !== "granted") throw etcdError(grantErrors[granted.outcome]);
         return { header: this.#header(), id, ttl: granted.ttl, error: "" };
@@ -288,6 +314,7 @@ export class StateMachine {
       alarm: (raw) => {
         const { action, memberId, alarm } = AlarmRequest.decode(raw);
         if (action === AlarmAction.GET) return { header: undefined, alarms: [...alarms.get(alarm)] };
+
         const isRaised = action === AlarmAction.ACTIVATE;
         const changed = isRaised ? alarms.activate(memberId, alarm) : alarms.deactivate(memberId, alarm);
         if (changed !== undefined)

@@ -3,8 +3,8 @@
  * index and staged in the live store as soon as it is made, so the caller must check beforehand that all of
  * it can be done: there is no rollback.
  *
- * Order of effects: a put is in the index first, which yields its version, then come record, lease and event; of a deletion the record
- * comes before the index.
+ * Order of effects: a put updates the index first, which yields its version, and then the record, the lease and the event. A deletion
+ * writes its tombstone record before it updates the index.
  */
 import { assert } from "../../lib/assert.ts";
 import { compareBytes, successor } from "../../lib/bytes.ts";
@@ -15,13 +15,13 @@ import type { OperationTally } from "./operation-tally.ts";
 import type { Records } from "./records/records.ts";
 import { type AppliedEvents, eventTypes, type StoredEvent } from "./stored-event.ts";
 
-/** Events that a transaction keeps in memory. */
+/** Maximum number of events that a transaction keeps in memory. Those of a larger one are read back from its records. */
 const batchChanges = 4096;
 
-/** The leases of a member, as far as keys are attached to them. */
+/** The part of the lessor that attaches keys to leases. */
 export interface LeaseAttachments {
   exists(id: bigint): boolean;
-  /** Attaches the key to a lease, and takes it from the one it was attached to. */
+  /** Attaches the key to a lease, and detaches it from its previous lease. */
   attach(id: bigint, key: Uint8Array): void;
   detach(key: Uint8Array): void;
 }
@@ -63,7 +63,7 @@ export class WriteTxn {
     return this.#parts.tally;
   }
 
-  /** The revision that reads inside the transaction see: the one before it, its own once there is a change. */
+  /** The revision that reads inside the transaction see: the store's revision until the first change, then the new one. */
   get revision(): number {
     return this.#parts.revision + (this.#changeCount > 0 ? 1 : 0);
   }
@@ -73,14 +73,19 @@ export class WriteTxn {
     const { index, records, leases, tally } = this.#parts;
     const bytes = key.length + value.length;
     tally.put(bytes);
+
+    // The index comes first, because the record needs the version and create revision that it returns.
     const revision = this.#next();
     const found = index.put(key, { main: revision.main, sub: revision.sub, leased: lease !== 0n, bytes });
     this.#parts.onResize?.(key, found.bytesBefore, bytes);
+
     const { createRevision, version } = found;
     const modRevision = revision.main;
     const kvRaw = records.put(revision, { key, createRevision, modRevision, version, value, lease });
+
     if (lease !== 0n) leases.attach(lease, key);
     else if (found.wasLeased) leases.detach(key);
+
     this.#changed({ type: eventTypes.put, key, kvRaw, modRevision, createRevision, version });
   }
 
@@ -93,12 +98,14 @@ export class WriteTxn {
   *deleteInSlices(interval: KeyInterval): Slices<number> {
     const { index, tally, sliceKeys } = this.#parts;
     tally.delete();
+
     const before = this.#changeCount;
     for (let rest = interval; ; ) {
       if (this.#changeCount - this.#changesAtSlice >= sliceKeys) {
         this.#changesAtSlice = this.#changeCount;
         yield;
       }
+
       const keys = index.liveKeys(rest, sliceKeys);
       for (const key of keys) this.#delete(key);
       if (keys.length < sliceKeys) return this.#changeCount - before;
@@ -111,8 +118,11 @@ export class WriteTxn {
     assert(!this.#ended, "a write transaction ends twice");
     this.#ended = true;
     if (this.#changeCount === 0) return undefined;
+
     const { revision } = this;
     if (this.#span === undefined) return { revision, events: this.#events };
+
+    // Too many events to keep in memory: watchers read them back from the records.
     for (const { key } of this.#events) this.#widenSpan(key);
     return { revision, events: this.#parts.eventsOf(revision), span: this.#span };
   }
@@ -122,12 +132,16 @@ export class WriteTxn {
     const revision = this.#next();
     records.bury(revision, key);
     const { wasLeased, bytesBefore } = index.bury(key, revision);
+
     if (wasLeased) leases.detach(key);
     onResize?.(key, bytesBefore, 0);
+
+    // Beyond the limit no event is built, and only the span of changed keys grows.
     if (this.#changeCount >= batchChanges) {
       this.#changeCount++;
       return this.#widenSpan(key);
     }
+
     const kvRaw = records.deletionOf(key, revision.main);
     this.#changed({ type: eventTypes.delete, key, kvRaw, modRevision: revision.main, createRevision: 0, version: 0 });
   }

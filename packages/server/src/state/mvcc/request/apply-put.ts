@@ -1,4 +1,4 @@
-/** Put: one version of one key. */
+/** Applies a put request, alone or in a transaction: writes a new version of one key. */
 import { KeyValue, type PutRequest, type raw } from "@etcd-ts/proto";
 import { type Failure, failure } from "../failure.ts";
 import type { MvccStore } from "../store.ts";
@@ -11,12 +11,15 @@ export function applyPut(
   request: PutRequest,
   ctx: ApplyContext,
 ): Applied<raw.PutResponseRaw> | Failure {
+  // A write transaction cannot roll back, so every check comes before it.
   const refused = refusedLease(request, ctx.leases) ?? refusedIgnore(store, request);
   if (refused !== undefined) return refused;
+
   let prevKv: Uint8Array | undefined;
   const changes = store.write(ctx.leases, (txn) => {
     prevKv = writePut(store, txn, request);
   });
+
   return { response: { header: revisionHeader(store.currentRevision), prevKv }, changes };
 }
 
@@ -25,17 +28,19 @@ export function refusedPut(store: MvccStore, request: PutRequest, leases: LeaseA
   return refusedIgnore(store, request) ?? refusedLease(request, leases);
 }
 
-/** Does a put, and returns the version before if the request wants it. */
+/** Writes a validated put. Returns the encoded previous version if the request sets `prevKv`. */
 export function writePut(store: MvccStore, txn: WriteTxn, request: PutRequest): Uint8Array | undefined {
   const { key, ignoreValue, ignoreLease } = request;
   const wantsPrevious = request.prevKv || ignoreValue || ignoreLease;
   if (wantsPrevious) txn.tally.range();
   const previous = wantsPrevious ? store.get(key, txn.revision) : undefined;
+
   const before = previous !== undefined && (ignoreValue || ignoreLease) ? KeyValue.decode(previous) : undefined;
   txn.put(key, {
     value: ignoreValue && before !== undefined ? before.value : request.value,
     lease: ignoreLease && before !== undefined ? before.lease : request.lease,
   });
+
   return request.prevKv ? previous : undefined;
 }
 
@@ -43,7 +48,7 @@ function refusedLease({ lease }: PutRequest, leases: LeaseAttachments): Failure 
   return lease !== 0n && !leases.exists(lease) ? failure("leaseNotFound") : undefined;
 }
 
-/** Keeping the value or the lease takes a version to keep it of. */
+/** `ignoreValue` and `ignoreLease` reuse parts of the current version, so the key must exist. */
 function refusedIgnore(store: MvccStore, { key, ignoreValue, ignoreLease }: PutRequest): Failure | undefined {
   return (ignoreValue || ignoreLease) && store.newest(key) === undefined ? failure("keyNotFound") : undefined;
 }
