@@ -1,6 +1,6 @@
 /**
- * Clients of etcd beside each other: the processor time that a call costs the process that makes it. Each client runs in a process of its
- * own, against one server, with so many calls under way at a time; the first second is not counted.
+ * Compares etcd client libraries by the CPU time that one call costs the calling process. Each client runs in its own
+ * process against one server, with a fixed number of concurrent calls. The first second is not counted.
  */
 import { fork } from "node:child_process";
 import { fileURLToPath } from "node:url";

@@ -6,7 +6,7 @@ import type { Load } from "./loads.ts";
 import { connectNodeHttp2 } from "./node-http2-client.ts";
 import { connectWire } from "./wire-client.ts";
 
-/** Opens a connection with the client of that name, `wire` or `node`, as the load wants it; only `wire` knows TLS and tokens. */
+/** Opens a connection for the load with the named client, `wire` or `node`. Only `wire` supports TLS and tokens. */
 export async function connectLoadClient(
   endpoint: string,
   { client, load }: { client: string; load: Load },

@@ -17,7 +17,7 @@ export const hastyClock: WireClock = {
   afterTurn: (run) => process.nextTick(run),
 };
 
-/** Begins each call in a piece of work of its own, as clients in goroutines of their own do. */
+/** Starts each call in a separate task, like Go clients that each run in their own goroutine. */
 export function oneByOne(client: LoadClient): LoadClient {
   return { ...client, unary: (path, request, done) => void setImmediate(() => client.unary(path, request, done)) };
 }
@@ -90,7 +90,7 @@ export class FrameScan {
   #headerBytes = 0;
   #payloadLeft = 0;
 
-  /** Returns what frames began in the chunk: the size of their data, and whether a ping was answered. */
+  /** Scans the frames that start in the chunk. Returns their total data size, and whether one is a ping acknowledgement. */
   push(chunk: Uint8Array): { dataBytes: number; hasPong: boolean } {
     let dataBytes = 0;
     let hasPong = false;

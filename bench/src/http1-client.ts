@@ -7,7 +7,7 @@ import { connect, type Socket } from "node:net";
 const headEnd = Buffer.from("\r\n\r\n");
 const lastChunk = Buffer.from("\r\n0\r\n\r\n");
 
-/** Told once: the status, and the whole answer as it came. */
+/** Called once, with the status and the complete raw response. */
 export type Answered = (error: string | undefined, status: number, response: Buffer) => void;
 
 /** See the top of this file; made by `Http1Connection.open`. */

@@ -17,7 +17,7 @@ test("percentileMs() is within 1 % above the exact percentile", () => {
   );
 });
 
-test("percentileMs() of nothing is 0, and clear() forgets", () => {
+test("percentileMs() of an empty histogram is 0, and clear() empties it", () => {
   const histogram = new LatencyHistogram();
   assert.equal(histogram.percentileMs(0.5), 0);
   histogram.record(5);

@@ -3,7 +3,7 @@
  * promises. One `LoadClient` is one connection; many logical clients share it, as in etcd's own tool.
  */
 
-/** Receives an answer, or the reason why there is none; the bytes may be reused after the call returns. */
+/** Receives a response or an error. The bytes may be reused after the call returns. */
 export type AnswerHandler = (error: string | undefined, response: Uint8Array) => void;
 
 /** A bidirectional stream of encoded messages. */
@@ -23,7 +23,7 @@ export interface LoadClient {
   close(): void;
 }
 
-/** Makes a unary call and resolves to what `read` makes of the response, whose bytes it must not keep. Rejects if the call fails. */
+/** Makes a unary call and resolves to the result of `read`, which must not keep the response's bytes. Rejects if the call fails. */
 export function callUnary<T>(
   client: LoadClient,
   { path, request, read }: { path: string; request: Uint8Array; read: (response: Uint8Array) => T },

@@ -37,7 +37,9 @@ export interface Load {
   readonly isSecure?: boolean;
   /** Clients are users, and show their token with every call. */
   readonly hasAuth?: boolean;
-  /** Clients write each request by itself and ping, as those in Go do; otherwise they gather what a chunk of answers brings about. */
+  /**
+   * Clients write each request separately and send pings, as Go clients do. Otherwise they batch the requests that one chunk of responses triggers.
+   */
   readonly isGoLike?: boolean;
   /** Requests a second of all clients together; as many as are answered when missing. */
   readonly perSecond?: number | undefined;
@@ -56,7 +58,7 @@ const million = 1_000_000;
 const put = { kind: "put", valueBytes: 256, keyCount: million } as const;
 const v2 = { valueBytes: 256, keyCount: 10_000, flags: ["--enable-v2"] } as const;
 const v2Get = { ...v2, kind: "v2-get", filled: true } as const;
-/** Three members on one machine, whose clients wait for each answer: V8 has seen enough requests of them after half a minute. */
+/** Three members on one machine, with clients that wait for each response. V8 needs half a minute of this load to warm up. */
 const likeGo = { isGoLike: true, members: 3, unmeasuredTimes: 6 } as const;
 const goPut = { ...put, ...likeGo } as const;
 const filled = { valueBytes: 256, keyCount: 10_000, filled: true } as const;

@@ -5,7 +5,7 @@ import { rowOf, tableLine } from "./report.ts";
 
 const round = (throughput: number, generatorBusy = 0.5) => ({ figures: { throughput, p50Ms: 1 }, generatorBusy });
 
-test("median() takes the middle, and nothing of nothing", () => {
+test("median() returns the middle value, and no value for an empty list", () => {
   assert.equal(median([3, 1, 2]), 2);
   assert.equal(median([4, 1, 2, 3]), 2.5);
   assert.equal(median([]), undefined);
@@ -19,7 +19,7 @@ test("rowOf() takes medians of the rounds and divides ours by etcd's", () => {
   assert.equal(row.ratio.rssMb, undefined);
 });
 
-test("rowOf() says whose figure the generator limited", () => {
+test("rowOf() marks the figures that the load generator limited", () => {
   const row = rowOf("put-1", { ours: [round(10, 0.99)], etcd: [round(10, 0.4)] });
   assert.deepEqual(row.generatorBound, ["ours"]);
 });

@@ -28,7 +28,7 @@ export interface Target {
   /** Host and port of each, for clients. */
   readonly endpoints: readonly string[];
   readonly pids: readonly number[];
-  /** Where members reach each other; missing of a server by itself. */
+  /** The peer ports; absent for a standalone server. */
   readonly peerPorts?: readonly number[];
 }
 

@@ -14,7 +14,7 @@ test("scanWatchResponse() reads id, creation and number of events", () => {
   }
 });
 
-test("scanWatchResponse() forgets the message before", () => {
+test("scanWatchResponse() keeps no state from the previous message", () => {
   scanWatchResponse(WatchResponse.encode(WatchResponse.create({ header, watchId: 9, created: true })));
   const empty = scanWatchResponse(WatchResponse.encode(WatchResponse.create({ header })));
   assert.deepEqual({ ...empty }, { watchId: 0, created: false, events: 0 });

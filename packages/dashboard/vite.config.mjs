@@ -3,7 +3,7 @@ import { defineConfig } from "vite";
 
 export default defineConfig({
   base: "./",
-  // Beside what the compiler writes for the tests.
+  // The output goes next to the compiled tests.
   build: {
     outDir: "dist/page",
     emptyOutDir: true,
@@ -13,7 +13,7 @@ export default defineConfig({
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
     reportCompressedSize: false,
-    // A busy machine is no news to whoever starts a server.
+    // Timing warnings on a busy machine would only be noise for a user who starts a server.
     rolldownOptions: { checks: { pluginTimings: false } },
   },
 });

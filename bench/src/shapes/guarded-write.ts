@@ -12,7 +12,7 @@ import {
 } from "@etcd-ts/proto";
 import { callUnary, type LoadClient } from "../load-client.ts";
 
-/** A change that takes effect only if nobody else has changed the key. */
+/** A write that succeeds only if no other client has changed the key. */
 export interface GuardedWrite {
   readonly key: Uint8Array;
   /** Undefined to delete the key. */

@@ -38,7 +38,7 @@ export interface LargeStore {
   client: LoadClient;
 }
 
-/** Bootstraps a cluster whose quota and start timeout no store reaches, and connects to it. */
+/** Bootstraps a cluster with a quota and a start timeout large enough for any store, and connects to it. */
 export async function startLargeStore(
   members: number,
   options: Pick<ClusterOptions, "binary" | "parentDir">,

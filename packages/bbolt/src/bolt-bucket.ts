@@ -10,7 +10,7 @@ import type { PageSource } from "./page-reader.ts";
 /** Two children a branch make a tree of this depth longer than any disk. */
 const depthMax = 64;
 
-/** Where a bucket's tree begins: a page of the file, or the page that stands in its parent. */
+/** The root of a bucket's tree: a page ID in the file, or a page stored inline in its parent. */
 export type BucketRoot = number | Page;
 
 /** A count of the pages that a tree may still have, one for a whole walk. */

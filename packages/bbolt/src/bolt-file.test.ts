@@ -13,7 +13,7 @@ for (const name of ["bbolt-1.4.3-pages-4k", "bbolt-1.4.3-pages-1k"] as const) {
   });
 }
 
-test("a snapshot of etcd 3.4 is read bucket by bucket, its checksum behind it left alone", async () => {
+test("a snapshot of etcd 3.4 is read bucket by bucket, ignoring its trailing checksum", async () => {
   const bytes = recordedFile("etcd-3.4.23-snapshot");
   const file = await BoltFile.open(sourceOf(bytes));
   assert.deepEqual([file.pageSizeBytes, file.pageCount * file.pageSizeBytes], [4096, bytes.length - 32]);
@@ -24,7 +24,7 @@ test("a snapshot of etcd 3.4 is read bucket by bucket, its checksum behind it le
   assert.ok(lines.includes("cluster/clusterVersion=3.4.0"));
 });
 
-test("get() finds a key on any page, and neither what is missing nor a bucket", async () => {
+test("get() finds a key on any page, and returns nothing for a missing key or a bucket", async () => {
   const file = await BoltFile.open(sourceOf(recordedFile("bbolt-1.4.3-pages-1k")));
   const many = await file.bucket("many");
   const get = async (key: string) => {
@@ -37,7 +37,7 @@ test("get() finds a key on any page, and neither what is missing nor a bucket", 
   assert.equal((await (await file.bucket("long"))!.get(bytesOf("b")))!.length, 20_000);
 });
 
-test("bucket() opens buckets in buckets, and answers undefined for a key or nothing", async () => {
+test("bucket() opens nested buckets, and returns undefined for a plain or missing key", async () => {
   const file = await BoltFile.open(sourceOf(recordedFile("bbolt-1.4.3-pages-4k")));
   const inner = await (await file.bucket("many"))!.bucket(bytesOf("inner"));
   const innermost = await inner!.bucket(bytesOf("innermost"));

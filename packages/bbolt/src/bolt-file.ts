@@ -1,6 +1,4 @@
-/**
- * A bbolt file for reading, as its last transaction left it. Nobody may write to it meanwhile.
- */
+/** A read-only bbolt file, as of its last transaction. The file must not be modified while it is open. */
 import { BoltBucket } from "./bolt-bucket.ts";
 import { BoltCorruptionError } from "./bolt-corruption-error.ts";
 import { decodeMeta, type Meta, metaPageBytes } from "./meta-page.ts";
@@ -92,7 +90,7 @@ function freeIds(page: DataView, offset: number): number[] {
   return Array.from({ length: size / 8 }, (_, i) => readNumber(page, first + i * 8));
 }
 
-/** The meta page of the last transaction; throws what is wrong with the first one when none counts. */
+/** Returns the meta page of the last transaction. If neither is valid, throws the error of the first. */
 async function newestMeta(source: BoltSource): Promise<Meta> {
   const first = await metaAt(source, 0);
   const places = first instanceof BoltCorruptionError ? pageSizesBytes : [first.pageSizeBytes];

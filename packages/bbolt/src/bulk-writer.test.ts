@@ -42,7 +42,7 @@ function sorted<Value>(record: Readonly<Record<string, Value>>): [string, Value]
   return Object.entries(record).sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-test("what was written is read again, whole and in order, whatever its sizes", async () => {
+test("written records are read back complete and in order, for any sizes", async () => {
   await fc.assert(
     fc.asyncProperty(files, fc.constantFrom(1024, 4096, 65_536), async (content, pageSizeBytes) => {
       const file = await BoltFile.open(sourceOf(await encode(slicesOf(content), pageSizeBytes)));
@@ -56,7 +56,7 @@ test("what was written is read again, whole and in order, whatever its sizes", a
   );
 });
 
-test("a file that was measured comes from its first byte to its last, and is the same", async () => {
+test("a file whose size was measured first is streamed sequentially, with identical content", async () => {
   await fc.assert(
     fc.asyncProperty(files, async (content) => {
       const layout = await measureFile(slicesOf(content));
@@ -96,7 +96,7 @@ test("memory is bounded: pieces are small, however many and long the values", ()
   assert.ok(longest <= 32 * 1024, `${longest} bytes`);
 });
 
-test("the writer refuses what would make no valid file", () => {
+test("the writer rejects input that would produce an invalid file", () => {
   const writer = () => {
     const made = new BulkWriter({ write: () => {} });
     made.bucket(bytesOf("m"));

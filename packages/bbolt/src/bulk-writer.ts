@@ -50,7 +50,7 @@ export class BulkWriter {
     this.#buckets = new TreeWriter(this.#output, pageSizeBytes);
   }
 
-  /** Begins a bucket, which takes all keys until the next; one without keys is fine. */
+  /** Starts a bucket, which receives all keys until the next bucket starts. It may be empty. */
   bucket(name: Uint8Array): void {
     this.#finishBucket();
     this.#bucket = { name: name.slice(), tree: new TreeWriter(this.#output, this.#pageSizeBytes) };

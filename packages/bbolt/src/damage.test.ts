@@ -8,7 +8,7 @@ import { pageKinds, readNumber, writeNumber } from "./page-format.ts";
 import { bytesOf, collect, listOf, readWhole, sourceOf } from "./testing/memory-file.ts";
 import { recordedFile, recordedNames } from "./testing/recorded-file.ts";
 
-/** Reads all there is; resolves to what was wrong, if anything was. */
+/** Reads the whole file, and resolves to the corruption error, if any. */
 async function faultOf(bytes: Uint8Array): Promise<BoltCorruptionError | undefined> {
   try {
     await readWhole(await BoltFile.open(sourceOf(bytes)));
@@ -48,7 +48,7 @@ for (const name of recordedNames) {
   });
 }
 
-test("something else altogether is refused with what was expected, found, and where", async () => {
+test("a file in another format is rejected with the expected value, the actual value and the position", async () => {
   for (const bytes of [new Uint8Array(0), new Uint8Array(9000), bytesOf("SQLite format 3\0".repeat(900))]) {
     assert.ok((await faultOf(bytes)) instanceof BoltCorruptionError);
   }

@@ -88,7 +88,7 @@ export class LeafDraft {
   }
 }
 
-/** Writes what every page begins with. */
+/** Writes the header that starts every page. */
 export function writePageHead(
   view: DataView,
   { id, kind, count, overflow }: { id: number; kind: number; count: number; overflow: number },

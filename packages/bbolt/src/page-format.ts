@@ -45,7 +45,7 @@ export function writeNumber(view: DataView, at: number, value: number): void {
   view.setUint32(at + 4, Math.floor(value / high), true);
 }
 
-/** Negative, zero or positive as `a` sorts before, with or after `b`: unsigned, byte by byte, a prefix before what it begins. */
+/** Compares keys as unsigned bytes, with a prefix before any longer key. Returns a negative number, zero or a positive number. */
 export function compareKeys(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);
   for (let i = 0; i < length; i++) {

@@ -22,7 +22,7 @@ export interface PageSource {
 
 /** Neighbours that are read at once. */
 const runBytesMax = 1024 * 1024;
-/** Pages up to this far apart are neighbours: what lies between is mostly the overflow of the first. */
+/** Pages at most this far apart count as adjacent, because the gap is usually the overflow of the first. */
 const gapBytesMax = 64 * 1024;
 
 /** Pages on their way: those from `first` on, for the ids from `start` to before `end`. */
@@ -92,7 +92,7 @@ export class PageReader implements PageSource {
     throw new BoltCorruptionError({ offset: offset + size, expected: `page ${first}`, found: "the end of the file" });
   }
 
-  /** Returns how many pages the page takes with its overflow; `bytes` begin with it. */
+  /** Returns the number of pages that the page at the start of `bytes` occupies, including its overflow. */
   #pageCountOf(bytes: Uint8Array, id: number): number {
     const view = new DataView(bytes.buffer, bytes.byteOffset, pageHeadBytes);
     const found = readNumber(view, 0);

@@ -1,17 +1,17 @@
 /**
- * One branch or leaf page, with what belongs to it of the following ones. Everything in it is checked when it is read: sizes stay
- * within the page, keys ascend and stand where the parent says.
+ * One branch or leaf page, including its overflow pages. Reading validates it: sizes stay within the page, and keys
+ * ascend and lie within the bounds from the parent.
  */
 import { BoltCorruptionError } from "./bolt-corruption-error.ts";
 import { bucketFlag, compareKeys, elementBytes, pageHeadBytes, pageKinds, readNumber } from "./page-format.ts";
 
-/** One key of a bucket. Both arrays are views of what was read: copy a small one before keeping it for long. */
+/** One key of a bucket. Both arrays are views of the read buffer, so copy a small one before keeping it for long. */
 export interface BoltEntry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   /** Whether the key names a bucket inside this one; the value is of no use to others then. */
   readonly isBucket: boolean;
-  /** Where the value stands, in bytes from the start of the file: for corruption reports. */
+  /** The file offset of the value in bytes, for corruption reports. */
   readonly offset: number;
 }
 
@@ -21,7 +21,7 @@ export interface Child {
   readonly page: number;
 }
 
-/** Where the keys of a page lie: `from <= key < below`. */
+/** The bounds of a page's keys: `from <= key < below`. */
 export interface KeyBounds {
   readonly from?: Uint8Array | undefined;
   readonly below?: Uint8Array | undefined;
@@ -30,7 +30,7 @@ export interface KeyBounds {
 export class Page {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
-  /** Where the page begins, in bytes from the start of the file. */
+  /** The file offset of the page in bytes. */
   readonly offset: number;
 
   constructor(bytes: Uint8Array, offset: number) {
@@ -111,7 +111,7 @@ export class Page {
     if (last !== undefined && compareKeys(last, key) >= 0) throw this.#wrong(at, `a key after ${hex(last)}`, hex(key));
   }
 
-  /** For the first key and the last one: as long as they ascend, all others lie between. */
+  /** Checks the first or last key against the bounds. The keys ascend, so all others lie between those two. */
   #checkBounds(at: number, key: Uint8Array, { from, below }: KeyBounds): void {
     if (from !== undefined && compareKeys(from, key) > 0) throw this.#wrong(at, `a key after ${hex(from)}`, hex(key));
     if (below !== undefined && compareKeys(key, below) >= 0)

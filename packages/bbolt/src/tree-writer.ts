@@ -28,7 +28,7 @@ export class TreeWriter {
     });
   }
 
-  /** Adds an entry. Throws when its key does not sort behind all before it, or bbolt would not take it. */
+  /** Adds an entry. Throws if its key does not sort after all earlier keys, or if bbolt would reject it. */
   add(item: LeafItem): void {
     this.#check(item);
     if (this.#leaf.add(item)) return;

@@ -21,7 +21,7 @@ function createClient(members: FakeMembers, options: Partial<ConstructorParamete
   return new EtcdClient({ endpoints: ["one", "two"], ports: members.ports, retryTimeoutMs: 200, ...options });
 }
 
-test("a call goes on to the next member when the first cannot be reached", async () => {
+test("a call fails over to the next member when the first is unreachable", async () => {
   const members = new FakeMembers();
   members.add("two", answersPut);
   const client = createClient(members);
@@ -76,7 +76,7 @@ test("calls end with a code for a deadline, an abort, a closed client and member
   await assert.rejects(client.call(KV.Put, { key }), { code: "canceled" });
 });
 
-test("a call whose time ran out tells what kept it from the members, also while it waited for a token", async () => {
+test("a call that times out reports why the members were unreachable, even while it waited for a token", async () => {
   const auth = { username: "ann", password: "secret" };
   for (const options of [{}, { auth }]) {
     const client = createClient(new FakeMembers(), options);
@@ -108,7 +108,7 @@ test("a name and password become a token, and a new one when the old one has exp
   client.close();
 });
 
-test("a stream gives every answer in order, holds back a fast member, and ends with the loop", async () => {
+test("a stream yields every response in order, applies backpressure, and ends when the loop exits", async () => {
   const members = new FakeMembers();
   const cancelled = new Promise<void>((resolve) => {
     members.add("one", (server) =>

@@ -135,7 +135,7 @@ test("transact runs again if its own revision is compacted, and passes on any ot
   );
 });
 
-test("a failed release is no mistake, and causes no process warning", async (t) => {
+test("a failed release is not a usage error, and causes no process warning", async (t) => {
   const { mock } = t.mock.method(process, "emitWarning", () => {});
   await using server = await EtcdServer.start({ flags: { "bcrypt-cost": 4 } });
   const client = server.client();

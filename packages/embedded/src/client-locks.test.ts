@@ -86,7 +86,7 @@ test("a leased key in the way of a lock is named in a warning and in the timeout
   assert.deepEqual(warnings, [error.cause.message]);
 });
 
-test("an observer that wants vacancies learns that there is no leader", async () => {
+test("an observer that asks for vacancies is notified when there is no leader", async () => {
   await using server = await EtcdServer.start();
   const election = server.client().election("e");
   const observer = election.observe({ wantsVacancies: true });

@@ -88,7 +88,7 @@ test("copied elements and moved objects keep their stored form", async () => {
   assert.deepEqual(await updateQueues(({ open }) => ({ open: [open[1]], done: [open[0]] })), { open: [b], done: [a] });
 });
 
-test("an update is refused if it is unknown which stored element a copy stands for", async () => {
+test("an update is rejected if a copied element cannot be matched to a stored one", async () => {
   await using parts = await fixture();
   const update = parts.updater([a, b], readJobs);
 

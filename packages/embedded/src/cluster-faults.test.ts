@@ -89,7 +89,7 @@ test("a restart rejects if the member's port has been taken, and works once it i
   assert.equal((await server.client().get("a"))?.value, "1");
 });
 
-test("a follower whose restart failed keeps the entries that it acknowledged meanwhile", async () => {
+test("a follower whose restart failed keeps the entries that it acknowledged during the attempt", async () => {
   await using cluster = await EtcdServer.startCluster(3, { listen: true });
   const member = cluster.members[0]!;
   await member.stop();

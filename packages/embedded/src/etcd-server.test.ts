@@ -13,7 +13,7 @@ async function valueAt(client: EtcdClient, key: string): Promise<string | undefi
   return (await client.get(key))?.value;
 }
 
-test("a server without options answers its own process and nobody else", async () => {
+test("a server without options serves only in-process clients", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
   await client.put("a", "1");
@@ -21,7 +21,7 @@ test("a server without options answers its own process and nobody else", async (
   assert.deepEqual(server.urls, []);
 });
 
-test("a server that listens tells the members' list the port that it got", async () => {
+test("a listening server publishes its assigned port in the member list", async () => {
   await using server = await EtcdServer.start({ listen: true });
   const outside = new EtcdClient({ endpoints: server.urls });
   const members = await outside.members.list();
@@ -33,7 +33,7 @@ test("a server that listens tells the members' list the port that it got", async
   );
 });
 
-test("a clone begins with the data of its server and goes its own way", async () => {
+test("a clone starts with its source's data, and is independent afterwards", async () => {
   await using server = await EtcdServer.start();
   await server.client().put("a", "1");
   await using clone = await server.clone();
@@ -70,7 +70,7 @@ test("data in a directory is there again after a restart, and cannot be cloned",
   }
 });
 
-test("three members agree, whoever is asked, and can be cloned together", async () => {
+test("three members return the same data, and can be cloned together", async () => {
   await using cluster = await EtcdServer.startCluster(3, { listen: true });
   assert.equal(cluster.urls.length, 3);
   const clients = cluster.urls.map((endpoints) => new EtcdClient({ endpoints }));
@@ -90,7 +90,7 @@ test("flags are those of etcd, and refused as etcd refuses them", async () => {
   await assert.rejects(EtcdServer.startCluster(3, { listen: 2379 }), /cannot share the port of 2379/);
 });
 
-test("a port that is taken is refused, and nothing is left running", async () => {
+test("a port in use fails the start, and nothing is left running", async () => {
   await nextRound();
   const before = process.getActiveResourcesInfo();
   const first = await EtcdServer.start({ listen: true });
@@ -100,7 +100,7 @@ test("a port that is taken is refused, and nothing is left running", async () =>
   assert.deepEqual(process.getActiveResourcesInfo(), before);
 });
 
-test("whoever wants the log gets it, and nothing is printed", async () => {
+test("the log goes to the caller on request, and nothing is printed", async () => {
   const messages: string[] = [];
   await using server = await EtcdServer.start({ log: ({ message }) => messages.push(message) });
   assert.ok(messages.includes("ready to serve client requests"));

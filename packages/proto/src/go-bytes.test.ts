@@ -57,7 +57,7 @@ test("WAL metadata, hard states and snapshot marks encode as Go wrote them", () 
   for (const data of recordsOfType(recordTypes.snapshot)) assertSameAgain(walpb.Snapshot, data);
 });
 
-test("WAL entries and what they hold encode as Go wrote them", () => {
+test("WAL entries and their payloads encode to the same bytes as in Go", () => {
   const kinds = new Set<string>();
   for (const data of recordsOfType(recordTypes.entry)) {
     const entry = assertSameAgain(raftpb.Entry, data);
@@ -72,7 +72,7 @@ test("WAL entries and what they hold encode as Go wrote them", () => {
   assert.deepEqual([...kinds].sort(), expected.sort());
 });
 
-/** As a server replays it: what does not decode as InternalRaftRequest is a v2 request. */
+/** Decodes as a server does on replay: data that is not an InternalRaftRequest is a v2 request. */
 function sameNormalEntry(data: Uint8Array): string {
   if (isV2(data)) {
     const { method, path } = assertSameAgain(Request, data);

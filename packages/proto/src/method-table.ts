@@ -19,7 +19,7 @@ export interface MethodRules {
   readonly isReadOnly: boolean;
   /** After a member fails, a client may `repeat` the call or `resume` the stream at another. */
   readonly retry: "never" | "repeat" | "resume";
-  /** Set if every call gives something up, so that rate limits let it pass. */
+  /** Set if every call releases a resource, so that rate limits exempt it. */
   readonly isRelease?: true;
   /** Set if etcd added the method after 3.4. */
   readonly isAfter34?: true;

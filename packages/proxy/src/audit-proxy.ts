@@ -7,7 +7,7 @@ import { type ForwardParts, optionsOf, serveUnary, statusOf } from "./forward.ts
 import type { Namespace } from "./namespace.ts";
 
 const { Audit, Cluster, Maintenance } = services;
-/** A member that is down must not take up the time that a search may take. */
+/** A short probe keeps an unreachable member from using up the search's long timeout. */
 const probeTimeoutMs = 5_000;
 
 /** Serves FindChanges for the whole cluster, with the caller's token. */

@@ -7,7 +7,7 @@ import type { Metadata } from "@etcd-ts/wire";
 
 const clientCountMax = 10_000;
 
-/** One who talks to the cluster, for all who show the same token. */
+/** One upstream identity, shared by all clients that present the same token. */
 export interface Identity {
   readonly token: string;
   readonly client: EtcdClient;

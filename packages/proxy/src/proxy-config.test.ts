@@ -11,7 +11,7 @@ test("flags are read as etcd's own proxy reads them", () => {
   assert.ok("help" in parseProxyFlags([]));
 });
 
-test("flags may stand before the command", () => {
+test("flags may precede the command", () => {
   assert.deepEqual(parseProxyFlags(["--endpoints", "a:1", "start"]), parseProxyFlags(["start", "--endpoints=a:1"]));
 });
 

@@ -9,13 +9,13 @@ export const ReadOnlyOption = { safe: "safe", leaseBased: "lease-based" } as con
 /** One of the values of the constant of the same name. */
 export type ReadOnlyOption = (typeof ReadOnlyOption)[keyof typeof ReadOnlyOption];
 
-/** Where randomness comes from: election timeouts differ between nodes because of it. */
+/** The source of randomness, which makes election timeouts differ between nodes. */
 export interface Random {
   /** An integer in `[0, bound)`. */
   below(bound: number): number;
 }
 
-/** Takes lines about what a node does; texts are for people. */
+/** Receives a node's log lines, which are meant for people and not for parsing. */
 export interface RaftLogger {
   debug(text: string): void;
   info(text: string): void;
@@ -145,7 +145,7 @@ function problemOf(config: CheckedConfig): string | undefined {
   }
   if (!(config.electionJitterTick > 0)) return `electionJitterTick ${config.electionJitterTick} must be greater than 0`;
   if (!(config.maxInflightMsgs > 0)) return `maxInflightMsgs ${config.maxInflightMsgs} must be greater than 0`;
-  // Without a message limit a byte limit still works: it is soft, one message may cross it.
+  // A byte limit works without a message size limit: it is soft, so one message may exceed it.
   if (Number.isFinite(config.maxSizePerMsg) && config.maxInflightBytes < config.maxSizePerMsg) {
     return `maxInflightBytes ${config.maxInflightBytes} must be at least maxSizePerMsg ${config.maxSizePerMsg}`;
   }

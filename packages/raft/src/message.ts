@@ -64,7 +64,7 @@ const noMessages: Message[] = Object.freeze([]) as unknown as Message[];
 
 /** Builds a message of the full shape, every other field zero. */
 export function newMessage(type: MessageType, to: bigint): Message {
-  // In the order of the wire, as decoders make them: messages of one shape are read quickly.
+  // The fields are in wire order, as the decoders create them, because V8 is faster on objects of one shape.
   return {
     type,
     to,

@@ -110,7 +110,7 @@ test("messages that a node must not be sent are refused", () => {
   assert.equal(node.step(messageFrom(9n, MessageType.appResp, { term: 1 })), "unknown-peer");
 });
 
-test("a wrong configuration is refused with the field's name", () => {
+test("an invalid configuration is rejected with the field's name", () => {
   const storage = storageOf(1n);
   assert.throws(() => new RawNode(configOf(storage, { id: 0n })), /id must not be 0/);
   assert.throws(() => new RawNode(configOf(storage, { electionTick: 1 })), /electionTick 1/);
@@ -126,7 +126,7 @@ test("a ready must be advanced before the next", () => {
   assert.throws(() => node.ready(), /before the last one was advanced/);
 });
 
-test("a single voter answers a read at once", () => {
+test("a single voter serves a read immediately", () => {
   const storage = storageOf(1n);
   const node = new RawNode(configOf(storage));
   node.campaign();

@@ -33,7 +33,7 @@ test("an echo that is not ours is ignored", () => {
   assert.equal(queue.acks.size, 0);
 });
 
-test("heartbeats ask for nothing when no read waits", () => {
+test("heartbeats request no read confirmation when no read is pending", () => {
   assert.equal(new ReadOnlyQueue().heartbeatContext().length, 0);
 });
 

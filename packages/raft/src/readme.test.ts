@@ -1,4 +1,4 @@
-// The README's example runs as it stands, and prints what its comments say.
+// Runs the README's example unchanged, and checks that it prints what its comments say.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";

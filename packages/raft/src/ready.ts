@@ -1,6 +1,6 @@
-// What a node wants done: the batch of writes, messages and entries to apply that RawNode hands out, and how it is built.
-// With asynchronous storage writes the same work is also spelled out as messages to two storage threads, whose responses
-// take the place of `advance`. Source: Raft thesis, sections 3.8 (what must be durable when) and 10.2 (writing in parallel).
+// A node's outstanding work: the batch of writes, messages and entries to apply that RawNode hands out, and how it is built. With
+// asynchronous storage writes the same work is also expressed as messages to two storage threads, whose responses take the place of
+// `advance`. Source: Raft thesis, sections 3.8 (what must be durable when) and 10.2 (writing in parallel).
 
 import type { Raft } from "./core/index.ts";
 import { appendThread, applyThread, type Message, MessageType, newMessage } from "./message.ts";
@@ -15,7 +15,7 @@ export interface Ready {
   hardState: HardState | undefined;
   /** Reads that can be served once their index is applied. */
   readStates: ReadState[];
-  /** To be stored; they replace whatever the storage holds from the first of them on. */
+  /** Entries to store. They replace any stored entries from their first index on. */
   entries: Entry[];
   /** To be stored and applied before anything else. */
   snapshot: Snapshot | undefined;

@@ -31,7 +31,7 @@ export interface ConfState {
   autoLeave: boolean;
 }
 
-/** Where in the log a snapshot stands, and the membership in force there. */
+/** A snapshot's position in the log, and the membership in effect there. */
 export interface SnapshotMetadata {
   confState: ConfState;
   index: number;

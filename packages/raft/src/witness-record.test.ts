@@ -47,7 +47,7 @@ test("a delayed write changes nothing, and a repeated one is recognized", () => 
   assert.ok(grants(held, hold));
 });
 
-test("an earlier epoch is refused at any term, and a later one begins free", () => {
+test("an earlier epoch is rejected at any term, and a later epoch starts without a holder", () => {
   assert.ok(!grants(free, { ...vote, epoch: 6, term: 99 }));
   assert.ok(grants(held, { ...vote, epoch: 8 }));
 });

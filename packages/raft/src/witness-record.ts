@@ -96,7 +96,7 @@ export function isGranted(record: WitnessRecord, request: WitnessRequest): boole
 }
 
 function permits(record: WitnessRecord, request: WitnessRequest): boolean {
-  // An epoch begins with an entry that a majority has, so it begins free.
+  // An epoch starts with an entry that a majority has, so it starts without a holder.
   if (request.epoch !== record.epoch) return request.epoch > record.epoch;
   if (request.term === record.term) return request.from === record.writer && request.sequence > record.sequence;
   if (request.term < record.term) return false;

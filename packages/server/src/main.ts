@@ -46,7 +46,7 @@ import type { LogLevel } from "./ports/index.ts";
 
 /** How long in-flight calls may take during a graceful shutdown. */
 const stopGraceMs = 5_000;
-/** How long they may take when the member has failed: those that can complete do so at once. */
+/** How long in-flight calls may take after the member has failed. Those that can complete do so at once. */
 const failGraceMs = 500;
 /** Work that may wait until a fresh member has served its first requests. */
 const settledMs = 1_000;

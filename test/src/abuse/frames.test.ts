@@ -24,7 +24,7 @@ test("greeting(), requestHeaders() and frame() are understood by another HTTP/2 
   assert.equal(requests[0]?.["x-long"], "v".repeat(300));
 });
 
-test("frame() may lie about its length", () => {
+test("frame() can declare a false length", () => {
   const bytes = frame({ type: frameTypes.data, stream: 3, length: 0xffffff, payload: Buffer.from("ab") });
   assert.deepEqual([...bytes], [255, 255, 255, 0, 0, 0, 0, 0, 3, 97, 98]);
 });

@@ -23,7 +23,7 @@ export const flags = { endStream: 1, ack: 1, endHeaders: 4, padded: 8, priority:
 /** The bytes with which a client's connection begins. */
 export const preface: Uint8Array = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 
-/** One frame; `length` may lie about the payload. */
+/** One frame, whose `length` may differ from the payload's real length. */
 export interface Frame {
   readonly type: number;
   readonly flags?: number;

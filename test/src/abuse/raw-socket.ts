@@ -24,7 +24,7 @@ export interface Heard {
 
 const heardMost = 1 << 20;
 
-/** Opens a connection, sends the pieces and returns what came back. */
+/** Opens a connection, sends the pieces, and returns the data received. */
 export function talk(port: number, { pieces, listenMs = 200, pauseMs = 0, leave = "end" }: Talk): Promise<Heard> {
   return new Promise((resolve) => {
     const socket = connect(port, "127.0.0.1");

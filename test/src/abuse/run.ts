@@ -44,7 +44,7 @@ const growthBytesMost = 200 * 2 ** 20;
 /** A run of ten minutes makes some 24,000 attacks: a leak of a kilobyte for each is more than this. */
 const usedGrowthBytesMost = 16 * 2 ** 20;
 const collectionMs = 10_000;
-/** Read by a Node process before its program: on a signal it collects garbage and tells what is left. */
+/** A module that Node preloads. On a signal, it collects garbage and reports the remaining heap. */
 const collector = `import v8 from "node:v8"; import vm from "node:vm";
 v8.setFlagsFromString("--expose-gc"); const collect = vm.runInNewContext("gc");
 process.on("SIGUSR2", () => { collect(); collect(); const { heapUsed, external } = process.memoryUsage();

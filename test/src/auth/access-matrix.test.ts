@@ -140,12 +140,12 @@ async function checkAllStates(member: SecuredMember, targets: readonly Target[])
   assert.equal((await member.etcd.logged(warnings[0]!))["level"], "warn");
 }
 
-test("client routes serve whom the policy names, in every dialect and state", async () => {
+test("client routes serve exactly the callers that the policy allows, in every dialect and state", async () => {
   const member = await SecuredMember.start(dir, []);
   await checkAllStates(member, await targetsOf(member.listeners, clientProbes));
 });
 
-test("peer routes serve whom the policy names, in every state", async () => {
+test("peer routes serve exactly the callers that the policy allows, in every state", async () => {
   const member = await SecuredMember.start(dir, ["--compat=0.4", "--enable-v2"]);
   await checkAllStates(member, await targetsOf([member.peer], peerProbes));
 });

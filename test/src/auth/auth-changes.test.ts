@@ -131,7 +131,7 @@ test("a member that has not applied `auth enable` yet proposes no anonymous chan
   await httpCall(atLeader, "POST /v3/auth/user/grant", { body: { user: "root", role: "root" } });
   assert.equal((await httpCall(atFollower, "PUT /v2/keys/before?value=1")).status, 201);
 
-  // The follower hears nothing more, but what it sends still arrives.
+  // The follower receives nothing more, but its own messages still arrive.
   world.network.cut(leader!.member.memberId, follower!.member.memberId);
   assert.equal((await httpCall(atLeader, "POST /v3/auth/enable", { body: {} })).status, 200);
   const write = httpCall(atFollower, "PUT /v2/keys/after?value=1");

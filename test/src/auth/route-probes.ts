@@ -1,4 +1,4 @@
-/** Requests for every row of the route tables, each with who may make it. None changes who may make the next. */
+/** Requests for every row of the route tables, each with its allowed callers. No request changes the permissions for the next. */
 
 /**
  * The clients that may make a request, stated apart from the server's tables. `keys` and `admin`: what v2's own authentication covers. `cluster`:

@@ -14,7 +14,7 @@ import { type Destination, s3Environment } from "./destinations.ts";
 import { type Acknowledged, type Change, modelAt, readChanges, WriteLoad } from "./write-load.ts";
 
 const lossMsMax = 2_000;
-/** A member learns of a commit after the client, by as much as an election takes. */
+/** A member can learn of a commit later than the client, by up to the duration of an election. */
 const applyDelayMsMax = 4_000;
 
 /** The destination, the number of random points to restore, and the source of all choices. */

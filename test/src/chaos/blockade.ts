@@ -1,8 +1,8 @@
 /**
- * Loaded into a member before its own modules (`node --import`), where there are no network namespaces: holds back what its
- * connections to other members send, or receive, as long as the file BLOCKADE_FILE says `to PORT`, or `from PORT`. All
- * connections between two members are of one of them, so this cuts them in both or in one direction. What was held back arrives when
- * the network heals, as TCP would have it.
+ * Simulates partitions where there are no network namespaces. Preloaded into a member (`node --import`), it delays
+ * outgoing or incoming data on the member's connections to its peers while the file BLOCKADE_FILE contains `to PORT` or
+ * `from PORT`. Every peer connection is opened by some member, so this can cut one direction or both. The delayed data
+ * arrives when the network heals, as with TCP.
  */
 import fs from "node:fs";
 import net from "node:net";

@@ -1,6 +1,6 @@
 /**
- * The members of a round, and what happens to them: this project's alone, another's alone (`--exec`, as a yardstick), or two of
- * another with one of ours (`--beside`).
+ * The members of a round, and their faults: only etcd-ts, only another server (`--exec`, for comparison), or two of
+ * another server with one etcd-ts member (`--beside`).
  */
 import type { SeededRandom } from "../harness/index.ts";
 import { type Episode, episodes, orderOf } from "./episodes.ts";

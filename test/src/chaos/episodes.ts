@@ -105,7 +105,7 @@ export async function replace(stage: Stage, old: ClusterMember): Promise<void> {
   const { member } = await eventually("a learner is added", () =>
     client.call("Cluster.MemberAdd", { peerURLs: [next.peerUrl], isLearner: true }),
   );
-  // Together, so that a newcomer that does not start says so, and nobody waits for its promotion.
+  // Run both together, so that a new member that fails to start is reported instead of blocking its promotion.
   await Promise.all([
     stage.run(next, "existing"),
     eventually("the learner is promoted", async () => {

@@ -9,7 +9,7 @@ function told(ttl: number): AnyCall {
   return { kind: "timeToLive", response, error: undefined } as unknown as AnyCall;
 }
 
-test("a lease of three seconds that lasts for ever is no answer, every other time is one", () => {
+test("an unlimited remaining TTL for a three-second lease is discarded, and any other TTL is kept", () => {
   const endless = told(9_223_372_036);
   const usual = told(2);
   const over = told(-1);

@@ -1,12 +1,12 @@
-/** Takes out of a round what members of etcd answer wrongly, among their own kind as well: that says nothing about ours. */
+/** Excludes known bugs of Go etcd from a round. They also occur in pure Go clusters, so they say nothing about etcd-ts. */
 import type { TxnRequest } from "@etcd-ts/proto";
 import type { AnyCall, Request } from "../sim/index.ts";
 
-/** Takes out of a request what etcd is known to get wrong; undefined: nothing is left of it. */
+/** Removes the parts of a request that etcd is known to get wrong; undefined if nothing remains. */
 export function withoutEtcdsMistakes(asked: Request): Request | undefined {
   // Those of 3.4 list the leases that they know themselves, up to date or not.
   if (asked.kind === "leases") return undefined;
-  // Those of 3.7 forget the lease where somebody wants keys alone.
+  // etcd 3.7 omits the lease from a keys-only range.
   if (asked.kind === "range") asked.request.keysOnly = false;
   if (asked.kind === "txn") tame(asked.request);
   return asked;
@@ -28,8 +28,8 @@ function tame({ success, failure }: TxnRequest): void {
 const forever = 9_223_372_036;
 
 /**
- * Takes back an answer that etcd is known to get wrong. Who has just become leader says, until it has taken the leases over, that they last for
- * ever; a member of ours that was asked passes that on.
+ * Discards a response that etcd is known to get wrong. A new leader reports unlimited TTLs until it has taken over the
+ * leases, and an etcd-ts member forwards that response.
  */
 export function forgetEtcdsMistake(call: AnyCall): void {
   if (call.kind !== "timeToLive" || call.response?.ttl !== forever) return;

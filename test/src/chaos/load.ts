@@ -76,7 +76,7 @@ function spareBystander({ requestDeleteRange, requestTxn }: Partial<RequestOp>):
 
 type Spec = Exclude<CallSpec, { kind: "defragment" }>;
 
-/** The requests of a schedule. Those that take the checkers long, or take the past away, are rare. */
+/** The requests of a schedule. Those that are slow to check, or that compact the history, are rare. */
 function* specsOf(seed: number): Iterator<{ spec: Spec; step: number }> {
   const { steps } = createPlan({ seed, seconds: planSeconds, hosts: 1 });
   for (const { what, number } of steps) {

@@ -21,7 +21,7 @@ test("one failover may be held up by a quarter of the limit, two may not, howeve
   );
 });
 
-test("time in which nobody was there to measure does not count", () => {
+test("time without a measuring client is not counted", () => {
   assert.deepEqual(tooLong([failover(3_000, { stalledMs: 1_500 })]), []);
 });
 

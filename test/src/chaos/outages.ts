@@ -10,11 +10,11 @@ import type { Outage } from "./probe.ts";
 
 /** The election timeout that members run with, etcd's default. */
 export const electionMs = 1_000;
-/** Right outages, by what is wrong. */
+/** The acceptable outage for each kind of fault. */
 export const limits = {
   /** A dead, stopped or cut-off leader. */
   failoverMs: 2 * electionMs,
-  /** A leader that hears nobody, but is heard until what it sent unacknowledged fills its connections: no vote is given meanwhile. */
+  /** A leader that receives nothing can still send until unacknowledged data fills its connections. No vote is granted until then. */
   stepDownMs: 2.5 * electionMs,
   /** A leader that is told to stop, or removed, hands over first. */
   handoverMs: 1.5 * electionMs,
@@ -30,7 +30,7 @@ export interface Measured extends Outage {
   readonly fault: string;
   /** Longest outage that is right. */
   readonly limitMs: number;
-  /** Terms that passed without a leader, or with one that was told nobody. */
+  /** Terms that passed without a leader, or with a leader that no client observed. */
   readonly splits: number;
 }
 
@@ -44,7 +44,7 @@ export function tooLong(measured: readonly Measured[]): string[] {
   );
 }
 
-/** Without the time in which this very process stood still: then nobody can tell. */
+/** Returns the outage minus the time in which this process itself was stalled and could not measure. */
 function netMs({ outageMs, stalledMs }: Outage): number {
   return outageMs - stalledMs;
 }

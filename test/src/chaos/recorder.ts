@@ -11,7 +11,7 @@ import { type Answer, type AnyCall, type History, methods, type Request, type Wa
 /** Prefix of the bystander's keys, which sorts below every key of the load. */
 export const bystanderPrefix = "/bystander/";
 
-/** One life of a member, and the connection to it. */
+/** One run of a member's process, and the connection to it. */
 export class Seat {
   readonly name: string;
   readonly host: number;
@@ -93,12 +93,12 @@ export class Recorder {
     return ++this.#sequence;
   }
 
-  /** Notes a revision that somebody was told. */
+  /** Records a revision that a client has seen. */
   saw(revision: number): void {
     this.latest = Math.max(this.latest, revision);
   }
 
-  /** Sends a request and writes down what becomes of it. */
+  /** Sends a request and records its outcome. */
   async send({ kind, request }: Request, { seat, step, timeoutMs }: SendOptions): Promise<AnyCall> {
     const call = {
       kind,

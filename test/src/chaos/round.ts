@@ -1,4 +1,4 @@
-/** One cluster's life: founded, put under load, every fault once in random order, then examined. */
+/** One round: bootstraps a cluster, puts it under load, injects every fault once in random order, then checks it. */
 import { cpSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -80,7 +80,7 @@ function judge(stage: Stage, { cast, print }: Pick<RoundParts, "cast" | "print">
   return { complaints, measured, calls: history.calls.length, answered, revisions: latest };
 }
 
-/** Writes down what there is for whoever looks for the reason: every complaint in full, a call or a watch's word a line, the ends of the logs, and the data. */
+/** Saves the evidence for debugging: every violation in full, one line per call or watch response, the tails of the logs, and the data. */
 function saveEvidence({ recorder, cluster }: Stage, complaints: readonly string[]): string {
   const dir = createArtifactsFolder("evidence");
   const { calls, observer } = recorder.history;
@@ -153,7 +153,7 @@ async function play(
   print(`${name}: writes away for ${outages.join(", ")}; took ${((performance.now() - begunMs) / 1000).toFixed(1)} s`);
 }
 
-/** When all is well again: what every member holds, and that nobody has more than the others. */
+/** After all faults have healed, checks each member's data, and that no member has more than the others. */
 async function examine(stage: Stage): Promise<void> {
   const { recorder, cluster } = stage;
   await stage.settle();

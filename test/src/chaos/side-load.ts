@@ -41,7 +41,7 @@ export class SideLoad {
     await Promise.all(this.#clients);
   }
 
-  /** Waits until all members hold the same; returns what is wrong with that. */
+  /** Waits until all members have the same data, and returns any violations. */
   async examine(seats: readonly Seat[]): Promise<string[]> {
     await eventually("all members have the same users and roles", () => sameOf(seats, usersOf));
     if (!this.#parts.hasV2) return [];
@@ -105,7 +105,7 @@ function askV2({ endpoint }: Seat, { method, path, form }: V2Question): Promise<
   return fetch(`http://${endpoint}/v2/keys${path}`, { method, ...body, signal: AbortSignal.timeout(timeoutMs) });
 }
 
-/** Returns what all members tell; undefined when they differ, or one does not. */
+/** Returns the value that all members report; undefined if they differ or one does not respond. */
 async function sameOf(seats: readonly Seat[], tell: (seat: Seat) => Promise<string>): Promise<string | undefined> {
   const [first, ...others] = await Promise.all(seats.map(tell));
   return others.every((one) => one === first) ? first : undefined;

@@ -24,7 +24,7 @@ import { bystanderPrefix, type Recorder, Seat } from "./recorder.ts";
 const diskBytes = 420 * 1024 * 1024;
 const commonFlags = ["--log-level", "info", "--snapshot-count", "500"];
 const ownFlags = ["--snapshot-catchup-entries", "200"];
-/** Followers know their leader, and it knows them, this long after all was healed. */
+/** The time after healing within which the leader and its followers know each other. */
 const settleMs = 1_500;
 
 /** A server of another make, and the flags it needs besides etcd's usual ones. */

@@ -1,6 +1,6 @@
 /**
- * A client that watches through everything: it opens its watch on some member that lives, goes on where it was told it may when that
- * one is gone, and writes down what it was told.
+ * A client that watches throughout all faults. It opens its watch on a running member, resumes at another after the
+ * last reported revision, and records what it receives.
  */
 import { WatchCreateRequest, WatchRequest, type WatchResponse } from "@etcd-ts/proto";
 import { eventOf, spanOf, type WatchLog } from "../sim/index.ts";
@@ -63,7 +63,7 @@ export class Watcher {
     return WatchCreateRequest.create({ ...spanOf(log), startRevision: this.#next, prevKv: log.prevKv });
   }
 
-  /** Opens the watch anew after a while, unless something is told before. */
+  /** Reopens the watch after a delay, unless a response arrives first. */
   #openAgain(afterMs: number): void {
     clearTimeout(this.#timer);
     if (this.#isClosed) return;

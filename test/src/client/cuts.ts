@@ -25,7 +25,7 @@ export interface CutReport {
 }
 
 const watcherCount = 8;
-/** Changes a watcher may be behind: what is sent again after a cut must pass before the next one. */
+/** Maximum number of changes that a watcher may lag, so that the replay after one disconnect finishes before the next. */
 const behindMax = 50;
 /** A member that says nothing is given up after 200 ms; it is never that slow on loopback. */
 const impatient = { keepaliveIntervalMs: 300, keepaliveTimeoutMs: 200, connectTimeoutMs: 2_000 };
@@ -57,7 +57,7 @@ export interface Ordeal {
   readonly cut: EtcdClient;
 }
 
-/** Half of the watchers look at everything, half at one key; what they hear is compared with what was written. */
+/** Half of the watchers watch all keys, and half a single key. Their events are compared with the writes. */
 async function checkWatchers({ isOver, direct, cut }: Ordeal): Promise<number> {
   const written: string[] = [];
   const targets = Array.from({ length: watcherCount }, (_, index) =>
@@ -93,7 +93,7 @@ async function checkWatchers({ isOver, direct, cut }: Ordeal): Promise<number> {
 /** Longer than any outage, and than a queue of three is. */
 const lockMs = 60_000;
 
-/** Holders are counted from the moment they have the lock until they give it back, or are told that they may have lost it. */
+/** Counts holders from when they acquire the lock until they release it or are notified that they may have lost it. */
 export async function checkLocks({
   isOver,
   cut,

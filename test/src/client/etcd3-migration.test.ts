@@ -41,7 +41,7 @@ describe("a migration from etcd3", () => {
     assert.equal(lock.signal.reason.code, "mutexSessionExpired");
   });
 
-  it("has one leader at a time, whom both libraries see", async () => {
+  it("has one leader at a time, which both libraries observe", async () => {
     const election = ours.election("election/c");
     const old = theirs.election("c");
     const elected: string[] = [];

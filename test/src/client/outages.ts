@@ -1,6 +1,6 @@
 /**
- * The client with a cluster of three whose members are killed, started again and put to sleep, one at a time, while old revisions are
- * compacted away. Writes may end without an answer here; what the watchers hear must still be one history, with every answered write.
+ * Runs the client against three members that are killed, restarted and paused one at a time, while old revisions are compacted. Writes
+ * may get no response, but the watchers must still see one history that contains every acknowledged write.
  */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -86,7 +86,7 @@ async function write(client: EtcdClient, isOver: () => boolean): Promise<number>
   };
   for (let count = 0; !isOver(); count++) {
     await put(String(count));
-    // All that everybody has heard may go.
+    // Revisions that every watcher has received can be compacted.
     const told = Math.min(...heard.map((list) => list.at(-1)?.revision ?? 0));
     if (count % 100 === 99 && told > 1)
       await client.compact(told).catch((error: unknown) => assert.ok(error instanceof EtcdError));

@@ -83,7 +83,7 @@ const growth: readonly ClusterStep[] = [
   { args: "member add m5 --peer-urls $m1.peer --learner" },
   { args: "member add m5 --peer-urls http://127.0.0.1:1 --learner" },
   ...forms.map((form) => ({ args: `member list -w ${form}`, isUnordered: true })),
-  // One address more: with the same ones the same id would follow, if it came within the same second.
+  // Add one more URL: the same URLs would produce the same ID within the same second.
   { args: "member add m5 --peer-urls $m4.peer,http://127.0.0.1:3" },
   { args: "member promote $m4" },
   { args: "member promote $m4", to: "m2" },
@@ -104,7 +104,7 @@ const growth: readonly ClusterStep[] = [
   { args: "member remove $m4", isAwaited: true },
   { args: "member remove $m4" },
   { args: "member update $m4 --peer-urls $m4.peer" },
-  // Not asked: to promote a member that was removed. etcd 3.4 then lets the client wait until its time is over.
+  // Promoting a removed member is not tested, because etcd 3.4 then lets the client time out.
   { args: "member list" },
 ];
 

@@ -25,7 +25,7 @@ const masks: readonly (readonly [RegExp, string])[] = [
   [/"(RaftTerm|RaftIndex|RaftAppliedIndex|DBSize|DBSizeInUse|Hash|Revision|CompactRevision)" : \d+/g, '"$1" : <n>'],
   [/"version":"[^"]*"/g, '"version":"<version>"'],
   [/"Version" : "[^"]*"/g, '"Version" : "<version>"'],
-  // Whoever of the members answers first tells its own id.
+  // The member that responds first reports its own ID.
   [/("member_id":|"MemberID" : )\d+/g, "$1<id>"],
   [/^(\S+:\d+), \d+$/gm, "$1, <hash>"],
   [
@@ -41,7 +41,7 @@ export async function placesForCluster(): Promise<ReadonlyMap<string, Place>> {
   return new Map(names.map((name, at) => [name, place(at)]));
 }
 
-/** Runs all steps on a fresh cluster of this program, and tells what each showed. */
+/** Runs all steps on a fresh cluster of this binary, and returns the output of each. */
 export async function showCluster(binary: string, places: ReadonlyMap<string, Place>): Promise<Shown[]> {
   const session = new Session(binary, places);
   try {

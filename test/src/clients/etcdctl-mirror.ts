@@ -1,4 +1,4 @@
-/** `etcdctl make-mirror` from one server to another: what was there, what comes, and what goes. */
+/** `etcdctl make-mirror` from one server to another: existing keys, new keys and deletions. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { promisify } from "node:util";

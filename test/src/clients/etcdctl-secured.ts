@@ -1,6 +1,6 @@
 /**
- * etcdctl in the hands of an operator whose member has TLS, users, or both: what it shows must be what it shows on the real etcd. Texts that
- * changed between 3.4 and 3.7 are the same here.
+ * Runs etcdctl against a member with TLS, authentication, or both. Its output must equal that with the real etcd. Texts
+ * that changed between 3.4 and 3.7 count as equal.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -32,7 +32,7 @@ const bootstrap = [
   "role get app",
 ];
 
-/** Calls of somebody with a role, allowed and not; `FILE` is a path of its own. */
+/** Allowed and denied calls of a user with a role; `FILE` is replaced by a unique path. */
 const ofAlice = [
   ...["put app/x 1", "put other 1", "get app/ --prefix", "get one", "get one two", "del one", "del app/x"],
   ...["user list", "user get alice", "user get root", "member list", "endpoint health", "alarm list"],
@@ -48,7 +48,7 @@ const ofRoot = [
   ...["role revoke-permission app one", "role delete app"],
 ];
 
-/** Runs the steps on a member of this program that is protected so; tells what each showed. */
+/** Runs the steps on a member of this binary with the given protection, and returns the output of each. */
 export async function showSecured(binary: string, { isSecure, hasUsers }: Protection): Promise<Shown[]> {
   const server = await ServerProcess.start({ binary, isSecure });
   const folder = mkdtempSync(join(tmpdir(), "etcdctl-secured-"));
@@ -85,7 +85,7 @@ interface Call {
 }
 
 async function etcdctl({ endpoint }: ServerProcess, { isSecure, words }: Call): Promise<string> {
-  // The member makes its certificate itself, so nobody vouches for it.
+  // The member's certificate is self-signed, so it cannot be verified.
   const where = isSecure ? ["--insecure-transport=false", "--insecure-skip-tls-verify"] : [];
   const all = ["--endpoints", `http${isSecure ? "s" : ""}://${endpoint}`, ...where, ...words];
   const { code, stdout, stderr } = await runProgram("etcdctl", all, { timeout: 30_000 });

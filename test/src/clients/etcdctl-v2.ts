@@ -26,7 +26,7 @@ interface Talk {
   readonly program: string;
 }
 
-/** Runs all steps with an etcdctl, one after the other, and tells what each showed. */
+/** Runs all steps in order with an etcdctl, and returns the output of each. */
 export async function showAllV2(server: ServerProcess, program = "etcdctl"): Promise<Shown[]> {
   const talk = { server, program };
   const memberId = /^[0-9a-f]+/.exec((await finish(etcdctl(talk, ["member", "list"]))).output)?.[0] ?? "";
@@ -49,7 +49,7 @@ async function show(talk: Talk, { step, args }: { step: V2Step; args: readonly s
   child.stdin?.end(step.stdin ?? "");
   const ended = finish(child, step.untilLines);
   for (const [i, command] of (step.during ?? []).entries()) {
-    // A watch that goes on asks anew after every event: the next change must find it waiting.
+    // A continuous watch sends a new request after every event, and must be waiting before the next change.
     const mustWait = i === 0 || step.untilLines !== undefined;
     while (mustWait && !hasEnded(child) && (await watchersAt(server)) <= before) await sleep(pollMs);
     await finish(etcdctl(talk, wordsOf(command)));

@@ -35,7 +35,7 @@ const masks: readonly (readonly [RegExp, string])[] = [
   [/^(<endpoint>), (<id>), .*$/gm, "$1, $2, <figures>"],
 ];
 
-/** Runs all steps, one after the other, and tells what each showed. */
+/** Runs all steps in order, and returns the output of each. */
 export async function showAll(server: ServerProcess, options: { withPerf: boolean }): Promise<Shown[]> {
   const saved = new Map<string, string>();
   const shown: Shown[] = [];

@@ -1,6 +1,6 @@
 /**
- * Command lines that our etcdctl and the real one get, each on what those before left behind. What they print and how they end must be
- * the same.
+ * Command lines for both our etcdctl and the real one, each running on the state that the earlier ones left. Their
+ * output and exit codes must be equal.
  */
 
 /** One command line to be compared. */
@@ -11,7 +11,7 @@ export interface OwnStep {
   readonly stdin?: string;
   /** Variables added to the environment. */
   readonly env?: Readonly<Record<string, string>>;
-  /** The command goes on for ever: interrupt it once it has printed so many lines and falls silent. */
+  /** For a command that never exits: interrupt it once it has printed this many lines and is idle. */
   readonly untilLines?: number;
   /** Saves the first group of a match in the output under a name. */
   readonly save?: { readonly name: string; readonly match: RegExp };

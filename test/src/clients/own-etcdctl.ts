@@ -104,7 +104,7 @@ async function showAll(options: {
   return shown;
 }
 
-/** Runs a command line; returns what it printed, what of stderr a script would read, and how it ended. */
+/** Runs a command line. Returns its stdout, the part of stderr that a script would read, and its exit status. */
 async function runStep({ env, stdin: input = "", untilLines }: OwnStep, command: readonly string[]): Promise<string> {
   const options = { env: { ...api3, ...env }, input, untilLines, silenceMs, timeout: stepTimeoutMs };
   const { stdout, stderr, exit = "interrupted" } = await runCommand(command, options);

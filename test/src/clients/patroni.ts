@@ -105,7 +105,7 @@ class PatroniNode {
     return (await fetch(`http://127.0.0.1:${this.#ports.rest}/${role}`)).status === 200;
   }
 
-  /** Whether the node holds the lock and takes writes: PostgreSQL is read-only for a moment after its promotion has begun. */
+  /** Returns whether the node holds the lock and accepts writes. PostgreSQL is briefly read-only after its promotion starts. */
   async leads(): Promise<boolean> {
     return (await this.is("leader")) && (await this.sql("SELECT pg_is_in_recovery()")) === "f";
   }
@@ -125,7 +125,7 @@ class PatroniNode {
     return stdout.trim();
   }
 
-  /** Ends Patroni and its PostgreSQL, which has a process group of its own, without a word. */
+  /** Kills Patroni and its PostgreSQL, which is in a separate process group. */
   async kill(): Promise<void> {
     const child = this.#program?.child;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;

@@ -19,7 +19,7 @@ async function get(member: ClusterMember, key: string): Promise<string | undefin
   return kvs[0]?.value.toString();
 }
 
-test("what is put on any member is read on all", async () => {
+test("a key put on any member is readable on all", async () => {
   for (const [i, writer] of cluster.members.entries()) {
     await put(writer, `from-${writer.name}`, `${i}`);
     for (const reader of cluster.members) assert.equal(await get(reader, `from-${writer.name}`), `${i}`);
@@ -35,7 +35,7 @@ test("a lease is renewed and asked for on any member", async () => {
   }
 });
 
-test("writes go on after the leader was killed, and it catches up when it is back", async () => {
+test("writes continue after the leader is killed, and it catches up after its restart", async () => {
   const leader = await cluster.leader();
   await put(leader, "before", "1");
   await leader.process!.kill("SIGKILL");

@@ -41,7 +41,7 @@ async function damage(dataDir: string): Promise<void> {
   writeFileSync(path, bytes);
 }
 
-test("a member whose store was damaged is named, everybody refuses writes and says why, and reads go on", async () => {
+test("a member with a corrupt store is identified, all members reject writes with the reason, and reads continue", async () => {
   await put(cluster.members[0]!, "kept", marker);
   await cluster.agree();
   const memberID = await idOf(bad);
@@ -68,7 +68,7 @@ test("a member whose store was damaged is named, everybody refuses writes and sa
   assert.equal(String(kvs[0].value), marker);
 });
 
-test("with InitialCorruptCheck the damaged member does not start again, and says which it is", async () => {
+test("with InitialCorruptCheck the corrupt member refuses to restart, and identifies itself", async () => {
   const id = BigInt(await idOf(bad)).toString(16);
   await bad.process!.stop();
   const process = await cluster.spawn(bad, "new", { flags: ["--feature-gates", "InitialCorruptCheck=true"] });

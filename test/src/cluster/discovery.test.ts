@@ -42,7 +42,7 @@ async function meet(flags: readonly string[]): Promise<void> {
   assert.match(late.output, /failed to join discovery cluster \(discovery: cluster is full\)/);
 }
 
-test("founders meet in the v3 key space of our own server", async () => {
+test("initial members discover each other through the v3 API of this server", async () => {
   const [port = 0] = await freePorts(1);
   const flags = ["--discovery-token", "t1", "--discovery-endpoints", `127.0.0.1:${port},http://${service.endpoint}`];
   const lost = await spawn("m0", flags);
@@ -53,7 +53,7 @@ test("founders meet in the v3 key space of our own server", async () => {
   await meet(flags);
 });
 
-test("founders meet in the v2 key space of our own server", async () => {
+test("initial members discover each other through the v2 API of this server", async () => {
   const url = `http://${service.endpoint}/v2/keys/meeting/1`;
   const body = new URLSearchParams({ value: "3" });
   assert.equal((await fetch(`${url}/_config/size`, { method: "PUT", body })).status, 201);

@@ -1,6 +1,6 @@
 /**
- * One of our members that founds a cluster with two of a real etcd: whatever release these are, none may end at what ours writes, and
- * what one knows counts at the others. `ETCD_TS_PEER` names the program; without it, it is the one installed.
+ * An etcd-ts member bootstraps a cluster with two Go etcd members. With any Go release, none may crash on what ours
+ * writes, and all must share the same state. `ETCD_TS_PEER` names the Go binary; the default is the installed one.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -13,7 +13,7 @@ const options = { skip: release === undefined ? "etcd is not installed" : false 
 /** Releases that serve v2 themselves. */
 const keepsV2 = release === "3.4" || release === "3.5";
 const etcd = { binary, flags: keepsV2 ? ["--enable-v2"] : [] };
-/** What our member compares with the others; etcd 3.4 never answers for a revision that is compacted. */
+/** The corruption checks of our member. etcd 3.4 never responds for a compacted revision. */
 const checks = {
   "finished peer corruption check": ["--corrupt-check-time", "200ms"],
   ...(release !== "3.4" && {
@@ -47,7 +47,7 @@ async function v2(member: ClusterMember, path: string, form?: Record<string, str
   return { status: response.status, node, errorCode, cause };
 }
 
-test("whoever leads, each member writes, tells its address, and all hold the same", options, async () => {
+test("under any leader, each member accepts writes, publishes its URL, and has the same data", options, async () => {
   for (const leader of cluster.members) {
     await cluster.lead(leader);
     for (const { name, client, peerUrl } of cluster.members) {
@@ -76,7 +76,7 @@ test("our member compares the data of all while they change, and finds no differ
   assert.deepEqual(alarms, []);
 });
 
-test("a write of v2 at our member is kept by all, or refused where the others keep none", options, async () => {
+test("a v2 write at our member is stored by all, or rejected if the others have no v2 store", options, async () => {
   for (const leader of cluster.members) {
     await cluster.lead(leader);
     const { status, node, errorCode, cause } = await v2(ours(), `/${leader.name}`, { value: "x" });
@@ -132,29 +132,25 @@ test("users and roles count on every member, wherever they were made", options, 
   }
 });
 
-test(
-  "a founder of etcd that comes late reads a log in which v2 was written, now and after a restart",
-  options,
-  async () => {
-    const bootstrap = new ProcessCluster();
-    try {
-      for (const name of ["ours1", "ours2", "etcd"]) await bootstrap.plan(name);
-      const [writer, other, late] = bootstrap.members;
-      await Promise.all([bootstrap.run(writer!), bootstrap.run(other!)]);
-      assert.equal((await v2(writer!, "/early", { value: "x" })).status, 201);
-      await bootstrap.run(late!, "new", etcd);
-      await late!.process!.kill("SIGKILL");
-      await bootstrap.run(late!, "new", etcd);
-      const { members } = await late!.client.call("Cluster.MemberList", {});
-      assert.deepEqual(members.map(({ name }: ClusterMember) => name).sort(), ["etcd", "ours1", "ours2"]);
-      assert.equal((await v2(writer!, "/early?quorum=true")).status, 200);
-    } finally {
-      await bootstrap.stop();
-    }
-  },
-);
+test("an initial Go member that starts late replays a log with v2 writes, also after a restart", options, async () => {
+  const bootstrap = new ProcessCluster();
+  try {
+    for (const name of ["ours1", "ours2", "etcd"]) await bootstrap.plan(name);
+    const [writer, other, late] = bootstrap.members;
+    await Promise.all([bootstrap.run(writer!), bootstrap.run(other!)]);
+    assert.equal((await v2(writer!, "/early", { value: "x" })).status, 201);
+    await bootstrap.run(late!, "new", etcd);
+    await late!.process!.kill("SIGKILL");
+    await bootstrap.run(late!, "new", etcd);
+    const { members } = await late!.client.call("Cluster.MemberList", {});
+    assert.deepEqual(members.map(({ name }: ClusterMember) => name).sort(), ["etcd", "ours1", "ours2"]);
+    assert.equal((await v2(writer!, "/early?quorum=true")).status, 200);
+  } finally {
+    await bootstrap.stop();
+  }
+});
 
-test("a token counts at every member, and what one member refuses all refuse", options, async () => {
+test("a token is valid at every member, and all members reject the same requests", options, async () => {
   const tokenOf = async ({ client }: ClusterMember, name: string, password: string) =>
     (await client.call("Auth.Authenticate", { name, password })).token as string;
   const as = (token: string) => {

@@ -20,7 +20,7 @@ for (const signal of ["SIGKILL", "SIGSTOP"] as const) {
   });
 }
 
-test("gRPC, JSON and v2 clients that give up during a failover are not written for", async (t) => {
+test("writes of gRPC, JSON and v2 clients that cancel during a failover are dropped", async (t) => {
   const leader = await cluster.leader();
   const { client, clientUrl } = cluster.members.find((member) => member !== leader)!;
   await eventually("the client is connected", () => client.call("Maintenance.Status", {}));

@@ -15,7 +15,7 @@ test("one of three lost members brings the cluster back, and it grows again", as
     await survivor!.client.call("KV.Put", { key: Buffer.from(`key-${i}`), value: Buffer.from("x") }, 5_000);
   }
   const { header } = await survivor!.client.call("Maintenance.Status", {}, 5_000);
-  // What a member has applied it can bring back; one that was killed in the act may not have heard of the last commits.
+  // A member can recover what it has applied, but one that is killed under load may not know the last commits.
   await cluster.agree();
   await Promise.all(cluster.members.map(({ process }) => process!.kill("SIGKILL")));
   await cluster.run(survivor!, "new", { flags: ["--force-new-cluster"] });

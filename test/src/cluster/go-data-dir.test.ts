@@ -1,4 +1,4 @@
-/** Members of the real etcd 3.4 are taken over one by one: each is killed, and ours goes on with its data directory. */
+/** Takes over Go etcd 3.4 members one by one: each is killed, and etcd-ts starts on its data directory. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { eventually, ProcessCluster, skipWithout } from "../harness/index.ts";

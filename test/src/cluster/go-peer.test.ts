@@ -1,6 +1,4 @@
-/**
- * One of our members among members of the real etcd 3.4: what crosses the peer protocol, in both directions.
- */
+/** An etcd-ts member among Go etcd 3.4 members: tests the peer protocol in both directions. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { type ClusterMember, eventually, ProcessCluster, skipWithout } from "../harness/index.ts";
@@ -29,38 +27,46 @@ async function put({ client }: ClusterMember, key: string): Promise<void> {
   await client.call("KV.Put", { key: Buffer.from(key), value: Buffer.from("x") }, 5_000);
 }
 
-test("a cluster founded with members of etcd 3.4 keeps them alive, and agrees on their version", options, async () => {
-  for (const member of cluster.members) {
-    await put(member, `from ${member.name}`);
-    const { members } = await member.client.call("Cluster.MemberList", {}, 5_000);
-    const started = members.map(({ name }: { name: string }) => name);
-    assert.deepEqual(started.sort(), ["go1", "go2", "ts1"]);
-    await eventually("the version is that of the oldest", async () => {
-      const version = await fetch(`http://127.0.0.1:${member.ports[0]}/version`);
-      return ((await version.json()) as { etcdcluster: string }).etcdcluster === "3.4.0" ? true : undefined;
-    });
-  }
-  await cluster.agreeOnKeys();
-});
-
-test("whoever leads, every member takes writes, leases and transactions, and all stay the same", options, async () => {
-  for (const leader of [...cluster.members, ...cluster.members]) {
-    await cluster.lead(leader);
+test(
+  "a cluster bootstrapped with members of etcd 3.4 does not crash them, and agrees on their version",
+  options,
+  async () => {
     for (const member of cluster.members) {
-      await put(member, `led by ${leader.name}`);
-      const { ID } = await member.client.call("Lease.LeaseGrant", { TTL: 60 }, 5_000);
-      await member.client.call("KV.Put", { key: Buffer.from("leased"), lease: ID }, 5_000);
-      for (const { client } of cluster.members) {
-        const { TTL, keys } = await client.call("Lease.LeaseTimeToLive", { ID, keys: true }, 5_000);
-        assert.deepEqual([Number(TTL) >= 50, keys.length], [true, 1]);
-      }
-      await member.client.call("Lease.LeaseRevoke", { ID }, 5_000);
-      const { header } = await member.client.call("KV.DeleteRange", { key: Buffer.from("none") }, 5_000);
-      await member.client.call("KV.Compact", { revision: header.revision }, 5_000);
+      await put(member, `from ${member.name}`);
+      const { members } = await member.client.call("Cluster.MemberList", {}, 5_000);
+      const started = members.map(({ name }: { name: string }) => name);
+      assert.deepEqual(started.sort(), ["go1", "go2", "ts1"]);
+      await eventually("the version is that of the oldest", async () => {
+        const version = await fetch(`http://127.0.0.1:${member.ports[0]}/version`);
+        return ((await version.json()) as { etcdcluster: string }).etcdcluster === "3.4.0" ? true : undefined;
+      });
     }
     await cluster.agreeOnKeys();
-  }
-});
+  },
+);
+
+test(
+  "under any leader, every member accepts writes, leases and transactions, and all stay consistent",
+  options,
+  async () => {
+    for (const leader of [...cluster.members, ...cluster.members]) {
+      await cluster.lead(leader);
+      for (const member of cluster.members) {
+        await put(member, `led by ${leader.name}`);
+        const { ID } = await member.client.call("Lease.LeaseGrant", { TTL: 60 }, 5_000);
+        await member.client.call("KV.Put", { key: Buffer.from("leased"), lease: ID }, 5_000);
+        for (const { client } of cluster.members) {
+          const { TTL, keys } = await client.call("Lease.LeaseTimeToLive", { ID, keys: true }, 5_000);
+          assert.deepEqual([Number(TTL) >= 50, keys.length], [true, 1]);
+        }
+        await member.client.call("Lease.LeaseRevoke", { ID }, 5_000);
+        const { header } = await member.client.call("KV.DeleteRange", { key: Buffer.from("none") }, 5_000);
+        await member.client.call("KV.Compact", { revision: header.revision }, 5_000);
+      }
+      await cluster.agreeOnKeys();
+    }
+  },
+);
 
 test("a leader of either make that is killed is replaced, and catches up from the other's log", options, async () => {
   for (const name of ["ts1", "go1"]) {

@@ -3,7 +3,7 @@ import { after, before, test } from "node:test";
 import { type ClusterMember, eventually, freePorts, ProcessCluster } from "../harness/index.ts";
 
 const cluster = new ProcessCluster();
-/** Where a member answers as 0.4 did, by name. */
+/** Each member's port with the 0.4 API, by member name. */
 const oldPorts = new Map<string, number>();
 
 before(async () => {
@@ -27,7 +27,7 @@ function ask({ name }: ClusterMember, path: string, init: RequestInit = {}): Pro
 const write = (value: string) => ({ method: "PUT", body: new URLSearchParams({ value }) });
 
 test("a follower's 0.4 address leads writes to the leader, query included, and reads are its own", async () => {
-  // Who leads may change on a busy machine: then what was asked of a follower is asked again.
+  // The leader may change on a busy machine, in which case the request to a follower is repeated.
   let round = 0;
   await eventually("both followers lead to one leader", async () => {
     round++;
@@ -49,7 +49,7 @@ test("a follower's 0.4 address leads writes to the leader, query included, and r
   });
 });
 
-test("all machines are told, and who leads", async () => {
+test("all machines and the leader are listed", async () => {
   const machines = cluster.members.map(({ ports }) => `http://127.0.0.1:${ports[0]}`).sort();
   const leader = await cluster.leader();
   for (const member of cluster.members) {

@@ -60,7 +60,7 @@ before(async () => {
 });
 after(() => cluster.stop());
 
-test("rebuild refuses a running member and a directory that is none of a member", async () => {
+test("rebuild rejects a running member, and a directory that is not a member's", async () => {
   await assert.rejects(
     rebuild(cluster.dataDirOf(member), "--timeout", "1ms"),
     /another process uses the data directory/,

@@ -77,7 +77,7 @@ for (const [lateName, leaderName] of [
   ["etcd2", "ours1"],
   ["ours1", "etcd1"],
 ] as const)
-  test(`${lateName}, which was away for long, goes on from a snapshot of ${leaderName}`, options, async () => {
+  test(`${lateName} catches up from a snapshot of ${leaderName} after a long downtime`, options, async () => {
     const late = named(lateName);
     const leader = named(leaderName);
     await late.process!.kill("SIGKILL");

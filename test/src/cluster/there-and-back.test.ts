@@ -18,7 +18,7 @@ after(() => cluster.stop());
 const writerCount = 4;
 const pauseMs = 20;
 const enableDowngrade = 1;
-/** What etcd answers to requests that a change of the leader has cost. */
+/** The errors that etcd returns for requests lost in a leader change. */
 const ofLeaderChange: ReadonlySet<string> = new Set([
   ...["leaderChanged", "noLeader", "notLeader", "timeoutDueToLeaderFail", "timeout"],
 ]);
@@ -29,7 +29,7 @@ class Writers {
   readonly failures: string[] = [];
   readonly #running: Promise<void>[];
   #isOver = false;
-  /** Etcd 3.4 cuts off requests that are under way when it is stopped; ours answers them. */
+  /** etcd 3.4 aborts in-flight requests when it stops, whereas etcd-ts completes them. */
   isEtcdEnding = false;
 
   constructor(client: EtcdClient) {
@@ -44,7 +44,7 @@ class Writers {
         this.written.push(key);
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
-        // The last is what its consensus core says to whoever proposes when it has stopped already.
+        // The last one is the error of etcd's Raft library for a proposal after it has stopped.
         const isCut = this.isEtcdEnding && (error.code === "unavailable" || error.message === "raft: stopped");
         // The words of etcd's consensus core while it hands leadership over.
         const isDropped = error.message === "raft proposal dropped";

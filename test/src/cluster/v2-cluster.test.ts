@@ -51,7 +51,7 @@ function withoutIndex(tree: string): string {
   return tree.slice(tree.indexOf(" "));
 }
 
-test("what is written on any member has the same index on all, and is read there with quorum=true", async () => {
+test("a write on any member has the same index on all, and is readable there with quorum=true", async () => {
   for (const writer of cluster.members) {
     const { node } = await ask(writer, `/from/${writer.name}`, { value: "x" });
     for (const reader of cluster.members) {
@@ -71,7 +71,7 @@ test("a watch on one member sees what is written on another", async () => {
   assert.equal((await seen).node?.value, "2");
 });
 
-test("of many who compare and swap on all members at once, exactly one wins each round", async () => {
+test("of many concurrent compare-and-swaps on all members, exactly one wins each round", async () => {
   for (let round = 0; round < 5; round++) {
     await ask(cluster.members[0]!, "/swap", { value: "free" });
     await agree();
@@ -84,7 +84,7 @@ test("of many who compare and swap on all members at once, exactly one wins each
   }
 });
 
-test("a time to live ends when it should, though the leader was killed meanwhile", async () => {
+test("a TTL expires on time although the leader is killed before then", async () => {
   const leader = await cluster.leader();
   const other = cluster.members.find((member) => member !== leader)!;
   const { node } = await ask(other, "/lock", { value: "held", ttl: "6" });

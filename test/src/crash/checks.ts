@@ -21,7 +21,7 @@ export interface Memory {
 const catchUpMs = 20_000;
 const complaintsMost = 20;
 
-/** Examines a server that has just come back; an empty list means that nothing is wrong. */
+/** Checks a server that has just restarted, and returns the violations. */
 export async function examine(client: EtcdClient, memory: Memory): Promise<string[]> {
   const { revision, stored } = await readAll(client);
   const known = Math.max(...memory.writers.map((w) => w.lastRevision), ...memory.watchers.map((w) => w.revision));

@@ -24,7 +24,7 @@ export class HistoryAnchor {
     this.#anchor = { revision, hash: String(hash), compactRevision };
   }
 
-  /** Compacts; the caller may take the server's life before the answer comes. */
+  /** Compacts the store. The caller may kill the server before it responds. */
   async compact(client: EtcdClient, options: { revision: number; physical: boolean }): Promise<void> {
     if (options.revision <= this.#compacted) return;
     await client.call("KV.Compact", options);
@@ -58,7 +58,7 @@ export class HistoryAnchor {
     const at = await read(this.#compacted);
     const complaints: string[] = [];
     if (below.code !== grpcOutOfRange) complaints.push(`revision ${this.#compacted - 1} is readable though compacted`);
-    // A compaction whose answer was lost may have gone further, so only other errors than "compacted" are wrong here.
+    // A compaction whose response was lost may have gone further, so "compacted" is the only acceptable error.
     if (at.code !== undefined && at.code !== grpcOutOfRange)
       complaints.push(`Range at ${this.#compacted}: ${String(at)}`);
     return complaints;

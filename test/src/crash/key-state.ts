@@ -1,6 +1,6 @@
 /**
- * The content of keys as the harness expects it, and the effect of operations on them. A writer is the only one to touch its keys and waits for
- * each answer, so its belief is exact but for at most one operation whose answer a crash took away.
+ * The expected content of keys, and the effect of operations on them. Each writer owns its keys and waits for every
+ * response, so it knows their state exactly, except for at most one operation whose response was lost in a crash.
  */
 
 /** One key's content; absent keys have no entry. */
@@ -11,7 +11,7 @@ export interface KeyValue {
   readonly version: number;
 }
 
-/** One change of one key, in the order the server applies it; no value is a deletion. */
+/** One change of one key, in the order in which the server applies it. A missing value means a deletion. */
 export interface Effect {
   readonly key: string;
   readonly value: string | undefined;

@@ -22,7 +22,7 @@ export class LeaseClient {
     this.#random = random;
   }
 
-  /** Works until `stopped` says so; only one call is under way at a time. */
+  /** Runs until `stopped` returns true, with one call in flight at a time. */
   async run(client: EtcdClient, stopped: () => boolean): Promise<void> {
     while (!stopped()) {
       try {

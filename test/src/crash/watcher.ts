@@ -19,7 +19,7 @@ export class Watcher {
   /** Complaints about the events so far. */
   readonly complaints: string[] = [];
   #revision = 1;
-  /** Ahead of `#revision` only while one answer with several revisions is being taken in. */
+  /** Ahead of `#revision` only while a response with several revisions is being processed. */
   #newest = 1;
   #waiting: { revision: number; done: () => void } | undefined;
   eventCount = 0;

@@ -14,7 +14,7 @@ export class Writer {
   #sequence = 0;
   #values = new Map<string, string>();
   #lastRevision = 0;
-  /** The operation whose answer has not come; its effects may have happened or not, but not by half. */
+  /** The operation that has no response yet. Either all of its effects have happened, or none. */
   #inDoubt: readonly Effect[] | undefined;
   /** Answered operations that no check has looked at yet. */
   acknowledged: Acknowledged[] = [];
@@ -24,7 +24,7 @@ export class Writer {
     this.#random = random;
   }
 
-  /** Highest revision an answer has told. */
+  /** The highest revision seen in a response. */
   get lastRevision(): number {
     return this.#lastRevision;
   }
@@ -45,7 +45,7 @@ export class Writer {
     }
   }
 
-  /** Takes the store's word for the operation in doubt; complains when the content is neither before nor after it. */
+  /** Resolves the in-doubt operation from the stored content. Reports a violation if that is neither the state before it nor after it. */
   reconcile(stored: ReadonlyMap<string, string>): string[] {
     const after = this.#inDoubt === undefined ? this.#values : applied(this.#values, this.#inDoubt);
     const isBefore = sameValues(stored, this.#values);

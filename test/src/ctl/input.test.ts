@@ -46,7 +46,7 @@ test("txn reads a file with a BOM and CRLF, and keeps bytes that are not UTF-8 a
   assert.equal(Buffer.from(kvs[0]!.value).toString("latin1"), "v\xfe\xef\xbb\xbf");
 });
 
-test("a put without a value in a txn does not take the rest of the input for one", async () => {
+test("a put without a value in a txn does not consume the remaining input as its value", async () => {
   assert.equal((await run("txn", { stdin: "\n\nput valueless\n\n\n" })).code, 128);
 });
 

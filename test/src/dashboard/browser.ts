@@ -10,10 +10,10 @@ import { type Browser, type BrowserContextOptions, chromium, type Locator, type 
 const programs = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
 /** Longest wait for anything that a page is to show. */
 const patienceMs = 20_000;
-/** Members that were killed on purpose do not answer, and the browser says so. */
+/** The browser logs this error for members that were killed on purpose. */
 const expected = /Failed to load resource/;
 
-/** A page with what went wrong in it so far. */
+/** A browser page and its errors so far. */
 export interface WatchedPage {
   readonly page: Page;
   readonly problems: readonly string[];

@@ -1,4 +1,4 @@
-/** Three members, of which the leader is killed: the page says so at once, and whoever opens it later still sees what happened. */
+/** Kills the leader of three members. The page must report it at once, and still show the event when it is opened later. */
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { type ClusterMember, ProcessCluster } from "../harness/index.ts";
@@ -60,7 +60,7 @@ export const clusterScenario: Scenario = {
   },
 };
 
-/** Finds the puts of before in the graphs of another member, as somebody does who moves the pointer over them. */
+/** Finds the earlier puts in another member's graphs, by moving the pointer over them. */
 async function showsPuts(page: Page, member: ClusterMember): Promise<void> {
   await page.getByRole("link", { name: "Graphs", exact: true }).click();
   await page.getByRole("button", { name: member.name }).click();

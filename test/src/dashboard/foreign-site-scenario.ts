@@ -1,4 +1,4 @@
-/** Another website in the same browser: it can neither write to the member nor read from it, whatever name it gives itself. */
+/** Another website in the same browser can neither write to the member nor read from it, under any host name. */
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -22,7 +22,7 @@ export const foreignSiteScenario: Scenario = {
       assert.deepEqual(outcomes, ["sent", "refused", "refused", "refused"]);
       const { count } = await client.call("KV.Range", { key });
       assert.equal(count, "0");
-      // The site lets its name lead to the member, so that the browser takes both for one.
+      // DNS rebinding: the site's name resolves to the member, so the browser treats both as one origin.
       const rebound = await page.goto(`http://evil.example:${server.ports[0]}/v2/keys/`);
       assert.equal(rebound?.status(), 421);
       const framed = await openPage(browser, `http://evil.example:${port}/`);
@@ -37,7 +37,7 @@ export const foreignSiteScenario: Scenario = {
   },
 };
 
-/** Runs in the page of the site; says of each request whether the browser let it go and gave the answer away. */
+/** Runs in the other site's page. Reports for each request whether the browser sent it and exposed the response. */
 async function attack({ api, key: stolen }: { api: string; key: string }): Promise<string[]> {
   const body = JSON.stringify({ key: stolen, value: stolen });
   const json = { "Content-Type": "application/json" };

@@ -5,7 +5,7 @@ import { EtcdClient, ServerProcess } from "../harness/index.ts";
 import { closePage, openPage } from "./browser.ts";
 import type { Scenario } from "./scenario.ts";
 
-/** Names and how the page writes them: as text, with what would be invisible or turn letters around spelt out. */
+/** Key names and how the page renders them: as text, with invisible and bidirectional control characters escaped. */
 const hostileNames = [
   ["<img src=x onerror=alert(1)>", "<img src=x onerror=alert(1)>"],
   ["<script>alert(1)<", "<script>alert(1)<"],
@@ -77,7 +77,7 @@ async function createAndDelete(page: Page): Promise<void> {
   await pane.waitFor({ state: "detached" });
 }
 
-/** Keys of others come into the tree by themselves; a folder goes as a whole, but not with what came after the question. */
+/** Checks that keys from other clients appear automatically, and that deleting a folder spares keys created after the confirmation prompt. */
 async function followsOthers(page: Page, put: (key: string, value: string) => Promise<unknown>): Promise<void> {
   const tree = page.getByRole("tree", { name: "Keys" });
   await put("new/1", "1");

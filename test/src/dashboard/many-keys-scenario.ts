@@ -1,6 +1,6 @@
 /**
- * A store with very many keys: what the page loads and draws is what is in sight, however many there are. That is counted. How long the first paint and
- * the longest pause took is told, as the processor time of Chromium's main thread, and judged by who reads it: machines differ too much for a bound.
+ * With very many keys, the page must load and draw only the visible rows; the test counts them. The first paint and the
+ * longest pause are reported as CPU time of Chromium's main thread, but not checked, because machines differ too much.
  */
 import assert from "node:assert/strict";
 import type { CDPSession, Page } from "playwright-core";
@@ -11,9 +11,9 @@ import type { Scenario } from "./scenario.ts";
 const scrollSteps = 60;
 /** Rows that a page draws at the most: those in sight, and a few above and below. */
 const rowsMax = 60;
-/** Requests for names that a step leads to at the most: one for each gap that came into sight, and one that was under way. */
+/** Maximum number of name requests per step: one for each gap that became visible, and one that was in flight. */
 const loadsPerStepMax = 3;
-/** Keys to press in turn; undefined stands for the wheel. */
+/** The keys to press in order; undefined means a turn of the mouse wheel. */
 const keys = [undefined, undefined, "PageDown", undefined, "End", undefined, "PageUp", "Home"];
 /** Runs in the page: resolves with the number of rows when what was scrolled is painted. */
 const rowsInNextFrame = `new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)))
@@ -31,7 +31,7 @@ export const manyKeysScenario: Scenario = {
     try {
       await fill(client, keyCount);
       for (const place of ["#keys/v3", "#keys/v3?prefix=flat"]) {
-        // Time counts from when somebody asks for it: on a page of the same server, so that the next one has the same thread.
+        // Time is measured only after profiling is enabled, so enable it on a page of the same server, whose thread the next page reuses.
         const watched = await openPage(browser, `http://${server.endpoint}/version`);
         const { page } = watched;
         const time = await openThreadTime(page);

@@ -1,4 +1,4 @@
-/** A full store, seen at night by somebody without a mouse: the page says what to do, who asked for much, and finds a key by its beginning. */
+/** A full store, in dark mode and with the keyboard only: the page gives advice, shows the busiest clients, and finds a key by prefix. */
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { EtcdClient, ServerProcess } from "../harness/index.ts";

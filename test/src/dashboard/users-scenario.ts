@@ -1,4 +1,4 @@
-/** With users, the page asks for a login and shows what this user may see; whoever has the role root manages the others there. */
+/** With authentication, the page requires a login and shows only what the user may see. A user with the root role manages other users there. */
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { EtcdClient, ServerProcess } from "../harness/index.ts";

@@ -1,4 +1,4 @@
-/** The bystander reports what is done to it, and nothing else. */
+/** Checks that the bystander reports the disruptions that it suffers, and nothing else. */
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { Bystander } from "./bystander.ts";

@@ -13,7 +13,7 @@ const rival = `
   process.stdin.resume();
 `;
 
-test("ports are free, none that the system gives out by itself, and nobody else's who chooses in this way", async (t) => {
+test("ports are free, outside the ephemeral range, and not shared with another process that uses freePorts()", async (t) => {
   const others = Array.from({ length: 2 }, () => {
     const child = spawn(process.execPath, ["--input-type=module", "--eval", rival], {
       stdio: ["pipe", "pipe", "inherit"],

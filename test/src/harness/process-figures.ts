@@ -9,7 +9,7 @@ export interface ProcessFigures {
   /** User and system time of all threads, dead ones included, in microseconds. */
   readonly cpuUs: number;
   readonly rssBytes: number;
-  /** Of it, memory of its own: without the files it has mapped, such as a store that was read. */
+  /** The private part of that memory, without mapped files such as the store. */
   readonly ownBytes: number;
   readonly descriptors: number;
 }

@@ -13,7 +13,7 @@ export interface MemberFault {
   readonly signal: "SIGKILL" | "SIGSTOP" | "SIGTERM";
 }
 
-/** Signals a member while clients write to all others, brings it back, and returns what became of the writes. */
+/** Signals a member while clients write to all others, brings it back, and returns the outcome of the writes. */
 export async function writeThrough(cluster: ProcessCluster, { victim, signal }: MemberFault): Promise<WriteCounts> {
   const clients = cluster.members.filter((member) => member !== victim).map(({ client }) => client);
   for (const client of clients)

@@ -35,7 +35,7 @@ class FieldScanner {
     this.#held = bytes.subarray(at);
   }
 
-  /** Handles a field; answers where the next begins, 0 when it is not whole. */
+  /** Handles a field. Returns the offset of the next one, or 0 if the field is incomplete. */
   #field(bytes: Buffer, at: number): number {
     const { value, end } = varint(bytes, at + 1);
     if (end === 0) return 0;

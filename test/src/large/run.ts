@@ -20,7 +20,7 @@ import type { ReadFigures } from "./counting-reader.ts";
 import { bytes, call, open, type StallFigures, StallMeter } from "./stall-meter.ts";
 
 const mebibyte = 1024 * 1024;
-/** Waiting longer than this is what large ranges must not cause; on a machine of one's own. */
+/** The longest stall that large ranges may cause, on an otherwise idle machine. */
 const stallMsMax = 20;
 const loaders = 16;
 const readerFile = fileURLToPath(new URL("./counting-reader.js", import.meta.url));
@@ -100,7 +100,7 @@ interface Outcome {
 function complaintsOf({ reads, stalls, growthMib }: Outcome, plan: Plan): string[] {
   const complaints: string[] = [];
   for (const { bytes: got, announcedBytes, kvs, isInOrder, status } of reads) {
-    // Beside what was loaded there is at most the key that is put meanwhile.
+    // Besides the loaded keys, there is at most the one that is put concurrently.
     const isWhole =
       got === announcedBytes && status === "0" && isInOrder && (kvs === plan.count || kvs === plan.count + 1);
     if (!isWhole)

@@ -67,7 +67,7 @@ function metricsPage(): string {
   return head + tables.join("");
 }
 
-test("docs/metrics.md is what the sources declare; REWRITE_GOLDEN=1 writes it anew", () => {
+test("docs/metrics.md matches the declared metrics; REWRITE_GOLDEN=1 regenerates it", () => {
   const page = metricsPage();
   if (process.env["REWRITE_GOLDEN"] === "1") writeFileSync(pagePath, page);
   assert.equal(readFileSync(pagePath, "utf8"), page);
@@ -88,7 +88,7 @@ test("docs/metrics.md has every metric that a real member serves, with its type"
   );
 });
 
-test("a metric whose name cannot be evaluated is reported with its place", () => {
+test("a metric whose name cannot be evaluated is reported with its location", () => {
   const source = `import { name } from "./names.ts";\nmetrics.counter({ name, help: "Calls." });`;
   assert.throws(() => findMetricDeclarations("calls.ts", source), /calls\.ts:2: cannot evaluate `name`/);
 });

@@ -131,7 +131,7 @@ test("a transaction that fails only because its response is too large is found a
     assert.match(await ctl(endpoint, `history ${key} --who`), /Z\t-\t-\t127\.0\.0\.1\n$/, key);
 });
 
-test("standard output takes the lines, and reads have them on request", async (t) => {
+test("the audit log can go to standard output, and includes reads on request", async (t) => {
   const server = await start(t, ["--audit-log", "stdout", "--audit-log-reads"]);
   await ctl(server.endpoint, "get k");
   await eventually("the line is printed", async () => server.output.includes('[{"op":"get","key":"k"}]') || undefined);

@@ -36,7 +36,7 @@ after(async () => {
   rmSync(dir, { recursive: true });
 });
 
-test("the TypeScript client speaks TLS, and trusts nobody without reason", {
+test("the TypeScript client uses TLS, and rejects untrusted servers", {
   skip: skipWithout("openssl"),
 }, async () => {
   using client = new EtcdClient({ endpoints: url.replace("https://", ""), tls });
@@ -53,7 +53,7 @@ test("the TypeScript client speaks TLS, and trusts nobody without reason", {
   }
 });
 
-test("the proxy speaks TLS on both sides, and has no name that members take for a user's", {
+test("the proxy uses TLS on both sides, and its certificate has no common name that members would treat as a user", {
   skip: skipWithout("openssl", "etcdctl"),
 }, async () => {
   const towardsMember = (name: string): string[] =>

@@ -48,7 +48,7 @@ test("damage in the middle of the log is refused with file and offset, and nothi
   assert.deepEqual(readFileSync(segment), damaged);
 });
 
-test("a record torn by a crash is cut away, kept in a copy, and what was before it is served", async (t) => {
+test("a record torn by a crash is truncated and saved in a copy, and earlier data is served", async (t) => {
   const dataDir = freshDirectory(t);
   const segment = await writtenMember(dataDir);
   // Of the last record, a put of 8 KiB, a sector never reached the disk; nor did the store, which is behind the log.
@@ -74,7 +74,7 @@ test("a store that was removed is made again from the log while the log reaches 
   await etcd.stop();
 });
 
-test("a store that was removed is missed when the log begins behind a snapshot", async (t) => {
+test("a deleted store is detected when the WAL starts after a snapshot", async (t) => {
   const dataDir = freshDirectory(t);
   const flags = ["--snapshot-count", "5"];
   const { etcd, endpoint } = await startMember(dataDir, flags);
@@ -90,7 +90,7 @@ test("a store that was removed is missed when the log begins behind a snapshot",
   assert.match(error, /the live store is missing, and the snapshot file has the v2 keys only/);
 });
 
-test("a file that is no log in the place of one is refused", async (t) => {
+test("an invalid file in place of a WAL segment is rejected", async (t) => {
   const dataDir = freshDirectory(t);
   const segment = await writtenMember(dataDir);
   writeFileSync(segment, "not a log at all, only text that somebody put here by mistake");

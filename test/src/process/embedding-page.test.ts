@@ -30,6 +30,6 @@ test("the tests of the second example pass", (t) => {
   assert.match(report, /\bfail 0\b/);
 });
 
-test("the failover example reads at the old leader what was written without it", (t) => {
+test("the failover example reads, at the old leader, a write made while it was down", (t) => {
   assert.equal(runExample(2, freshDirectory(t)), "hello\n");
 });

@@ -25,7 +25,7 @@ async function call({ endpoint }: ServerProcess, ...args: readonly string[]): Pr
   return (await run(etcdctl, ["--endpoints", endpoint, ...args])).stdout;
 }
 
-test("watch goes on behind the last event when the member was restarted", async (t) => {
+test("watch resumes after the last event when the member restarts", async (t) => {
   const dataDir = freshDirectory(t);
   const first = await start({ dataDir });
   await call(first, "put", "k/1", "before");
@@ -54,7 +54,7 @@ test("a lock is given back when its holder is interrupted", async (t) => {
   assert.equal(await call(server, "lease", "list"), "found 0 leases\n");
 });
 
-test("history tells every change of a key, deletions too, back to the last compaction", async () => {
+test("history lists every change of a key since the last compaction, including deletions", async () => {
   const server = await start();
   for (const args of [
     ["put", "k", "1"],

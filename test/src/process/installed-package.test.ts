@@ -12,7 +12,7 @@ interface Manifest {
 const root = new URL("../../../", import.meta.url);
 const readManifest = (path: string) => JSON.parse(readFileSync(new URL(path, root), "utf8")) as Manifest;
 
-test("who installs the package gets every library of its parts, in the same release", () => {
+test("the installed package depends on every library that its workspaces need, in the same version", () => {
   const { dependencies = {} } = readManifest("package.json");
   const parts = ["bbolt", "client", "ctl", "embedded", "proto", "raft", "server", "wire"].map((name) =>
     readManifest(`packages/${name}/package.json`),
@@ -22,7 +22,7 @@ test("who installs the package gets every library of its parts, in the same rele
   assert.deepEqual(dependencies, Object.fromEntries(outside.sort()));
 });
 
-test("etcd --version names the release of the package beside that of etcd", () => {
+test("etcd --version prints both the package's version and etcd's", () => {
   const { version } = readManifest("package.json");
   const printed = execFileSync(fileURLToPath(new URL("bin/etcd", root)), ["--version"], { encoding: "utf8" });
   assert.match(printed, /^etcd Version: 3\./);

@@ -72,7 +72,7 @@ test("the watches of the README show what was put", {
     [longPoll, /Hello world/],
   ] as const) {
     const waiting = run(`exec ${line}`);
-    // A long poll sees only what comes after it.
+    // A long poll sees only changes made after it starts.
     while (!shown.test(waiting.said())) assert.equal(await run(put).done, 0);
     waiting.end();
     await waiting.done;

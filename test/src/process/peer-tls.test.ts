@@ -20,7 +20,7 @@ import { freshDirectory } from "./start-member.ts";
 
 after(endAll);
 
-/** Two founders over mutual TLS; the second one's client certificate belongs to another machine. */
+/** Bootstraps two members with mTLS. The second one's client certificate belongs to another machine. */
 async function found(t: { after(run: () => void): void }, flags: readonly string[]): Promise<EtcdProcess[]> {
   const dir = freshDirectory(t);
   await makeCa(dir, "ca");
@@ -44,7 +44,7 @@ async function found(t: { after(run: () => void): void }, flags: readonly string
   );
 }
 
-test("a member with the certificate of another machine is refused, and told of once", {
+test("a member with another machine's certificate is rejected, and logged once", {
   skip: skipWithout("openssl"),
 }, async (t) => {
   const [first, second] = await found(t, []);
@@ -57,7 +57,7 @@ test("a member with the certificate of another machine is refused, and told of o
   for (const etcd of [first!, second!]) await etcd.stop();
 });
 
-test("--peer-skip-client-san-verification takes a certificate from everywhere", {
+test("--peer-skip-client-san-verification accepts a certificate from any address", {
   skip: skipWithout("openssl"),
 }, async (t) => {
   const members = await found(t, ["--peer-skip-client-san-verification"]);

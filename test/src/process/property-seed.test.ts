@@ -18,7 +18,7 @@ function failure(env: Record<string, string>): string {
   return stderr;
 }
 
-test("a property fails with the same input each time, and says how to see it again", () => {
+test("a property fails with the same input each time, and prints how to reproduce it", () => {
   const first = failure({});
   assert.match(first, /Counterexample: \[\d+\]/);
   assert.match(first, /npm run suite -- properties --seed 1 /);

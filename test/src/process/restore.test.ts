@@ -19,7 +19,7 @@ function etcdctl({ endpoint }: { readonly endpoint: string }, line: string): Pro
   return call("etcdctl", "--endpoints", endpoint, ...line.split(" "));
 }
 
-test("three members restored from one snapshot hold what it held, and go on together", async (t) => {
+test("three members restored from one snapshot have its data, and form a working cluster", async (t) => {
   const folder = freshDirectory(t);
   const source = await ServerProcess.start({ binary: bin("etcd") });
   servers.push(source);

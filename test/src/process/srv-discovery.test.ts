@@ -15,7 +15,7 @@ interface Bootstrap {
   readonly flags: readonly string[];
 }
 
-/** Three founders that are told a domain, and nothing of each other. */
+/** Bootstraps three members that know only a domain, and not each other. */
 async function found(t: TestContext, { scheme, service, flags }: Bootstrap) {
   const ports = await freePorts(3);
   const names = await NameServer.open({ [service]: ports.map((port) => ({ host: "localhost", port })) });
@@ -44,7 +44,7 @@ async function membersOf(bootstrapMember: EtcdProcess): Promise<string[]> {
   }
 }
 
-test("founders find each other by SRV records", async (t) => {
+test("initial members find each other by SRV records", async (t) => {
   const { names, bootstrapMembers } = await found(t, {
     scheme: "http",
     service: "_etcd-server._tcp.example.com",
@@ -56,7 +56,7 @@ test("founders find each other by SRV records", async (t) => {
   for (const bootstrapMember of bootstrapMembers) await bootstrapMember.stop();
 });
 
-test("founders find each other over TLS by SRV records with a suffix", {
+test("initial members find each other over TLS by SRV records with a suffix", {
   skip: skipWithout("openssl"),
 }, async (t) => {
   const dir = freshDirectory(t);
@@ -72,7 +72,7 @@ test("founders find each other over TLS by SRV records with a suffix", {
   for (const bootstrapMember of bootstrapMembers) await bootstrapMember.stop();
 });
 
-test("a member that stands in no SRV record founds nothing, and says so", async (t) => {
+test("a member that is in no SRV record does not bootstrap, and reports why", async (t) => {
   const service = "_etcd-server._tcp.example.com";
   const { bootstrapMembers } = await found(t, { scheme: "http", service, flags: ["--discovery-srv-name", "other"] });
   for (const bootstrapMember of bootstrapMembers) assert.equal((await bootstrapMember.exited).code, 1);

@@ -8,7 +8,7 @@ import { freshDirectory, memberFlags, startMember } from "./start-member.ts";
 
 after(endAll);
 
-test("--listen-client-http-urls takes HTTP away from the other client addresses", {
+test("--listen-client-http-urls disables HTTP on the other client addresses", {
   skip: skipWithout("curl"),
 }, async (t) => {
   const dir = freshDirectory(t);
@@ -23,7 +23,7 @@ test("--listen-client-http-urls takes HTTP away from the other client addresses"
   await etcd.stop();
 });
 
-test("a second process on a data directory waits for the first, says so, and goes on with its data", {
+test("a second process on a data directory logs that it waits for the first, then starts with its data", {
   skip: skipWithout("curl"),
 }, async (t) => {
   const dataDir = freshDirectory(t);
@@ -47,7 +47,7 @@ test("a signal ends a process that still waits to start", async (t) => {
   await first.etcd.stop();
 });
 
-test("systemd is told when clients are served, and when the end begins", async (t) => {
+test("systemd is notified when clients are served, and when shutdown begins", async (t) => {
   const dir = freshDirectory(t);
   const socket = join(dir, "notify");
   const systemd = await DatagramReceiver.open(socket);

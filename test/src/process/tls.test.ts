@@ -90,7 +90,7 @@ test("a certificate that has ended and one that was revoked are refused, and the
   await etcd.stop();
 });
 
-test("a member whose own certificate has ended says so when it starts", {
+test("a member whose own certificate has expired logs that at startup", {
   skip: skipWithout("openssl"),
 }, async (t) => {
   const dir = freshDirectory(t);
@@ -104,7 +104,7 @@ test("a member whose own certificate has ended says so when it starts", {
   await etcd.stop();
 });
 
-test("--auto-tls encrypts with a certificate of its own", {
+test("--auto-tls encrypts with a self-signed certificate", {
   skip: skipWithout("etcdctl"),
 }, async (t) => {
   const etcd = tlsMember(freshDirectory(t), ["--auto-tls"]);

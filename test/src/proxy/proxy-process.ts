@@ -12,7 +12,7 @@ export interface ProxyProcess {
   stop(): Promise<number | null>;
 }
 
-/** Starts a proxy and resolves when it serves; rejects with what it said when it ends before. */
+/** Starts a proxy and resolves when it serves. Rejects with its output if it exits first. */
 export async function startProxy(flags: readonly string[]): Promise<ProxyProcess> {
   const [port = 0] = await freePorts(1);
   const endpoint = `127.0.0.1:${port}`;

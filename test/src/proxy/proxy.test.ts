@@ -35,7 +35,7 @@ for (const { name, run } of clientChecks.filter((check) => check.name !== "maint
   });
 }
 
-test("a hundred clients that watch one key are one watch to the member, and each hears everything once", async () => {
+test("a hundred clients that watch one key share one watch at the member, and each gets every event once", async () => {
   const clients = Array.from({ length: 100 }, () => new EtcdClient({ endpoints: proxy.endpoint }));
   const watchers = clients.map((client) => client.watch("shared", { wantsPrevious: true }));
   await Promise.all(watchers.map((watcher) => watcher.started()));
@@ -43,7 +43,7 @@ test("a hundred clients that watch one key are one watch to the member, and each
   using writer = new EtcdClient({ endpoints: server.endpoint });
   const { revision } = await writer.put("shared", "1");
   await writer.put("shared", "2");
-  // Somebody who wants the past as well hears it, and then the same as everybody.
+  // A watcher from a past revision gets the history first, and then the same events as the others.
   using late = new EtcdClient({ endpoints: proxy.endpoint });
   const past = late.watch("shared", { startRevision: revision });
   await writer.put("shared", "3");
@@ -56,7 +56,7 @@ test("a hundred clients that watch one key are one watch to the member, and each
   await eventually("no watch left", async () => ((await watcherCount()) === 0 ? true : undefined));
 });
 
-test("watches through the proxy go on when the member is started again", async () => {
+test("watches through the proxy resume when the member restarts", async () => {
   const ports = await freePorts(2);
   const dataDir = mkdtempSync(join(tmpdir(), "etcd-proxied-"));
   const options = { binary, ports: ports as [number, number], dataDir };
@@ -95,7 +95,7 @@ test("no event is lost or doubled while the proxy's way to the member is cut", a
   using writer = new EtcdClient({ endpoints: server.endpoint });
   for (let index = 0; index < count; index++) {
     await writer.put(`cut/${index % 7}`, `${index} ${"x".repeat(200)}`);
-    // What is sent again after a cut must pass before the next one.
+    // The replay after one disconnect must finish before the next.
     while (heard.some((list) => list.length < index - 30)) await writer.get("cut/0");
   }
   await done;
@@ -126,7 +126,7 @@ test("--auto-tls encrypts with a certificate of the proxy's own, which the next 
   rmSync(folder, { recursive: true });
 });
 
-test("--namespace keeps clients below a prefix, --resolver-prefix lets proxies tell of each other", async () => {
+test("--namespace confines clients to a prefix, and --resolver-prefix registers proxies for discovery", async () => {
   const flags = [
     "--endpoints",
     server.endpoint,

@@ -1,6 +1,6 @@
 /**
- * Compares what a server answered with what a document prints. Bodies must have exactly the same fields; only what no
- * document can know may differ: times, the seconds left of a TTL by two, and the order of a listing that nobody sorted.
+ * Compares a server's response with the one printed in a document. Bodies must have exactly the same fields. Only
+ * times, remaining TTLs (by two seconds) and the order of an unsorted listing may differ.
  */
 import { printedId } from "../harness/index.ts";
 import type { Json } from "./step.ts";
@@ -22,7 +22,7 @@ export interface Comparing {
   readonly isSorted: boolean;
 }
 
-/** Tells every difference, each with its place; none means that the answer is the document's. */
+/** Returns every difference with its path; an empty list means that the response matches the document. */
 export function compareJson(expected: Json, actual: Json | undefined, how: Comparing): string[] {
   return compareAt("", { expected, actual, how });
 }
@@ -62,7 +62,7 @@ function compareField(
   return compareAt(path, { expected: wanted, actual: found, how });
 }
 
-/** Tells where an answer has other fields, or fields of other types, than the example. Ids stand for any ids. */
+/** Returns the places where a response's fields or their types differ from the example. Any ID matches any other. */
 export function compareShape(expected: Json, actual: Json | undefined, path = ""): string[] {
   if (isList(expected)) {
     if (!isList(actual) || actual.length !== expected.length) return [differs(path, expected, actual)];

@@ -1,7 +1,6 @@
 /**
- * Goes through the steps of a chapter and tells what was not as the document says. A chapter whose step fails goes on: the
- * list of all that differs is what one wants to see. Servers listen where the document says, on this machine's loopback or
- * on that of a network namespace of their own.
+ * Runs the steps of a chapter, and reports every difference from the document. A failed step does not stop the chapter.
+ * Servers listen on the document's addresses, on this machine's loopback or in their own network namespace.
  */
 import { createConnection } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -60,7 +59,7 @@ class ChapterRun {
     const server = this.#terminal.start(start, url);
     this.#servers.set(as, server);
     if (needsNext) return;
-    // Those that needed this one come up with it, not before it.
+    // Servers that were waiting for this one become ready only now.
     for (const one of this.#servers.values()) {
       if (one !== server && !one.alive) continue;
       await this.#until(`${one.url} listens`, async () => {

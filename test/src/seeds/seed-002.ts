@@ -1,14 +1,14 @@
 /**
- * The README of etcd 0.2.0-rc1, from top to bottom on one server where it goes on with what it had. The copy of the document
- * has lost the addresses of its curl commands; they stand here as that release's README has them. How etcd was cloned and built,
- * and which Go that took, is left out.
+ * The README of etcd 0.2.0-rc1, run from top to bottom, on one server where a section builds on the previous one. Our
+ * copy of the document lacks the URLs of its curl commands, so they are taken from that release's README. The steps
+ * that clone and build etcd are left out.
  */
 import type { Chapter, Json, Run, Seed, Start, Step } from "./step.ts";
 
 const url = "http://127.0.0.1:4001";
 const start: Start = { start: "./etcd -d node0 -n node0", as: "node0", url };
 const expiration = "2013-12-04T12:01:21.874888581-08:00";
-/** On every answer about keys. */
+/** Headers expected on every response of the keys API. */
 const keyHeaders = {
   "Content-Type": "text/plain; charset=utf-8",
   "X-Etcd-Index": /./,

@@ -20,7 +20,7 @@ export interface Answer {
   readonly text?: string | RegExp;
   /** Expected text of curl about the connection. */
   readonly stderr?: RegExp;
-  /** How curl ends; default: content. */
+  /** The expected exit of curl; by default it must succeed. */
   readonly exit?: "failing" | "either way";
 }
 
@@ -29,9 +29,9 @@ export interface Run extends Answer {
   readonly run: string;
   /** Sent to a member of this role instead of the one that the command names. */
   readonly at?: "leader" | "follower";
-  /** Repeats the command until it answers so; for what comes about by itself. */
+  /** Repeats the command for up to this long until it gives the expected response, for state that changes asynchronously. */
   readonly withinMs?: number;
-  /** Why the answer is not what the document prints. */
+  /** Why the expected response differs from the one in the document. */
   readonly remark?: string;
 }
 
@@ -47,11 +47,11 @@ export interface Returns extends Answer {
   readonly remark?: string;
 }
 
-/** Starts a server and goes on when it answers. */
+/** Starts a server and continues when it responds. */
 export interface Start {
   readonly start: string;
   readonly as: string;
-  /** It answers only when the next one is there too: goes on at once. */
+  /** The server responds only once the next one has started, so continue without waiting. */
   readonly needsNext?: boolean;
   /** Address for clients, as far as a scheme and port. */
   readonly url: string;

@@ -39,7 +39,7 @@ export class Terminal {
   readonly #shells = new Set<Program>();
   #commands = 0;
 
-  /** `program` is what `./etcd` and `./bin/etcd` stand for. */
+  /** `program` is the command that replaces `./etcd` and `./bin/etcd`. */
   constructor(program: readonly string[]) {
     mkdirSync(join(this.folder, "bin"));
     const quoted = program.map((word) => `'${word}'`).join(" ");

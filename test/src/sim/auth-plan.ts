@@ -19,7 +19,7 @@ const changes = [
 /** A change of one user or role. */
 export type AuthChange = (typeof changes)[number];
 
-/** A change of users and roles, the start of the checks, or a request of somebody who may do nothing. */
+/** A change to users or roles, the enabling of authentication, or a request by a user without permissions. */
 export type AuthSpec =
   | { readonly kind: "auth"; readonly change: AuthChange; readonly user: string; readonly role: string }
   | { readonly kind: "authEnable" }

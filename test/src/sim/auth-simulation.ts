@@ -1,6 +1,6 @@
 /**
- * Users and roles in a simulation: who changes them while everything else goes on, who tries what they may not, and whether all members
- * hold the same in the end. All other clients come with a certificate of `root`, whom nothing is refused.
+ * Users and roles in a simulation: changes them during the other load, attempts forbidden requests, and checks that all
+ * members agree at the end. All other clients use a certificate for `root`, and so are never denied.
  */
 import { authpb, type MethodInfo, PutRequest, RangeRequest, services } from "@etcd-ts/proto";
 import type { Member } from "@etcd-ts/server";
@@ -11,12 +11,12 @@ import type { Life, SimulatedHost } from "./simulated-host.ts";
 
 const { Auth, KV } = services;
 const key = bytesOf("a");
-/** A user whom nobody has added. */
+/** A user name that does not exist. */
 const intruder = "mallory";
 /** A role that is granted twice, or `root` when it is there, changes nothing the second time. */
 const repeatable: ReadonlySet<AuthChange> = new Set<AuthChange>(["userGrantRole"]);
 
-/** Changes users and roles, and checks what became of it. */
+/** Changes users and roles, and checks the results. */
 export class AuthSimulation {
   readonly #hosts: readonly SimulatedHost[];
   readonly #complain: (text: string) => void;
@@ -87,7 +87,7 @@ export class AuthSimulation {
     }
   }
 
-  /** Once somebody was told that users are judged, a stranger must get nothing, from whomever he asks. */
+  /** Once a client has seen that authentication is enabled, every member must deny an unknown user. */
   #intrude(life: Life, writes: boolean): void {
     if (!this.#isEnabled) return;
     const done = ({ ok }: Answer<unknown>) => {

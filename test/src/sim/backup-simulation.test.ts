@@ -12,6 +12,6 @@ test("the archive stays restorable through the faults of a schedule and outages 
   assert.ok(restored >= 16, `${restored} revisions were restored`);
 });
 
-test("one seed gives one archive", async () => {
+test("the same seed produces the same archive", async () => {
   assert.deepEqual((await simulateBackup(7, 5)).objectNames, (await simulateBackup(7, 5)).objectNames);
 });

@@ -59,7 +59,7 @@ for (const { name, complaint, mutation, ...plan } of mutants) {
   });
 }
 
-test("renewals move on from a leader that is paused or whose disk hangs", async () => {
+test("lease renewals fail over from a leader that is paused or whose disk hangs", async () => {
   for (const seed of [1, 2, 3])
     assert.equal(await simulateBystanders({ seed, disturbances: ["longPause", "hungDisk", "longPause"] }), undefined);
 });

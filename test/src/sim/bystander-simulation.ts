@@ -201,7 +201,7 @@ class BystanderSimulation {
     // One of two members waits an election timeout for the other before it uses the witness.
     this.#healthy = victim === leader || this.#hosts.length === 2 ? [] : this.#hosts.filter((host) => host !== victim);
     if (this.#hosts.length === 1) {
-      // Nobody serves a renewal or a watch meanwhile, and clients' timeouts would expire.
+      // With a hung disk no member serves a renewal or a watch, and clients' timeouts would expire.
       if (name === "hungDisk") return;
       for (const bystander of this.#bystanders) bystander.excuse(forMs);
     }

@@ -1,6 +1,6 @@
 /**
- * The simulated clients: they send the requests of a schedule to whichever life of a host serves, and write down what
- * came back. A request whose process died before it answered stays without an answer: it may have been done or not.
+ * The simulated clients: they send a schedule's requests to the current process of a host, and record the responses. If
+ * the process dies first, the request has no response, and may or may not have taken effect.
  */
 import { type MethodInfo, type ResponseHeader, services } from "@etcd-ts/proto";
 import type { AnyCall, History } from "./history.ts";

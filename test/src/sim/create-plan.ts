@@ -61,7 +61,7 @@ export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false, 
     const atMs = draw.below(durationMs);
     const host = draw.below(hosts);
     add(atMs, fault, host);
-    // While syncs are slow, much is under way that a power cut can take.
+    // While syncs are slow, there is much unsynced data for a power cut to lose.
     if (fault.kind === "slowDisk")
       add(atMs + draw.below(Math.min(fault.forMs, durationMs - atMs)), draw.powerCut(), host);
   }
@@ -76,7 +76,7 @@ export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false, 
   const isLean = witness && seed % 8 !== 0;
   if (!isLean) for (const { atMs, what } of drawV2({ seed, durationMs })) add(atMs, what);
   const ending = drawEnding(new Draw(new SeededRandom(seed * 5 + 7_000_000)), hosts);
-  // A forced start may lose users and roles that somebody was told of.
+  // A forced start may lose acknowledged users and roles.
   const auth = ending.forcedStart === undefined && !isLean ? drawAuth({ seed, durationMs }) : [];
   for (const [at, { atMs, what }] of auth.entries()) add(atMs, what, at % hosts);
   if (witness) for (const { atMs, what, host } of drawWitness({ seed, hosts, durationMs })) add(atMs, what, host);

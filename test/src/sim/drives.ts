@@ -106,12 +106,12 @@ export class Drives {
     this.#disk.cutPowerAt(this.#disk.operationCount + operations);
   }
 
-  /** From now on every operation takes up to so much longer. */
+  /** Adds a delay of up to `delayMs` to every later operation. */
   slowDown(delayMs: number): void {
     this.#slowMs = delayMs;
   }
 
-  /** From now on the disk takes nothing more, or does again. */
+  /** Makes the disk full, or frees it again. */
   fillUp(isFull: boolean): void {
     this.#full = isFull;
   }
@@ -140,7 +140,7 @@ export class Drives {
   }
 }
 
-/** Length without the zeros at the end: files of the log are longer than what was written to them. */
+/** Returns the length without trailing zeros, because WAL files are preallocated. */
 function writtenLength(bytes: Uint8Array): number {
   let length = bytes.length;
   while (length > 0 && bytes[length - 1] === 0) length--;

@@ -1,8 +1,8 @@
 /**
- * The end of some schedules: all hosts but one are lost for good, in the middle of writes, and the one goes on alone with
- * `--force-new-cluster`; the others join it anew. What it does not know to be committed is lost then, although others may
- * have answered for it; what it answered for itself is not. Clients begin anew with what is there: the history forgets what
- * was told of the rest.
+ * The ending of some schedules: all hosts but one are lost permanently during writes. The survivor restarts with
+ * `--force-new-cluster`, and the others join it as new members. Writes that it does not know to be committed are lost,
+ * even if other members acknowledged them, but those that it acknowledged itself are not. Clients restart from the
+ * surviving state, and the lost writes are removed from the history.
  */
 import type { Clients } from "./clients.ts";
 import { forgetRevisions } from "./forget-revisions.ts";
@@ -77,7 +77,7 @@ export class ForcedStart {
     return true;
   }
 
-  /** So many writes, one after the other, on all hosts that serve. */
+  /** Sends this many sequential writes to all serving hosts. */
   async load(writes: number): Promise<void> {
     for (let i = 0; i < writes; i++) {
       this.#write(this.#writes % this.#parts.hosts.length);

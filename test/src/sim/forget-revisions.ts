@@ -2,7 +2,7 @@
 import type { AnyCall, History, Told, WatchLog } from "./history.ts";
 import type { CrashKind } from "./simulated-host.ts";
 
-/** The life after which the cluster went on alone from what one host had. */
+/** The last process run of the host from whose data the cluster was forcibly restarted. */
 export interface LastLife {
   readonly host: number;
   readonly life: number;
@@ -10,10 +10,10 @@ export interface LastLife {
   readonly how: CrashKind;
 }
 
-/** So long after an answer even a power cut does not make the member forget that the write was committed. */
+/** This long after a response, the write's commit index is durable even across a power cut. */
 const knownAfterMs = 1_000;
 
-/** Whether what a member answered is there after it was forced to start alone: it had time to note that it is committed. */
+/** Returns whether a write that a member acknowledged must survive its forced restart, because it had time to persist the commit. */
 export function mustSurvive(
   { host, life, returnedMs }: { readonly host: number; readonly life: number; readonly returnedMs: number },
   last: LastLife,
@@ -27,7 +27,7 @@ export function isBefore({ host, life }: { readonly host: number; readonly life:
   return host !== last.host || life <= last.life;
 }
 
-/** Takes out what is above a revision; answers what should not have been lost. */
+/** Removes everything above a revision from the history. Returns violations for writes that should have survived. */
 export function forgetRevisions(history: History, last: LastLife & { readonly revision: number }): string[] {
   const isLost = (call: AnyCall) => isBefore(call, last) && (call.response?.header?.revision ?? 0) > last.revision;
   const complaints = history.calls

@@ -1,7 +1,7 @@
-/** Stands between a member and its ports: changes what some methods do, private fields of the original notwithstanding. */
+/** A proxy between a member and its ports, which overrides some methods and works with the target's private fields. */
 import type { Disk, DiskFile, MemberPorts } from "@etcd-ts/server";
 
-/** An object that does what another does, but for what is overridden. */
+/** Returns an object that forwards everything to `target`, except the overridden members. */
 export function forwarding<T extends object>(target: T, overrides: Partial<T>): T {
   return new Proxy(target, {
     get(_target, name) {

@@ -1,6 +1,6 @@
 /**
- * The history of a schedule in the order clients saw it: every request with its answer, if one came, and all that watches received. Sequence
- * numbers are exact: whatever returned before something else was called has the smaller number.
+ * The history of a schedule in the order in which clients saw it: every request with its response, if any, and everything that watches
+ * received. Sequence numbers are exact: a call that returned before another started has the smaller number.
  */
 import type {
   CompactionRequest,
@@ -44,7 +44,7 @@ export interface CallTypes {
 }
 export type CallKind = keyof CallTypes;
 
-/** One request with its answer, if one came. */
+/** One request and its response, if any. */
 export interface Call<Kind extends CallKind = CallKind> {
   readonly kind: Kind;
   readonly step: number;
@@ -54,7 +54,7 @@ export interface Call<Kind extends CallKind = CallKind> {
   readonly request: CallTypes[Kind][0];
   readonly calledAt: number;
   readonly calledMs: number;
-  /** Infinity while, or if, no answer came. */
+  /** Infinity if there is no response, or none yet. */
   returnedAt: number;
   returnedMs: number;
   response: CallTypes[Kind][1] | undefined;

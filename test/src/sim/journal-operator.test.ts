@@ -94,7 +94,7 @@ test("a journal cluster keeps its promises under operators' mistakes", async () 
   }
 });
 
-test("one seed gives one schedule", async () => {
+test("the same seed produces the same schedule", async () => {
   assert.deepEqual(await runJournalOperator(7), await runJournalOperator(7));
 });
 

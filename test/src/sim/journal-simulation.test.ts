@@ -10,7 +10,7 @@ test("servers on a journal keep their guarantees through unknown outcomes, pause
   }
 });
 
-test("one seed gives one history on a journal", async () => {
+test("the same seed produces the same history on a journal", async () => {
   const run = async () => hashOf((await runPlan(createPlan({ seed: 6, seconds: 3, hosts: 2, journal: true }))).outcome);
   assert.equal(await run(), await run());
 });

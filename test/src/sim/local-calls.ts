@@ -18,7 +18,7 @@ const peerNamed = (commonName: string): UnaryCall["peer"] => ({
 });
 const root = peerNamed("root");
 
-/** Changes what passes between clients and server, as a wrong server would. */
+/** Modifies requests and responses to imitate a faulty server. */
 export interface Tampering {
   /** Changes a request before the server sees it. */
   request?(path: string, request: unknown): unknown;
@@ -75,7 +75,7 @@ export class LocalCalls {
     });
   }
 
-  /** Opens a streaming call; what the server sends goes to `receive`, which answers whether it takes more. */
+  /** Opens a streaming call. Responses go to `receive`, which returns whether it accepts more. */
   open<Request, Response>(
     method: MethodInfo<Request, Response>,
     receive: { message(response: Response): boolean; end?(text: string): void },
@@ -164,7 +164,7 @@ function callParts(path: string) {
   return { path, metadata: Metadata.empty, peer: root, deadlineMs: undefined, cancelled: false, onCancel: () => {} };
 }
 
-/** Puts an answer together that comes in pieces. */
+/** Assembles a response that arrives in pieces. */
 function collectPieces(sizeBytes: number, succeed: (message: Uint8Array) => void, giveUp: () => void): ReplyPieces {
   const message = new Uint8Array(sizeBytes);
   let at = 0;

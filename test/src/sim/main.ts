@@ -29,7 +29,7 @@ const shrinkRunsMax = 150;
 const complaintsShown = 10;
 const complaintLengthMax = 600;
 
-/** Runs what the arguments ask for; answers the exit code. */
+/** Runs the command that the arguments select, and returns the exit code. */
 export async function main(args: readonly string[], print: (line: string) => void): Promise<number> {
   const options = parseOptions(args, [
     "seed",
@@ -119,7 +119,7 @@ async function fail(options: PlanOptions, { report, thread, print }: Failure): P
   print(
     `repeat with: npm run suite -- sim --seed ${seed} --seconds ${seconds} --hosts ${hosts}${journal === true ? " --journal" : ""}${witness === true ? " --witness" : ""}`,
   );
-  // What has no end takes as long each time.
+  // A stuck schedule would take the full timeout again on every rerun.
   if (report.isStuck) return 1;
   const isFailing = async (plan: Plan) => (await thread.run({ plan })).complaints.length > 0;
   const short = await shrink(createPlan(options), isFailing, shrinkRunsMax);

@@ -276,7 +276,7 @@ export const mutations: readonly PinnedMutation[] = [
   },
 ];
 
-/** Not one of them: a member that goes round in circles within one event. */
+/** A separate mutation: a member that loops forever within one event. */
 export const endless: NamedMutation = {
   name: "a member has no end of work",
   hosts: 1,

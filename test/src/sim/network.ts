@@ -1,7 +1,7 @@
 /**
- * The network between simulated members: every message and request takes its time, and may get lost, come twice or come
- * late. Links can be cut, each direction for itself. A member that is down hears nothing; what was under way to its
- * last life never reaches the next, except for replayed forwards. Messages are written as bytes and read again, as the streams of real members do.
+ * The network between simulated members. Every message and request has a latency, and may be lost, duplicated or
+ * delayed. Each direction of a link can be cut separately. A member that is down receives nothing, and messages to one
+ * process run never reach the next, except for replayed forwards. Messages are encoded and decoded, as on real streams.
  */
 
 import { type Message, MessageType } from "@etcd-ts/raft";
@@ -150,7 +150,7 @@ export class Network {
 
   #carry(from: Station, to: number, message: Message): void {
     const target = this.#reach(from, to);
-    // What is meant for a former member of a host is refused by its present one, and lost.
+    // A message for a host's former member is rejected by its current member, and lost.
     if (target !== undefined && target.identity.memberId !== message.to) return;
     if (target === undefined) {
       if (this.#random.below(4) === 0) this.#later(from.life, () => from.receiver?.onUnreachable(message.to));
@@ -171,7 +171,7 @@ export class Network {
     });
   }
 
-  /** Whether a host answers that nobody listens there. */
+  /** Returns whether a connection to the host is refused. */
   #isDown(from: { index: number }, to: number): boolean {
     return !this.#cut.has(`${from.index}>${to}`) && this.#stations.get(to)?.life.clock.dead !== false;
   }

@@ -64,7 +64,7 @@ export class Operator {
     });
   }
 
-  /** Damages what a host stores, sees whether it starts, and gives it new drives and a new place in any case. */
+  /** Corrupts a host's data and checks whether it starts. Then replaces its drives and its membership in any case. */
   damage(index: number, placing: Placing): void {
     const { world, hosts } = this.#parts;
     if (this.busy || hosts.filter(({ wanted }) => wanted).length < 3 || !hosts[index]!.wanted) return;
@@ -82,11 +82,11 @@ export class Operator {
     host.retire();
     if (!stays) return;
     await this.#add(index, asLearner);
-    // The lists that members give may be old; but jobs come one after the other, so that the operator knows who is in.
+    // Member lists may be stale, but operator jobs run one at a time, so the operator knows the membership.
     const present = [...this.#parts.hosts.keys()].filter((one) => one === index || this.#parts.hosts[one]!.wanted);
     host.join(this.#parts.options(index, present.map((one) => `m${one}=${Network.urlOf(one)}`).join(",")));
     if (asLearner) await this.#promote(index);
-    // One that has not started yet would be refused if the members were others than it was told.
+    // A member that has not started yet would be rejected if the membership differed from its flags.
     while (host.life?.serving !== true) await this.#retry();
   }
 

@@ -1,6 +1,6 @@
 /**
- * The clock of one simulated process, on the one clock of the simulated world. What the process asked for dies with it;
- * while it is paused (SIGSTOP, a stall of the host) time goes on without it, and all that came due runs when it resumes.
+ * The clock of one simulated process, based on the simulation's global clock. Its timers die with the process. While it
+ * is paused (SIGSTOP, a host stall) time continues, and all due timers run when it resumes.
  */
 import type { Clock, Timer } from "@etcd-ts/server";
 import { type FakeClock, PowerCutError } from "@etcd-ts/server/testing";

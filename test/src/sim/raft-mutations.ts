@@ -1,10 +1,10 @@
-/** Members that are wrong on purpose in what they tell each other, or remember of it. See mutations.ts. */
+/** Deliberate bugs in the Raft messages that members send or persist. See mutations.ts. */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { Member, MemberPorts, PeerNetwork, PeerReceiver } from "@etcd-ts/server";
 import { forwardTypes } from "@etcd-ts/server/testing";
 import { forwarding } from "./forwarding.ts";
 
-/** Hears a message that is sent or received, and may add messages of its own. */
+/** Observes a message that is sent or received, and may inject others. */
 interface Interference {
   sending?(message: Message, receive: (message: Message) => void): void;
   receiving?(message: Message, send: (message: Message) => void): void;
@@ -46,7 +46,7 @@ export const acknowledgedBySending: Interference = {
   },
 };
 
-/** A member that votes for whoever asks, as one does that has forgotten its vote. */
+/** A member that grants every vote request, as if it had lost its persisted vote. */
 export const votingForAll: Interference = {
   receiving: (message, send) => {
     const { type, to, from } = message;

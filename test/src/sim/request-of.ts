@@ -1,6 +1,4 @@
-/**
- * Turns a step into the request it stands for, and tells which method takes it. Steps name revisions by their distance from what was seen.
- */
+/** Converts a step into its request and method. Steps specify revisions relative to the last one seen. */
 import {
   CompactionRequest,
   HashKVRequest,

@@ -31,7 +31,7 @@ test("one thread runs many schedules", async () => {
   );
 });
 
-test("no schedule begins after one that was not to be followed", async () => {
+test("no further schedule starts after a result that stops the run", async () => {
   const seeds: number[] = [];
   const tell = (seed: number) => seeds.push(seed) === 0;
   assert.equal(await runSeeds(range, tell, { threads: 1 }), 1);

@@ -23,8 +23,8 @@ export interface SeedThreads {
 }
 
 /**
- * Runs the schedules of a range, each thread the next one that nobody has; `tell` hears of each, and answers whether to go on. Answers
- * the seed at which it was told not to.
+ * Runs the schedules of a seed range, each thread taking the next unclaimed one. `tell` receives each result, and
+ * returns whether to continue. Returns the seed at which it stopped the run.
  */
 export async function runSeeds(
   { seed: first, end, ...rest }: SeedRange,

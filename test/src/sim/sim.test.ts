@@ -4,7 +4,7 @@ import { createPlan } from "./create-plan.ts";
 import { hashOf, runPlan } from "./run-plan.ts";
 import type { Step } from "./step.ts";
 
-test("one seed gives one history, to the byte", async () => {
+test("the same seed produces a byte-identical history", async () => {
   const options = { seed: 7, seconds: 10 };
   const first = await runPlan(createPlan(options));
   const second = await runPlan(createPlan(options));
@@ -19,7 +19,7 @@ test("clusters of one to seven keep their promises through crashes, power cuts, 
   }
 });
 
-test("who is forced to go on alone loses what it cannot know to be committed, and nothing else", async () => {
+test("a forced single-member cluster loses only entries that it cannot know to be committed", async () => {
   const { steps: all, ...plan } = createPlan({ seed: 1, seconds: 3, hosts: 3 });
   // Users and roles are in no schedule that ends so: they would be lost as well.
   const steps = all.filter(({ what: { kind } }) => !/^(auth|intrusion)/.test(kind));

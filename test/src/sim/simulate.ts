@@ -29,7 +29,7 @@ const recoveryMs = 20_000;
 const placingMs = 60_000;
 /** Longest time from the loss of half of the members to the next write, with a witness. */
 const failoverMs = 5_000;
-/** Leases of at most so many seconds have run out when the schedule is over. */
+/** Leases with at most this TTL have expired by the end of the schedule. */
 export const shortTtlSeconds = 8;
 
 const wholeSpan = { key: "\0", end: "\0" } as const;

@@ -31,7 +31,7 @@ export type CrashKind = "power" | "kill" | "stop";
 
 /** A way to make a member wrong on purpose, to see whether the checks notice. Called anew for each life. */
 export interface Mutation {
-  /** Changes what the member gets of the world; `store` is what its live store has on disk. */
+  /** Replaces the member's ports; `store` is the disk of its live store. */
   ports?(ports: MemberPorts, store: MemoryDisk): MemberPorts;
   tampering?(): Tampering;
   /** Changes what a member does that has just started, or the way to its v2 API. */
@@ -43,7 +43,7 @@ export interface Mutation {
 export interface SimulatedHostParts {
   readonly world: World;
   readonly seed: number;
-  /** How a founder starts; undefined on a host that waits until it is wanted. */
+  /** The options of an initial member; undefined for a spare host that is added later. */
   readonly options: MemberOptions | undefined;
   readonly index: number;
   readonly network: Network;
@@ -88,7 +88,7 @@ export interface Life {
 /** Users of simulations come with certificates. */
 const noPasswords = { hash: async () => "", matches: async () => false };
 const restartMs = 250;
-/** So long it takes to damage a disk. */
+/** How long it takes to corrupt a disk. */
 const damageMs = 10;
 
 const fullDisk: Excuse = { name: "exit on a full disk", errorClass: DiskError, message: /ENOSPC/ };
@@ -118,7 +118,7 @@ export class SimulatedHost {
   #stopping: Life | undefined;
   /** Whether it leaves all others behind when it starts next. */
   #forced = false;
-  /** Until then nobody starts the process. */
+  /** The process is not restarted before this time. */
   #downUntilMs = 0;
 
   constructor(parts: SimulatedHostParts) {
@@ -180,7 +180,7 @@ export class SimulatedHost {
     this.crash(how, 0);
   }
 
-  /** Takes its place away, and gives it new drives. */
+  /** Drops the host's membership, and gives it new drives. */
   retire(): void {
     this.#options = undefined;
     if (this.#life !== undefined) this.#end(this.#life, "kill");
@@ -215,26 +215,26 @@ export class SimulatedHost {
     this.#drives.cutPowerAfter(operations);
   }
 
-  /** Every operation of the disk takes up to so much longer for a while. */
+  /** Adds up to `delayMs` to every disk operation, for `forMs`. */
   slowDown({ delayMs, forMs }: { delayMs: number; forMs: number }): void {
     this.#drives.slowDown(delayMs);
     this.#parts.world.clock.setTimer(forMs, () => this.#drives.slowDown(0));
   }
 
-  /** The disk takes nothing more for a while. */
+  /** Makes the disk full for `forMs`. */
   fillUp(forMs: number): void {
     this.#drives.fillUp(true);
     this.#parts.world.clock.setTimer(forMs, () => this.#drives.fillUp(false));
   }
 
-  /** Ends whatever goes wrong with this host. */
+  /** Ends all faults of this host. */
   heal(): void {
     this.#drives.heal();
     this.#downUntilMs = 0;
     this.#life?.clock.resume();
   }
 
-  /** Stops the process for a while, as SIGSTOP does; time goes on without it. */
+  /** Pauses the process for `forMs`, as SIGSTOP does. */
   pause(forMs: number): void {
     const life = this.#life;
     if (life === undefined) return;

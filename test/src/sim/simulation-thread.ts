@@ -15,7 +15,7 @@ import type { Plan } from "./step.ts";
 export interface Job {
   readonly plan: PlanOptions | Plan;
   readonly mutation?: string;
-  /** Somebody looks into it: errors know where they come from, and the history has a hash. */
+  /** For debugging: errors have stack traces, and the history has a hash. */
   readonly detailed?: boolean;
 }
 

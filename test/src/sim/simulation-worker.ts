@@ -1,4 +1,4 @@
-/** The inside of a `SimulationThread`: runs each schedule it is told of, and tells what it came to. */
+/** The worker side of a `SimulationThread`: runs each requested schedule, and reports its result. */
 import { parentPort, workerData } from "node:worker_threads";
 import { createPlan } from "./create-plan.ts";
 import { endless, mutations } from "./mutations.ts";

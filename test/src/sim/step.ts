@@ -84,7 +84,7 @@ export interface WatchSpec extends Span {
   readonly prevKv: boolean;
   readonly filters: readonly FilterType[];
   readonly progressNotify: boolean;
-  /** Of so many answers the client takes one, then pauses for a while; 0: it takes all. */
+  /** The client pauses after one in this many responses; 0 means that it never pauses. */
   readonly slow: number;
 }
 

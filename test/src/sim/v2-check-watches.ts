@@ -1,7 +1,7 @@
 /**
- * Watches of the v2 API tell every change they are about once, in order, and none is missing: a long poll the first one
- * from `waitIndex` on, a stream all of them (the removal of the very node it watches twice, as etcd does). Renewals are told to nobody; hidden keys only to those who look for the past.
- * Whoever begins in the past is told one event, even as a stream; whoever begins too far back is told so.
+ * Checks that v2 watches report every matching change once and in order: a long poll the first one from `waitIndex` on, and a stream
+ * all of them. As in etcd, a stream reports the removal of the watched node twice. Refreshes are never reported, and hidden keys only
+ * from the history. A watch from a past index gets one event, even as a stream, and an error if the index is too old.
  */
 import { isAlike } from "./model/alike.ts";
 import { show } from "./model/answers.ts";
@@ -27,7 +27,7 @@ export function checkV2Watches(history: V2History, parts: WatchCheckParts): stri
   );
 }
 
-/** The highest index that a life was seen to have at a moment when all it had told had arrived. */
+/** Returns the highest index observed in each process run at a time when all its responses had arrived. */
 function reachedBy({ samples }: V2History): Map<string, number> {
   const reached = new Map<string, number>();
   for (const { host, life, index } of samples) reached.set(`${host}/${life}`, index);
@@ -98,7 +98,7 @@ class WatchCheck {
       const event = this.#parts.log.events.get(index);
       if (event === undefined || event.refresh === true || !this.#concerns(index, event)) continue;
       found.push(index);
-      // Both the removal of the node and the change at its path wake who watches it: 2.3 and 3.4 tell a stream twice.
+      // Both the node's removal and the change at its path notify its watcher, so 2.3 and 3.4 send the event twice.
       if (event.node!.key === this.#watch.key && this.#parts.removed.has(index)) found.push(index);
     }
     return found;
@@ -121,7 +121,7 @@ class WatchCheck {
     const goesOn = stream && !isPast;
     const wanted = goesOn ? expected : expected.slice(0, 1);
     const indexes = told.map(({ event }) => event.node?.modifiedIndex ?? 0);
-    // The server may end an answer: whoever fell behind goes, and everybody when the member takes over a snapshot.
+    // The server may end a response: for a watcher that fell behind, and for all watchers when it installs a snapshot.
     const mayBeShort = ended && (goesOn || indexes.length === 0);
     const isRight =
       indexes.every((index, i) => index === wanted[i]) && (mayBeShort || indexes.length === wanted.length);

@@ -1,6 +1,6 @@
 /**
- * The simulated clients of the v2 API: they send the requests of a schedule to whichever life of a host serves, and
- * write down what came back. They remember what they saw last at each key, to compare with it.
+ * The simulated clients of the v2 API: they send a schedule's requests to the current process of a host, and record the
+ * responses. They remember the last state seen at each key, for use in compares.
  */
 import type { HttpResponse } from "@etcd-ts/server";
 import type { Life, SimulatedHost } from "./simulated-host.ts";
@@ -28,7 +28,7 @@ const flag = (is: boolean) => (is ? "true" : undefined);
 /** Requests that wait for a quorum commit at once. More than this could pass through a member's history before it is dumped. */
 const pendingMax = 600;
 const pendingMs = 10_000;
-/** A request that nobody gives up. */
+/** The signal of a request that is never cancelled. */
 const never = new AbortController().signal;
 
 /** Sends the v2 requests of all simulated clients, and records them. */
@@ -58,7 +58,7 @@ export class V2Clients {
     }
   }
 
-  /** Sends a request, and records its answer if one comes. */
+  /** Sends a request, and records its response, if any. */
   ask(asked: V2Asked, { host, index, step }: V2Target): void {
     const { life } = host;
     if (life?.serving !== true) return;
@@ -84,7 +84,7 @@ export class V2Clients {
     life.clock.enter(() => void askV2(life.v2!, asked, never).then((response) => this.#done(call, life, response)));
   }
 
-  /** Remembers what an event tells about a key. */
+  /** Records the state of a key from an event. */
   note({ node }: V2EventJson): void {
     if (node?.key === undefined || node.modifiedIndex === undefined) return;
     this.latest = Math.max(this.latest, node.modifiedIndex);
@@ -147,7 +147,7 @@ export class V2Clients {
   }
 }
 
-/** The body of an answer that is one document; undefined when it is none. */
+/** Parses a response body that is one JSON document; undefined otherwise. */
 export function readJson(body: HttpResponse["body"]): V2EventJson | V2ErrorJson | undefined {
   if (typeof body !== "string") return undefined;
   try {

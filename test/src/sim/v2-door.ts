@@ -60,7 +60,7 @@ export function openV2({ member: inner, clock, log, dialect }: V2DoorParts): Htt
   };
 }
 
-/** Sends a request; whatever the handler throws is an answer with status 500, as the listener gives. */
+/** Sends a request. An exception from the handler becomes a 500 response, as in the real listener. */
 export async function askV2(route: HttpRoute, asked: V2Asked, signal: AbortSignal): Promise<HttpResponse> {
   try {
     const response = await route(requestOf(asked, signal));

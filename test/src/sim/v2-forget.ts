@@ -9,7 +9,7 @@ import { withoutTtl } from "./v2-log.ts";
 
 const ofMembers = "/0/";
 
-/** Takes out what is beyond the last index that survived; `now` is the survivor's tree. Answers what should not have been lost. */
+/** Removes everything after the last surviving index; `now` is the survivor's tree. Returns violations for writes that should have survived. */
 export function forgetIndexes(history: V2History, last: LastLife, now: V2Dump): string[] {
   const index = survivingIndex(
     history.dumps.filter((dump) => isBefore(dump, last)),

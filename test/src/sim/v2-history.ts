@@ -1,7 +1,7 @@
 /**
- * The history of the v2 API: requests with their answers, and what the simulation looked up in the members: indexes, leaders and calendars ten
- * times a second, whole trees with their histories now and then. What a member has applied is committed, so that such looks are as good as
- * answers.
+ * The history of the v2 API: requests with their responses, and samples taken directly from the members (indexes,
+ * leaders and wall clocks ten times a second, and occasionally whole trees with their event histories). Applied state
+ * is committed, so samples are as reliable as responses.
  */
 import type { V2Asked } from "./v2-door.ts";
 
@@ -34,7 +34,7 @@ export interface V2ErrorJson {
   readonly index: number;
 }
 
-/** One request that is no watch. */
+/** One request other than a watch. */
 export interface V2Call {
   readonly step: number;
   readonly host: number;
@@ -45,11 +45,11 @@ export interface V2Call {
   /** The member's calendar then, and when it answered. */
   readonly calledWallMs: number;
   returnedWallMs: number;
-  /** Infinity while, or if, no answer came. */
+  /** Infinity if there is no response, or none yet. */
   returnedAt: number;
   returnedMs: number;
   status: number;
-  /** `X-Etcd-Index`; undefined without an answer, and when the answer does not name one. */
+  /** `X-Etcd-Index`; undefined if there is no response, or it lacks the header. */
   index: number | undefined;
   event: V2EventJson | undefined;
   error: V2ErrorJson | undefined;
@@ -66,7 +66,7 @@ export interface V2WatchLog {
   /** `waitIndex`; 0 for the next change. */
   readonly since: number;
   readonly calledAt: number;
-  /** `X-Etcd-Index` of the answer's headers; undefined while they have not come. */
+  /** The response's `X-Etcd-Index`; undefined until the headers have arrived. */
   startIndex: number | undefined;
   startedAt: number;
   startedMs: number;
@@ -87,7 +87,7 @@ export interface V2Sample {
   readonly leads: boolean;
   /** How often its process has resumed after a pause. */
   readonly resumeCount: number;
-  /** How far its calendar is ahead of the world's. */
+  /** How far its wall clock is ahead of simulated time. */
   readonly offsetMs: number;
 }
 

@@ -8,7 +8,7 @@ import type { V2Call, V2EventJson, V2History, V2NodeJson } from "./v2-history.ts
 /** Keys of clients stand below this in the tree. */
 const namespace = "/1";
 
-/** An index that somebody was told of, and when. */
+/** An index that a client observed, and when. */
 interface Sighting {
   readonly at: number;
   readonly ms: number;
@@ -25,7 +25,7 @@ export class V2Log {
   readonly #observations: readonly Sighting[];
   /** Highest index among the first n sightings. */
   readonly #highest: number[] = [];
-  /** By index: when it or a later one was first told. */
+  /** For each index, the first observation of it or a later one. */
   readonly #known: Sighting[] = [];
 
   constructor(history: V2History) {
@@ -45,12 +45,12 @@ export class V2Log {
     }
   }
 
-  /** When somebody first knew of an index or a later one. */
+  /** Returns when this index or a later one was first observed. */
   known(index: number): { readonly at: number; readonly ms: number } {
     return this.#known[index] ?? { at: Number.POSITIVE_INFINITY, ms: Number.POSITIVE_INFINITY };
   }
 
-  /** The highest index anybody had been told of before a moment. */
+  /** Returns the highest index observed before `at`. */
   knownBefore(at: number): number {
     let low = 0;
     let high = this.#observations.length;
@@ -96,7 +96,7 @@ function sightingsOf({ calls, watches, samples, dumps }: V2History): Sighting[] 
   return all;
 }
 
-/** Remaining seconds depend on who tells them, and when. */
+/** Removes the remaining TTL, which depends on which member reports it, and when. */
 export function withoutTtl(event: V2EventJson): V2EventJson {
   const { node, prevNode, ...rest } = event;
   return {
@@ -106,7 +106,7 @@ export function withoutTtl(event: V2EventJson): V2EventJson {
   };
 }
 
-/** A node in one form, however it was told: fields and children in order, without what remains of its time. */
+/** Returns a node in canonical form: fields and children sorted, without the remaining TTL. */
 function timeless({ key, value, dir, expiration, modifiedIndex, createdIndex, nodes }: V2NodeJson): V2NodeJson {
   const children = nodes?.map(timeless).sort((a, b) => ((a.key ?? "") < (b.key ?? "") ? -1 : 1));
   return {

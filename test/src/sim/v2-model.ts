@@ -1,9 +1,9 @@
 /**
- * The v2 tree as its documents describe it, without any cleverness: a map from paths to nodes, and one function for each
- * operation. It answers what an operation must come to in a given state; the state itself follows the events. Written
- * from the API documents of the releases and the recorded differences between them, not from the server.
+ * A naive model of the v2 tree: a map from paths to nodes, and one function per operation. It returns the expected
+ * result of an operation in a given state, and events update the state. It was written from the releases' API documents
+ * and their recorded differences, not from the server.
  *
- * Paths are those of clients. Times are texts, as answers have them.
+ * Paths are as clients see them. Times are strings, as in responses.
  */
 import type { V2Asked } from "./v2-door.ts";
 import type { V2EventJson, V2NodeJson } from "./v2-history.ts";

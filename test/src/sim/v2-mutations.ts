@@ -1,4 +1,4 @@
-/** Members that are wrong on purpose in what they do with the v2 tree, its history and its times. See mutations.ts. */
+/** Deliberate bugs in a member's v2 tree, event history and expiry times. See mutations.ts. */
 import type { Request } from "@etcd-ts/proto";
 import { buckets, type HttpResponse, type HttpRoute, type Member, type MemberPorts } from "@etcd-ts/server";
 import type { MemoryDisk } from "@etcd-ts/server/testing";

@@ -1,7 +1,6 @@
 /**
- * Goes through the log of the v2 tree from its first event to its last, beside the model: every event has an author whose
- * request comes to just this event in the state before it, or it is the end of a node's time; and whoever was told
- * something as of an index was told what the model says there.
+ * Replays the v2 event log against the model. Every event must be an expiry, or the exact result of some request in the
+ * preceding state. Every response for an index must match the model at that index.
  */
 import { isAlike } from "./model/alike.ts";
 import { show } from "./model/answers.ts";
@@ -13,7 +12,7 @@ import { endProblem, type V2Times } from "./v2-times.ts";
 const expireAction = "expire";
 /** Time stamp of a node without a time to live in stored trees. */
 const noTime = "0001-01-01T00:00:00Z";
-/** The number of an error that tells nothing about what became of the request. */
+/** The error code that leaves the outcome of a request unknown. */
 const unknownOutcome = 300;
 
 /** The recorded history, and the log that was made of it. */
@@ -35,7 +34,7 @@ export class V2Replay {
   /** Calls that changed nothing, by the index they were answered at. */
   readonly #readers = new Map<number, V2Call[]>();
   readonly #dumps = new Map<number, V2Dump[]>();
-  /** Writes of which nobody knows what became. */
+  /** The writes whose outcome is unknown. */
   readonly #unknown = new Set<V2Call>();
 
   constructor(parts: ReplayParts) {

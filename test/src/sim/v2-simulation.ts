@@ -1,6 +1,6 @@
 /**
- * The v2 part of a simulation: its clients and watches, and the looks it takes at members beside them. `simulate.ts` tells
- * it what happens to hosts.
+ * The v2 part of a simulation: its clients, its watches, and direct samples of the members. `simulate.ts` notifies it
+ * of host events.
  */
 import type { Member } from "@etcd-ts/server";
 import type { LastLife } from "./forget-revisions.ts";
@@ -94,7 +94,7 @@ export class V2Simulation {
     for (const index of this.#parts.hosts.keys()) this.#keep(this.#dump(index, calm));
   }
 
-  /** One host was forced to go on alone: forgets what it does not have. Answers what it should have. */
+  /** After a forced single-member restart, removes what the survivor lacks from the history. Returns violations for writes that it should have. */
   forget(last: LastLife): string[] {
     const now = this.#dump(last.host, false);
     return now === undefined ? [] : forgetIndexes(this.history, last, now);

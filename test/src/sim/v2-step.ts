@@ -1,6 +1,6 @@
 /** Steps of the v2 API: plain data, as in step.ts. Values and indexes to compare with are known only when a step is done. */
 
-/** How a compare is meant: with what the client saw last at this key, or with something that never was. */
+/** The condition of a request: the client's last seen state of the key, or a state that never existed. */
 export type V2Compare = "none" | "seenValue" | "seenIndex" | "seenBoth" | "wrongValue" | "wrongIndex";
 
 /** A request on a key. */

@@ -12,7 +12,7 @@ function asked(form: Readonly<Record<string, string>>): V2Call {
 
 const made = (expiration?: string) => ({ action: "create", node: { key: "/d", ...(expiration && { expiration }) } });
 
-test("of two requests whose end nobody heard, the one with a time to live did not make the node that stays", () => {
+test("of two requests with unknown outcomes, the one with a TTL cannot have created a node that never expires", () => {
   assert.match(endProblem(made(), { author: asked({ ttl: "4" }), knownMs: 50 })!, /no end/);
   assert.equal(endProblem(made(), { author: asked({}), knownMs: 50 }), undefined);
 });

@@ -14,7 +14,7 @@ import type { V2Model } from "./v2-model.ts";
 
 /** Looks at calendars round to whole milliseconds. */
 const roundingMs = 2;
-/** So long a leader may take to propose an end that it could have proposed: half an election timeout. */
+/** How long a leader may take to propose an expiry that is due: half an election timeout. */
 const proposeMs = 500;
 /** A node may be there so long after its end, while nothing is wrong. */
 const overdueMs = 2_000;
@@ -158,7 +158,7 @@ interface Told {
   readonly knownMs: number;
 }
 
-/** Why the end of an event's node is not what its author asked for; undefined when it is. */
+/** Returns why the expiration of an event's node differs from the requested one; undefined if it matches. */
 export function endProblem({ node }: V2EventJson, { author, knownMs }: Told): string | undefined {
   const { form, method } = author.asked;
   const end = node?.expiration;

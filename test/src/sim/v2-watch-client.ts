@@ -1,7 +1,7 @@
 /**
- * A client that watches a key of the v2 API, on every life of its host. A long poll goes on after the last index it
- * was told; after "the history has been cleared" it begins anew from where the server is. A stream begins with the next
- * change each time.
+ * A client that watches a v2 key across all process runs of its host. A long poll resumes after the last index
+ * received, and after "the history has been cleared" restarts from the server's current index. A stream always starts
+ * with the next change.
  */
 import type { HttpResponse } from "@etcd-ts/server";
 import type { Life } from "./simulated-host.ts";
@@ -30,7 +30,7 @@ export class V2WatchClient {
   readonly #parts: V2WatchParts;
   #life: Life | undefined;
   #since: number;
-  /** Lets the server know that nobody listens any more. */
+  /** Aborts the request, which notifies the server that the client has gone. */
   #abort: AbortController | undefined;
 
   constructor(parts: V2WatchParts) {

@@ -1,6 +1,6 @@
 /**
- * A client that watches: it opens its watch on every life of the host, goes on where it was told it may, and writes
- * down everything. A slow one takes an answer, then none for a while.
+ * A watch client: it opens its watch on every process run of the host, resumes after the last reported revision, and
+ * records everything. A slow client pauses after some responses.
  */
 import { type mvccpb, services, WatchCreateRequest, WatchRequest, type WatchResponse } from "@etcd-ts/proto";
 import { spanOf, textOf } from "./build-request.ts";
@@ -11,7 +11,7 @@ import type { WatchSpec } from "./step.ts";
 import type { World } from "./world.ts";
 
 const pauseMs = 40;
-/** After so long it opens a watch again that was refused: learners serve none. */
+/** The delay before it retries a rejected watch. Learners reject all watches. */
 const retryMs = 200;
 
 /** Settings and collaborators of a client that watches. */
@@ -30,7 +30,7 @@ export class WatchClient {
   readonly #parts: WatchClientParts;
   #stream: LocalStream<WatchRequest> | undefined;
   #life: Life | undefined;
-  /** Numbers the streams: what an earlier one still tells, progress without any watch, is not about this watch. */
+  /** Numbers the streams, so that late progress responses of an earlier stream can be ignored. */
   #opened = 0;
   #next: number;
   #taken = 0;
@@ -63,7 +63,7 @@ export class WatchClient {
     });
   }
 
-  /** Begins anew, if it serves, no later than behind a revision: what it was told beyond is not there any more. */
+  /** Restarts the watch, if its host is serving, from no later than after `revision`, because later revisions were lost. */
   rewind(revision: number): void {
     this.#next = Math.min(this.#next, revision + 1);
     if (this.#life !== undefined) this.open(this.#life);
@@ -87,7 +87,7 @@ export class WatchClient {
     });
   }
 
-  /** Answers whether it takes more. */
+  /** Handles a response, and returns whether the client accepts more. */
   #receive(response: WatchResponse, life: Life): boolean {
     if (life.clock.dead) return true;
     const { log, world } = this.#parts;

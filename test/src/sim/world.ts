@@ -25,7 +25,7 @@ export class World {
   #sequence = 0;
   /** Timers that ran: the measure of a schedule's length. */
   eventCount = 0;
-  /** Where the second of simulated time begins that events are counted in, and their number before it. */
+  /** The start of the simulated second in which events are counted, and the event count at that time. */
   #second = { fromMs: 0, before: 0 };
 
   /** `pulse` beats with each event. */

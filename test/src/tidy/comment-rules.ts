@@ -63,8 +63,8 @@ export const contractWordsMin = 5;
 const riddle = /^(what|who|whom|whose|whoever)$/i;
 
 /**
- * Asks of every doc comment that it says what the thing does, returns or holds, so that its first line is enough to use it:
- * "What it works with." is a riddle, and so are four words.
+ * Requires every doc comment to start with what the thing does, returns or holds. It rejects a comment that starts with
+ * "What" or "Who", or has fewer than five words.
  */
 export const contractRule: Rule = (source) => {
   if (isTest(source.path) || isGenerated(source.path)) return [];

@@ -8,7 +8,7 @@ const machinePath = /(?<![\w.~-])\/(?:root|work|home\/[a-z][\w-]*|Users\/[A-Za-z
 const resolvedElsewhere = /"resolved":\s*"https?:\/\/(?!registry\.npmjs\.org\/)[^"]*"/;
 const registrySetting = /^\s*(?:@[\w-]+:)?registry\s*=/;
 
-/** Checks a text line by line; `path` tells what kind of file it is. */
+/** Checks a text line by line; `path` determines the kind of file. */
 export function textFindings(path: string, text: string): Finding[] {
   const findings: Finding[] = [];
   for (const [index, line] of text.split("\n").entries()) {

@@ -149,7 +149,7 @@ async function transpile(root: string): Promise<void> {
     const folder = join(root, "packages", name);
     renameSync(join(root, "emitted", name, "src"), join(folder, "dist"));
 
-    // Only the exported names are read from declarations, so each source file stands in for its own.
+    // Only exported names are read from the declarations, so each source file can stand in for its declaration file.
     for (const file of readdirSync(join(folder, "dist"), { recursive: true, encoding: "utf8" })) {
       if (!file.endsWith(".js")) continue;
       const stem = file.slice(0, -".js".length);

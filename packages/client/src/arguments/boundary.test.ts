@@ -255,7 +255,7 @@ test("arguments that would silently do something else are refused", async () => 
   assert.throws(() => client.stream(Watch.Watch).send({ createRequest: { key: "a" } } as never), TypeError);
 });
 
-test("forms whose meaning is certain send the same request as the typed one", async () => {
+test("unambiguous alternative argument forms send the same request as the typed form", async () => {
   using parts = fixture();
   const { client, sent } = parts;
   const big = 2n ** 62n + 1n;
@@ -290,7 +290,7 @@ test("a comparison with two bounds checks both", async () => {
 });
 
 test("a Buffer is never changed, and changing it after the call changes nothing", async () => {
-  /** Each takes its argument at once, and returns what sends the request. */
+  /** Each function passes its argument to the client immediately, and returns a function that sends the request. */
   const deferred: ((client: EtcdClient, given: Uint8Array) => () => unknown)[] = [
     (c, b) => resolved(c.getAll({ prefix: b })),
     (c, b) => resolved(c.delete({ prefix: b })),

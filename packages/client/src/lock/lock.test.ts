@@ -17,7 +17,7 @@ import { FakeMembers } from "../testing/index.ts";
 const { KV, Lease } = services;
 const revision = 5;
 
-test("whoever waits for a lock with a deadline waits through an outage, until then", async () => {
+test("waiting for a lock with a deadline continues through an outage until the deadline", async () => {
   const members = new FakeMembers();
   let failures = 0;
   members.add("one", (server) => {

@@ -58,7 +58,7 @@ class WatchMember {
   }
 }
 
-test("a watch goes on behind the last revision it told, whatever the answer was cut into", async () => {
+test("a watch resumes after the last delivered revision, however the response was fragmented", async () => {
   const member = new WatchMember();
   using client = new EtcdClient({ endpoints: "one", ports: member.members.ports });
   const watcher = client.watch({ prefix: "" });
@@ -78,7 +78,7 @@ test("a watch goes on behind the last revision it told, whatever the answer was 
   assert.deepEqual([(await watcher.next()).value?.key, (await watcher.next()).value?.key], ["b", "c"]);
 });
 
-test("a watch that is taken away before it is in place is cancelled at the member", async () => {
+test("a watch that is removed before it is established is cancelled at the member", async () => {
   const member = new WatchMember();
   using client = new EtcdClient({ endpoints: "one", ports: member.members.ports });
   const gone = client.watch("a");
@@ -116,7 +116,7 @@ test("a slow reader stops the member, and misses nothing", async () => {
   assert.equal((await next).value?.revision, last + 1);
 });
 
-test("a quiet watch remembers up to where nothing happened, and goes on from there", async () => {
+test("an idle watch tracks its progress revision, and resumes from there", async () => {
   const member = new WatchMember();
   const { ports } = member.members;
   const { clock } = ports;
@@ -146,7 +146,7 @@ test("a quiet watch remembers up to where nothing happened, and goes on from the
   assert.equal(member.created[2]?.startRevision, 501);
 });
 
-test("releases that tell progress ahead of changes are not asked for it", () => {
+test("progress is not requested from releases that report it ahead of events", () => {
   const sound = ["3.4.25", "3.5.8", "3.5.21", "3.6.0", "3.7.1", "4.0.0"];
   const unsound = ["3.4.23", "3.3.27", "3.5.7", "3.2.0"];
   assert.deepEqual([...sound, ...unsound].filter(sendsProgressInOrder), sound);

@@ -9,7 +9,7 @@ import { openDialer } from "./open-dialer.ts";
 /** Node runs a timer with a longer delay at once. */
 export const timerMaxMs = 2 ** 31 - 1;
 
-/** Asks for a page; rejects when there is no answer. */
+/** Requests an HTTP page, and rejects if there is no response. */
 export async function fetchPage(question: PageRequest): Promise<PageResponse> {
   const { url, method = "GET", headers = {}, body, timeoutMs = 0, tls } = question;
   const isSecure = url.startsWith("https:");

@@ -1,6 +1,6 @@
 /**
- * The shell of a program that runs in a process of its own. What few commands need is loaded when they use it: `etcdctl put a b`
- * should be quick.
+ * The `Shell` of a real process. Modules that few commands need are loaded on first use, so that `etcdctl put a b`
+ * starts quickly.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { open, readFile, rename, rm, stat } from "node:fs/promises";
@@ -27,7 +27,7 @@ import { createFileWriter } from "./node-file-writer.ts";
 import { openDialer } from "./open-dialer.ts";
 import { Output } from "./output.ts";
 
-/** Gives commands the world of this process. */
+/** Implements `Shell` with the arguments, streams and files of this process. */
 export class NodeShell implements Shell {
   readonly words: readonly string[] = wordsOfProcess();
   readonly env: Shell["env"] = environmentOfProcess();
@@ -196,9 +196,7 @@ export class NodeShell implements Shell {
   }
 }
 
-/**
- * Node reads arguments as UTF-8 and puts U+FFFD where they are none. Where that may have happened Linux still knows their bytes.
- */
+/** Returns the arguments. Node decodes them as UTF-8 and replaces invalid bytes with U+FFFD; in that case the original bytes are read from Linux. */
 function wordsOfProcess(): string[] {
   const words = process.argv.slice(2);
   if (!words.some((word) => word.includes("\ufffd"))) return words;

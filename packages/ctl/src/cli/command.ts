@@ -11,7 +11,7 @@ export interface Flag {
   readonly name: string;
   readonly short?: string;
   readonly kind: FlagKind;
-  /** As a user would type it; for a string slice its items, separated by commas. */
+  /** The default value, as a user would type it. The items of a string slice are separated by commas. */
   readonly preset: string;
   readonly usage: string;
   /** Left out of usages and completions. */
@@ -24,7 +24,7 @@ export interface Flag {
 
 /** One command; `Context` is what its `run` gets. */
 export interface Command<Context> {
-  /** Begins with the command's name, and goes on with its arguments. */
+  /** The usage line: the command's name, followed by its arguments. */
   readonly use: string;
   readonly short: string;
   readonly long?: string;
@@ -36,14 +36,14 @@ export interface Command<Context> {
   readonly commonFlags?: readonly Flag[];
   readonly groups?: readonly string[];
   readonly commands?: readonly Command<Context>[];
-  /** Only these words are arguments, and exactly one of them. */
+  /** The allowed arguments, of which exactly one must be given. */
   readonly choices?: readonly string[];
   /** The required number of arguments; if undefined, the command validates them itself. */
   readonly argumentCount?: number;
   /** The exit code for an unknown flag or wrong arguments. Default: 1. */
   readonly usageExitCode?: number;
   readonly isHidden?: boolean;
-  /** Its name cannot be shortened, so that what others are shortened to goes on meaning them. */
+  /** Its name cannot be abbreviated, so that existing abbreviations of other commands stay unambiguous. */
   readonly isWhole?: boolean;
   /** Without it the command only shows its help. */
   readonly run?: (context: Context) => Promise<void> | void;

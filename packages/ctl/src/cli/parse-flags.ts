@@ -10,7 +10,7 @@ export type Arguments =
   | {
       readonly ok: true;
       readonly args: readonly string[];
-      /** How many of them stand before `--`; undefined without one. */
+      /** The number of arguments before `--`; undefined if there is no `--`. */
       readonly dashAt: number | undefined;
     }
   | { readonly ok: false; readonly error: string };

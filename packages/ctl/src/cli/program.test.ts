@@ -118,7 +118,7 @@ for (const [line, complaint] of [
   });
 }
 
-test("an unknown command is refused, with what may have been meant", async () => {
+test("an unknown command is rejected with suggestions", async () => {
   const { err, code } = await run("gett");
   assert.equal(
     err,

@@ -22,7 +22,7 @@ export interface Invocation<Context> {
   readonly flags: FlagValues;
   /** Words that are no flags, without the command's names. */
   readonly args: readonly string[];
-  /** How many of them stand before `--`; undefined without one. */
+  /** The number of arguments before `--`; undefined if there is no `--`. */
   readonly dashAt: number | undefined;
 }
 
@@ -69,7 +69,7 @@ export async function runProgram<Context>(program: Program<Context>, words: read
   return 0;
 }
 
-/** Shows the help of the command that the words name, or says that there is none. */
+/** Shows the help of the named command, or reports that it does not exist. */
 export function showHelp<Context>(program: Program<Context>, words: readonly string[]): void {
   const { root, output } = program;
   const { path, words: left } = findCommand(root, words);

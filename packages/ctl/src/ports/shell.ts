@@ -1,6 +1,6 @@
 /**
- * The world as a command sees it: what it was called with, what it reads and prints, programs it starts, files it writes. Commands
- * touch nothing else, so that tests run them in memory.
+ * A command's access to its environment: arguments, input and output, child processes and files. Commands use nothing
+ * else, so tests can run them in memory.
  */
 import type { ClientPorts, Transport } from "@etcd-ts/client";
 import type { ArchiveReading, UseArchive } from "./archive-reading.ts";
@@ -64,7 +64,7 @@ export interface Shell {
   run(command: readonly string[], env: Readonly<Record<string, string>>, stop?: AbortSignal): Promise<Ending>;
   /** The version of etcd-ts, if it is known. */
   readonly ownVersion?: string | undefined;
-  /** Returns the path of another program of ours, which lies beside this one. */
+  /** Returns the path of another etcd-ts program in the same directory. */
   besides(program: string): string;
   /** Ends the program at once, when everything is written. */
   end(exitCode: number): void;

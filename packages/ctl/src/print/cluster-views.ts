@@ -241,7 +241,7 @@ export function hashKvView(list: readonly OfEndpoint<HashKVResponse>[]): View {
   };
 }
 
-/** Shows who led, and who leads now. */
+/** Shows the previous leader and the new one. */
 export function moveLeaderView(response: MoveLeaderResponse, { from, to }: { from: bigint; to: bigint }): View {
   return {
     ...messageForms(MoveLeaderType, response),

@@ -26,20 +26,20 @@ test("a read shows every byte with --hex", () => assert.equal(show("simple", { i
 test("a read shows values alone", () => assert.equal(show("simple", { valuesOnly: true }), "\udcff\n"));
 test("a read has no table", () => assert.equal(show("table"), "table not supported as output format"));
 
-test("a read as fields quotes what is no text", () => {
+test("the fields format quotes binary data", () => {
   const top = '"ClusterID" : 10\n"MemberID" : 11\n"Revision" : 3\n"RaftTerm" : 2\n';
   const key =
     '"Key" : "a\\n"\n"CreateRevision" : 2\n"ModRevision" : 3\n"Version" : 2\n"Value" : "\\xff"\n"Lease" : 31\n';
   assert.equal(show("fields"), `${top}${key}"More" : false\n"Count" : 1\n`);
 });
 
-test("a read as JSON leaves out what is zero", () => {
+test("the JSON format omits zero values", () => {
   const key = '{"key":"YQo=","create_revision":2,"mod_revision":3,"version":2,"value":"/w==","lease":31}';
   const top = '{"cluster_id":10,"member_id":11,"revision":3,"raft_term":2}';
   assert.equal(show("json"), `{"header":${top},"kvs":[${key}],"count":1}\n`);
 });
 
-test("an alarm is told with its member", () => {
+test("an alarm is printed with its member", () => {
   const alarms = AlarmResponse.create({ alarms: [{ memberId: 5n, alarm: 1 }] });
   assert.deepEqual([...alarmView(alarms).simple({ isHex: false, valuesOnly: false })], ["memberID:5 alarm:NOSPACE\n"]);
 });

@@ -22,7 +22,7 @@ export interface Style {
   readonly decoder?: ValueDecoder | undefined;
 }
 
-/** One response. A form that is missing is none that etcdctl offers for it. */
+/** The output formats of one response. A missing format is one that etcdctl does not offer for it. */
 export interface View {
   simple(style: Style): Iterable<Piece>;
   fields?(style: Style): Iterable<Piece>;

@@ -37,7 +37,7 @@ export function isUtf8(text: string): boolean {
   return !/\p{Surrogate}/u.test(text);
 }
 
-/** One character of UTF-8, or one byte that belongs to none: then `rune` is undefined. */
+/** One UTF-8 character, or one invalid byte, for which `rune` is undefined. */
 export interface Rune {
   readonly rune: string | undefined;
   readonly at: number;

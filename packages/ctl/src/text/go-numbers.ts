@@ -43,7 +43,7 @@ export function clampInteger(value: bigint): number {
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, Number(value)));
 }
 
-/** Reads what Go takes for a truth value. */
+/** Parses a boolean with the spellings that Go accepts. */
 export function parseBoolean(text: string): Read<boolean> {
   if (/^(1|t|T|true|TRUE|True)$/.test(text)) return { ok: true, value: true };
   if (/^(0|f|F|false|FALSE|False)$/.test(text)) return { ok: true, value: false };

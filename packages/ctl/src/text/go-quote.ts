@@ -51,7 +51,7 @@ const letters: Readonly<Record<string, number>> = {
 const escapeOrText =
   /\\(?:x([0-9a-fA-F]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([0-7]{3})|([abfnrtv\\"]))|([^\\"\n]+)/y;
 
-/** A quoted text at the start of a longer one: what it says, and the rest behind its last quote. */
+/** A quoted string at the start of a text: its value, and the rest after the closing quote. */
 export interface Unquoted {
   readonly text: string;
   readonly rest: string;

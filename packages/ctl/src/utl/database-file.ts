@@ -1,6 +1,4 @@
-/**
- * Reads etcd's database file: what a snapshot is, and what Go's etcd keeps in `member/snap/db`.
- */
+/** Reads etcd's database file, the format of snapshots and of Go etcd's `member/snap/db`. */
 import { BoltCorruptionError, BoltFile } from "@etcd-ts/bbolt";
 import { DecodeError, KeyValue } from "@etcd-ts/proto";
 import { crc32c } from "@node-rs/crc32";
@@ -31,7 +29,7 @@ export function isDamage(error: unknown): error is Error {
   return error instanceof BoltCorruptionError || error instanceof DecodeError;
 }
 
-/** Says what a database file holds. */
+/** A summary of a database file's content. */
 export interface DatabaseStatus {
   /** Of all names, keys and values in the file. */
   readonly hash: number;

@@ -131,7 +131,7 @@ With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it rest
   },
 };
 
-/** Describes `etcdutl snapshot` and what is below it. */
+/** Defines `etcdutl snapshot` and its subcommands. */
 export const snapshotCommand: Command<UtlSession> = {
   use: "snapshot <subcommand>",
   short: "Manages etcd node snapshots",

@@ -61,7 +61,7 @@ export class V2Client {
     return this.#endpoints;
   }
 
-  /** Takes the addresses that the members publish in place of those that were given; false when there are none. */
+  /** Replaces the configured endpoints with those that the members advertise. Returns false if there are none. */
   async sync(): Promise<boolean> {
     const { status, text } = await this.ask({ path: "/members" });
     if (status !== 200) return true;

@@ -42,7 +42,7 @@ export function v2Number(name: string, usage: string): Flag {
   return { name, kind: "int", preset: "0", usage };
 }
 
-/** Takes flags out of words: all of them, or with `isLeading` those before the first word that is none. */
+/** Extracts the flags from the words: all of them or, with `isLeading`, those before the first non-flag word. */
 export function parseV2Flags(
   words: readonly string[],
   { known, isLeading }: { readonly known: readonly Flag[]; readonly isLeading: boolean },

@@ -16,7 +16,7 @@ export interface V2Refusal {
   readonly index?: number;
 }
 
-/** A response of the member that says what was wrong with a request for keys. */
+/** An error response of the v2 keys API. */
 export class V2KeysError extends Error {
   override readonly name = "V2KeysError";
 
@@ -61,7 +61,7 @@ export class V2Session {
     throw new ExitError(1);
   }
 
-  /** Makes a client that knows every member, unless `--no-sync` says to use those given only. */
+  /** Creates a client with the endpoints of all members, or with `--no-sync` only the given ones. */
   async client({ isSynced = true }: { readonly isSynced?: boolean } = {}): Promise<V2Client> {
     const { globals } = this;
     const client = new V2Client(this.shell, {

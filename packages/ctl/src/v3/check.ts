@@ -79,7 +79,7 @@ async function writeOne({ shell }: Session, load: Load, statistics: LoadStatisti
   }
 }
 
-/** Deletes what the check wrote, and tidies the store as far as the user wants. */
+/** Deletes the check's keys, then compacts and defragments if the flags request it. */
 async function cleanUp(session: Session, prefix: string): Promise<void> {
   const { shell, flags } = session;
   const key = bytesOf(prefix);

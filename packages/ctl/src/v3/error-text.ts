@@ -4,7 +4,7 @@
 import { EtcdError } from "@etcd-ts/client";
 import { grpcCodeNames } from "@etcd-ts/proto";
 
-/** Returns what went wrong, for people and scripts. */
+/** Formats an error for display and for scripts. */
 export function errorText(error: unknown): string {
   if (!(error instanceof EtcdError)) return error instanceof Error ? error.message : String(error);
   if (error.code === "deadlineExceeded") return "context deadline exceeded";

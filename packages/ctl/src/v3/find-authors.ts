@@ -40,7 +40,7 @@ async function queryMembers(
   const { members } = await session.call(services.Cluster.MemberList, {});
   const client = await session.client();
   const ask = async (endpoint: string) => {
-    // A member that is down must not take up the time that a search may take.
+    // Probe first, so that an unreachable member does not use up the search's long timeout.
     await client.call(services.Maintenance.Status, {}, { endpoint, timeoutMs: session.timeoutMs });
     return client.call(services.Audit.FindChanges, request, { endpoint, timeoutMs });
   };

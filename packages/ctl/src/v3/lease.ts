@@ -11,7 +11,7 @@ import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
 const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
-/** Calls that etcdctl gives no deadline, and whose failure it takes for one of the connection. */
+/** Options for calls that Go's etcdctl makes without a deadline, and whose failure it reports as a connection error. */
 const unhurried = { timeoutMs: undefined, exitCode: exitCodes.badConnection };
 const renewalTimeoutMaxMs = 10_000;
 

@@ -30,7 +30,7 @@ interface Turn {
   readonly interrupt: AbortSignal;
 }
 
-/** Which turn to wait for, and what to do with it. */
+/** Options for the lock or election to wait for, and the action to run once it is acquired. */
 interface TurnOptions extends ContenderOptions {
   /** Runs during the turn, and returns soon after `lost` aborts. */
   readonly hold: (turn: Turn) => Promise<void>;

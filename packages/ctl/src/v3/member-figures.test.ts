@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseFigures } from "./member-figures.ts";
 
-test("parseFigures() adds the calls of a method up, whatever they ended with", () => {
+test("parseFigures() sums the calls of a method over all status codes", () => {
   const page = `# HELP etcd_debugging_mvcc_keys_total Total number of keys.
 etcd_debugging_mvcc_keys_total 12
 etcd_debugging_mvcc_watcher_total 3

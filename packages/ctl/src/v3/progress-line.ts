@@ -10,7 +10,7 @@ const intervalMs = 100;
 /** How far a work is. */
 export interface Progress {
   readonly done: number;
-  /** Undefined as long as nobody knows it. */
+  /** The total amount of work; undefined until it is known. */
   readonly total?: number | undefined;
 }
 

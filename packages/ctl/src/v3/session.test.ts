@@ -5,7 +5,7 @@ import { runEtcdctl } from "./etcdctl.ts";
 
 // Not a unit test: it connects to a socket.
 
-test("a watch says once that no member can be reached, and goes on trying", async () => {
+test("a watch reports once that no member is reachable, and keeps retrying", async () => {
   const complaints: string[] = [];
   let triesLeft = 3;
   const shell: Partial<Shell> = {
@@ -23,7 +23,7 @@ test("a watch says once that no member can be reached, and goes on trying", asyn
   );
 });
 
-test("a command whose time ran out warns of what kept the members out of reach", async () => {
+test("a command that times out logs why the members were unreachable", async () => {
   const complaints: string[] = [];
   const shell: Partial<Shell> = {
     words: ["get", "a", "--endpoints", "unix:///dev/null/nobody", "--command-timeout", "50ms"],

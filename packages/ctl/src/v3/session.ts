@@ -19,7 +19,7 @@ const secrets = new Set(["password", "user", "auth-jwt-token"]);
 export interface SessionCall extends CallOptions {
   /** 1 where nothing else is said. */
   readonly exitCode?: number;
-  /** Stands before the reason, which comes in parentheses then. */
+  /** Text printed before the reason, which then follows in parentheses. */
   readonly complaint?: string;
 }
 
@@ -28,7 +28,7 @@ export class Session {
   readonly shell: Shell;
   readonly flags: FlagValues;
   readonly args: readonly string[];
-  /** How many arguments stand before `--`; undefined without one. */
+  /** The number of arguments before `--`; undefined if there is no `--`. */
   readonly dashAt: number | undefined;
   readonly program: Program<Session>;
   /** Leaves the keys out of the simple form. */

@@ -15,7 +15,7 @@ import { ResumedWatch } from "./resumed-watch.ts";
 import type { Session } from "./session.ts";
 import { countWatchers, readWatchedKeys } from "./watched-keys.ts";
 
-/** Prefixes that are looked for; more would take long to find and nobody could read them. */
+/** Maximum number of prefixes to look for. More would be slow to find and too many to read. */
 const prefixesMax = 1_000;
 const slash = 0x2f;
 
@@ -157,7 +157,7 @@ class KeySpace {
     return revision;
   }
 
-  /** Counts what changes, for ever, and counts all keys anew if changes were compacted unseen. Rejects if the watch is refused. */
+  /** Counts changes indefinitely, and recounts all keys if it missed changes through compaction. Rejects if the watch is refused. */
   async follow(firstRevision: number): Promise<never> {
     const { shell } = this.#session;
     const client = await this.#session.client();
@@ -175,7 +175,7 @@ class KeySpace {
     }
   }
 
-  /** Shows the parts where most is written, then the largest, and begins to count writes anew. */
+  /** Renders the prefixes by write rate and then by size, and resets the write counts. */
   table({ intervalMs, rowsMax, watched }: PartsView): string {
     const parts = [...this.#parts].filter(([, { keys, puts, deletes }]) => keys + puts + deletes > 0);
     parts.sort(([, one], [, other]) => other.puts + other.deletes - one.puts - one.deletes || other.keys - one.keys);

@@ -68,7 +68,7 @@ function splitArguments(
 
 function watchRequest(flags: FlagValues, range: readonly string[]): Partial<WatchCreateRequest> {
   const [first = ""] = range;
-  // etcd takes the second argument for the end only when there is no third.
+  // etcd treats the second argument as the range end only if there is no third.
   const end = range.length === 2 ? range[1] : undefined;
   const isPrefix = flags.isOn("prefix");
   if (end !== undefined && isPrefix) throw refuse(endWithPrefix);

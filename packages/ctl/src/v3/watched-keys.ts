@@ -24,7 +24,7 @@ export async function readWatchedKeys(session: Session): Promise<readonly inspec
   }
 }
 
-/** Counts those who hear of a change of any of the keys. */
+/** Counts the watchers that a change to any of the keys would notify. */
 export function countWatchers(watched: readonly inspectpb.WatchedKeys[], keys: KeyRange): number {
   return watched
     .filter(({ key, rangeEnd }) => overlap({ start: key, end: rangeEnd }, keys))

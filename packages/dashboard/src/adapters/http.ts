@@ -1,4 +1,4 @@
-/** Requests to the member that served this page. Addresses are relative to the page, whatever path and proxy it came through. */
+/** Requests to the member that served this page. URLs are relative to the page, so they work under any path and proxy. */
 
 /** A request; `timeoutMs` ends it when nothing has come by then. */
 export interface HttpRequest {

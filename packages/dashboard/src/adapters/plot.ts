@@ -91,7 +91,7 @@ export class Plot {
     ctx.lineWidth = devicePixelRatio;
     ctx.globalAlpha = 0.5;
     const visible = this.#marksMs.filter((atMs) => atMs / 1000 >= min && atMs / 1000 <= max);
-    // Troubles come together: one line is enough for those of a moment.
+    // Incidents come in bursts, so markers within a few pixels share one line.
     const places = new Set(visible.map((atMs) => 3 * Math.round(plot.valToPos(atMs / 1000, "x", true) / 3)));
     for (const x of places) {
       ctx.beginPath();

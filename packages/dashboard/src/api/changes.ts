@@ -9,7 +9,7 @@ export type Change = Omit<ChangeReport, "key" | "value"> & {
   readonly value: ByteString | undefined;
 };
 
-/** Changes that came together, in the order in which they were made; none in the first response, which says that the stream has begun. */
+/** A batch of changes, in the order in which they were made. The first response is empty and signals that the stream is open. */
 export interface Changes {
   /** Revision behind which to go on after a break. */
   readonly revision: number;

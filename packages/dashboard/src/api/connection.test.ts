@@ -7,7 +7,7 @@ import { decimalId, hexId, KeyValues } from "./key-values.ts";
 import { Permissions } from "./permissions.ts";
 import { explain, RequestError } from "./request-error.ts";
 
-/** A member that gives the same answer to everything, and the requests that it got. */
+/** Returns a fake member that gives the same response to every request, and records the requests. */
 function memberThatSays(status: number, value: object | string, lines: readonly object[] = []) {
   const requests: HttpRequest[] = [];
   const text = typeof value === "string" ? value : JSON.stringify(value);
@@ -50,7 +50,7 @@ const refusals = [
 ] as const;
 
 for (const [status, value, failure, words] of refusals)
-  test(`an answer of ${status} is told as ${failure}`, async () => {
+  test(`a response with status ${status} is reported as ${failure}`, async () => {
     const refused = memberThatSays(status, value).connection.ask("api/cluster");
     const error = await refused.catch((reason: unknown) => reason);
     assert.ok(error instanceof RequestError);
@@ -58,7 +58,7 @@ for (const [status, value, failure, words] of refusals)
     assert.match(explain(error), words);
   });
 
-test("a put names the revision that was seen, and tells what somebody else left", async () => {
+test("a put sends the last seen revision, and reports a concurrent change", async () => {
   const kv = {
     key: btoa("a"),
     value: btoa("theirs"),
@@ -89,7 +89,7 @@ test("ids are read and written as etcd does, those with a high bit too", () => {
     assert.deepEqual([hexId(decimal), decimalId(hex)], [hex, decimal]);
 });
 
-test("changes come with their bytes, and say when others are left out", async () => {
+test("changes include their bytes, and indicate when some were omitted", async () => {
   const change = { kind: "put", revision: 3, isNew: true };
   const responses = [
     { revision: 3, changes: [{ ...change, key: btoa("a"), value: btoa("v") }], isCut: false },

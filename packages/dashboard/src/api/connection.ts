@@ -37,7 +37,7 @@ export class Connection {
     return (reply.text === "" ? {} : JSON.parse(reply.text)) as T;
   }
 
-  /** Returns the response to a request whatever it is; throws a `RequestError` only when there is none. */
+  /** Returns the response, regardless of its status. Throws a `RequestError` only if there is no response. */
   async reply(path: string, call: Call = {}): Promise<HttpReply> {
     try {
       return await this.#http.sendRequest({ timeoutMs: timeoutMsDefault, ...this.#requestOf(path, call) });

@@ -43,12 +43,12 @@ export interface RangeResult {
   readonly revision: number;
 }
 
-/** A change that is made only when the key is still at the revision that the user saw; 0: when there is none. */
+/** A put that succeeds only if the key is still at the revision that the user saw; 0 means that it must not exist. */
 export interface GuardedPut {
   readonly key: ByteString;
   readonly value: ByteString;
   readonly seenRevision: number;
-  /** A lease in hexadecimal; `keep`: the one that the key has; undefined: none. */
+  /** A lease ID in hexadecimal, `keep` for the key's current lease, or undefined for no lease. */
   readonly lease: string | undefined;
 }
 

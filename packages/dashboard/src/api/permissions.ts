@@ -7,7 +7,7 @@ export const rootRole = "root";
 
 /** Everything that one user may do. */
 export class Permissions {
-  /** Whether nothing is forbidden: to `root`, and to everybody while there are no logins. */
+  /** Whether everything is allowed, as for `root` or while authentication is disabled. */
   readonly isUnlimited: boolean;
   readonly roles: readonly string[];
   readonly granted: readonly Permission[];
@@ -30,10 +30,10 @@ export class Permissions {
   }
 }
 
-/** The permissions of everybody where there are no logins. */
+/** The permissions of every client while authentication is disabled. */
 export const allPermissions = new Permissions({ roles: [rootRole], granted: [] });
 
-/** The permissions of a user as long as nobody has said which they are. */
+/** The permissions of a user until the real ones are loaded. */
 export const noPermissions = new Permissions({ roles: [], granted: [] });
 
 /** Fetches a user's permissions; every user may read their own. */

@@ -9,7 +9,7 @@ const members = [
 ];
 const cluster = { members, leader: "2" } as unknown as ClusterReport;
 
-test("a full store is emptied by commands that can be run as they stand", () => {
+test("the advice for a full store consists of commands that run unedited", () => {
   assert.deepEqual(alarmAdvice("NOSPACE", cluster).commands, [
     "etcdctl --endpoints http://b:2379 compact 41",
     "etcdctl --endpoints http://b:2379 defrag --cluster",
@@ -17,6 +17,6 @@ test("a full store is emptied by commands that can be run as they stand", () => 
   ]);
 });
 
-test("an alarm that nobody knows yet leads to the members", () => {
+test("the advice for an unknown alarm points to the members", () => {
   assert.deepEqual(alarmAdvice("NEW", { ...cluster, members: [] }).commands, ["etcdctl alarm list"]);
 });

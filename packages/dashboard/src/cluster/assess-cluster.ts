@@ -58,7 +58,7 @@ function restartAdvice(members: readonly MemberSummary[]): string {
   return `Restart or reconnect ${listed(described)}.`;
 }
 
-/** Yields what is wrong; nothing when the cluster is healthy. */
+/** Yields the problems that it finds, and nothing for a healthy cluster. */
 type Rule = (cluster: ClusterReport) => Iterable<Assessment>;
 
 const rules: readonly Rule[] = [

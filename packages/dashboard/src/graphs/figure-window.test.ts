@@ -6,7 +6,7 @@ import { FigureWindow, timesOfAll } from "./figure-window.ts";
 const answer = (startMs: number, stepMs: number, put: readonly (number | null)[]) =>
   ({ startMs, stepMs, series: { put, range: put.map(() => 1) } }) as unknown as HistoryReport;
 
-test("answers that overlap join without a hole, the newer one counts", () => {
+test("overlapping responses are merged without a gap, and the newer one wins", () => {
   const window = new FigureWindow("live");
   window.add(answer(10_000, 1000, [1, 2, 3]));
   window.add(answer(12_000, 1000, [30, 4]));
@@ -17,14 +17,14 @@ test("answers that overlap join without a hole, the newer one counts", () => {
   assert.equal(window.nextMs(20_000), 16_000);
 });
 
-test("coarse steps fill the seconds that they stand for", () => {
+test("a coarse sample fills every second that it covers", () => {
   const window = new FigureWindow("live");
   window.add(answer(10_000, 5000, [7]));
   window.add(answer(15_000, 1000, [8]));
   assert.deepEqual(window.sum(["put"]), [7, 7, 7, 7, 7, 8]);
 });
 
-test("an hour asks for coarse steps only, and keeps an hour", () => {
+test("a one-hour window requests only coarse samples, and keeps an hour of them", () => {
   const window = new FigureWindow("hour");
   assert.equal(window.nextMs(5_000_000), undefined);
   window.add(answer(0, 5000, Array(720).fill(1)));
@@ -35,7 +35,7 @@ test("an hour asks for coarse steps only, and keeps an hour", () => {
   assert.equal(window.sum(["put"]).at(-1), 2);
 });
 
-test("a clock that was put back begins a new window", () => {
+test("a backward clock jump starts a new window", () => {
   const window = new FigureWindow("live");
   window.add(answer(100_000, 1000, [1, 2]));
   window.add(answer(5_000, 1000, [3]));

@@ -12,7 +12,7 @@ export const spans = {
 /** The name of a stretch of time. */
 export type SpanName = keyof typeof spans;
 
-/** The member gives steps of a second for the last two minutes, coarse ones for what is before. */
+/** The member reports one-second samples for the last two minutes, and coarser ones before that. */
 const fineMs = 120_000;
 
 /** Returns the steps from the first to the last that any of these windows knows: members are compared at the same moments. */
@@ -46,11 +46,11 @@ export class FigureWindow {
     const { stepMs, steps } = this.#span;
     const endMs = (this.#timesMs.at(-1) ?? now - stepMs * steps) + stepMs;
     if (stepMs < spans.hour.stepMs) return Math.max(endMs, now - fineMs + stepMs);
-    // Only what is older than the fine steps comes in coarse ones.
+    // Coarse samples are needed only for the time before the one-second samples.
     return this.#timesMs.length === 0 ? undefined : Math.min(endMs, now - fineMs - 2 * stepMs);
   }
 
-  /** Takes the steps of a response in; where both know a step, the newer response counts. */
+  /** Merges the samples of a response. Where they overlap, the newer response wins. */
   add({ startMs, stepMs, series }: HistoryReport): void {
     const { stepMs: ownMs, steps } = this.#span;
     const length = Object.values(series)[0]?.length ?? 0;

@@ -10,7 +10,7 @@ import type { ByteString } from "../lib/byte-string.ts";
 export interface Child {
   /** The part behind the prefix; a folder's ends with the separator. */
   readonly name: ByteString;
-  /** Keys that begin with the prefix and this name; undefined where nobody counts them. */
+  /** The number of keys that start with the prefix and this name; undefined if they are not counted. */
   readonly count: number | undefined;
   readonly isFolder: boolean;
 }
@@ -103,7 +103,7 @@ export class ChildList {
     const parts = [
       ...(meetsBefore ? [] : [{ keys: keysBefore, rows: Math.max(1, rowsBefore) }]),
       ...(fresh.length === 0 ? [] : [{ children: fresh }]),
-      // Nothing came of a wish in the middle: what is above it is all that can be left.
+      // If the request returned no names, no gap is kept after this slice.
       ...(meetsNext || fresh.length === 0
         ? []
         : [{ keys: keysBehind, rows: Math.max(1, Math.round(keysBehind / keysPerRow)) }]),
@@ -119,10 +119,10 @@ export class ChildList {
     );
   }
 
-  /** Returns what to request so that the names of a slice, and those that came between them, are as they are now. */
+  /** Returns the request that refreshes the names of a slice, including names added between them. */
   renewalOf(slice: Slice | undefined): Renewal {
     const at = slice === undefined ? 0 : this.#parts.indexOf(slice);
-    // Behind a gap the first name stays as it is: nobody knows the name before it.
+    // The first name after a gap is not refreshed, because the name before it is unknown.
     const after = at === 0 ? undefined : (nameAtEnd(this.#parts[at - 1]) ?? nameAtStart(slice));
     return { slice, after, limit: (slice?.children.length ?? 0) + sliceLength };
   }
@@ -158,7 +158,7 @@ export class ChildList {
     return [...old.keys()];
   }
 
-  /** Counts a key that came (1) or went (-1) below a name; the name comes and goes with its keys. */
+  /** Counts a key that was created (1) or deleted (-1) below a name. A name exists as long as it has keys. */
   count({ name, isFolder }: Pick<Child, "name" | "isFolder">, change: 1 | -1): void {
     const at = this.#parts.findIndex((part) => (nameAtEnd(part) ?? "") >= name);
     const part = this.#parts[at];

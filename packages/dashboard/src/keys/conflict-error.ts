@@ -2,7 +2,7 @@
 import { formatCount } from "../lib/format.ts";
 import type { Entry } from "./key-space.ts";
 
-/** Says who was faster, in its message; `present` is what they left of one key, and missing where there are many. */
+/** A concurrent change by another client. `present` is the key's current state, and is absent if several keys are affected. */
 export class ConflictError extends Error {
   override readonly name = "ConflictError";
   readonly present: Entry | undefined;

@@ -21,7 +21,7 @@ const words = { same: "", removed: "removed: ", added: "added: " };
 /** Lines to show; nobody reads more of a difference. */
 const linesMax = 2_000;
 
-/** Shows what became of a value; `before` is undefined where there was none. */
+/** Shows how a value changed; `before` is undefined if the key did not exist. */
 export function DifferenceView({
   before,
   after,

@@ -13,7 +13,7 @@ import { ExportDialog } from "./transfer/export-dialog.tsx";
 import { ImportDialog } from "./transfer/import-dialog.tsx";
 import { TreeView } from "./tree-view.tsx";
 
-/** Where the finder stands, and what it can change. */
+/** The finder's current position, and the callbacks that change it. */
 export interface FinderOptions {
   readonly space: KeySpace;
   readonly prefix: ByteString;

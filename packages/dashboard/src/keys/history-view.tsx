@@ -1,4 +1,7 @@
-/** The revisions of a key, the newest first, each with what it changed. They are fetched one by one: etcd finds the one before a revision, and no more. */
+/**
+ * The revisions of a key, newest first, each with its change. They are fetched one at a time, because etcd can only return the version before a given
+ * revision.
+ */
 import { useEffect, useState } from "preact/hooks";
 import { explain, RequestError } from "../api/index.ts";
 import { formatBytes, formatCount } from "../lib/format.ts";

@@ -1,4 +1,4 @@
-/** One key: its value, its revisions, how long it lives, and the ways to change it. It follows what others do to the key meanwhile. */
+/** One key: its value, revisions, TTL and edit actions. It updates when other clients change the key. */
 import { useEffect, useState } from "preact/hooks";
 import { explain } from "../api/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";

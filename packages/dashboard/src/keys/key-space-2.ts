@@ -21,7 +21,7 @@ const changedMeanwhile = [101, 105];
 /** Names of the figures that count changes, not reads. */
 const changeCounters = /^(?!gets).*Success$|^expireCount$/;
 
-/** Returns the key space; v2 has users of its own, whose `authorization` is sent with each request. */
+/** Returns the v2 key space. v2 has separate users, whose `authorization` is sent with each request. */
 export function keySpace2(connection: Connection, authorization: string | undefined): KeySpace {
   const ask = async (key: ByteString, options: { method?: "PUT" | "DELETE"; query?: object; form?: object } = {}) => {
     const { method = "GET", query = {}, form } = options;

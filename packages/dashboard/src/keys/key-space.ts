@@ -12,11 +12,11 @@ export interface Entry {
   readonly version: number | undefined;
   /** A lease of v3, in hexadecimal. */
   readonly lease: string | undefined;
-  /** When it ends, on the browser's clock; undefined: it stays. */
+  /** The expiry time on the browser's clock; undefined if the key does not expire. */
   readonly expiresMs: number | undefined;
 }
 
-/** How long a key is to live: as long as before, for good, or so many seconds. */
+/** A key's TTL: unchanged, unlimited, or a number of seconds. */
 export type Lifetime = "keep" | "always" | number;
 
 /** A new or changed key. */
@@ -44,12 +44,12 @@ export interface KeySpace {
   readonly name: "v3" | "v2";
   /** Begins every key; `/` in v2. */
   readonly root: ByteString;
-  /** Ends the names of folders; empty: there are none. */
+  /** The separator that ends a folder's name; empty if there are no folders. */
   readonly separator: string;
   readonly load: LoadChildren;
   /** Returns how much there is below a prefix; cheap enough to call every second. */
   measure(prefix: ByteString, signal?: AbortSignal): Promise<Extent>;
-  /** Returns a key as it is now; undefined when there is none. */
+  /** Returns the current state of a key, or undefined if it does not exist. */
   read(key: ByteString): Promise<Entry | undefined>;
   /** Returns the revision of a key's last change, or 0, without its value. */
   revisionOf(key: ByteString, signal: AbortSignal): Promise<number>;
@@ -60,8 +60,8 @@ export interface KeySpace {
   /** Deletes a key, unless it is another than `seen` meanwhile. */
   remove(seen: Entry): Promise<Outcome>;
   /**
-   * Deletes all keys that begin with a prefix, some at a time. In v3 it stops with a `ConflictError` before keys that came or changed since
-   * `seen`; v2 cannot tell.
+   * Deletes all keys with a prefix, in batches. In v3 it stops with a `ConflictError` at keys created or changed since
+   * `seen`; v2 cannot detect those.
    */
   removeAll(prefix: ByteString, seen: Extent): Promise<void>;
 }

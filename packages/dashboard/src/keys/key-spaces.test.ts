@@ -45,7 +45,7 @@ test("v3 lists names behind the last one, or from a place on", async () => {
   ]);
 });
 
-test("v3 gives a new key a lease of its own, and ends that when somebody was faster", async () => {
+test("v3 grants a lease for a new key, and revokes it if another client created the key first", async () => {
   const kv = { key: btoa("a"), value: btoa("theirs"), mod_revision: "9" };
   const txn = { header: { revision: "9" }, responses: [{ response_range: { kvs: [kv] } }] };
   const { connection, requests } = memberWith({ grant: { json: { ID: "255" } }, txn: { json: txn } });
@@ -58,7 +58,7 @@ test("v3 gives a new key a lease of its own, and ends that when somebody was fas
   assert.match(requests[1]!.body!, /"mod_revision":"0".*"lease":"255"/);
 });
 
-test("v3 keeps the lease that a key has, and gives none to a key without", async () => {
+test("v3 keeps a key's lease, and adds none to a key without one", async () => {
   const { connection, requests } = memberWith({ txn: { json: { header: { revision: "9" }, succeeded: true } } });
   const space = keySpace3(connection, "/");
   for (const lease of ["ff", undefined])
@@ -94,7 +94,7 @@ test("v3 deletes many keys piece by piece, and stops at one that changed", async
   assert.equal(pieces[0].compare[0].mod_revision, "9");
 });
 
-test("v2 counts changes, not reads, and deletes what begins alike", async () => {
+test("v2 counts changes but not reads, and deletes by prefix", async () => {
   const nodes = [
     { key: "/a/b1", value: "" },
     { key: "/a/b2", dir: true },
@@ -116,7 +116,7 @@ test("v2 counts changes, not reads, and deletes what begins alike", async () => 
   );
 });
 
-test("v2 shows the names of a directory that begin like the prefix", async () => {
+test("v2 lists the names in a directory that start with the prefix", async () => {
   const nodes = [
     { key: "/app/colour", value: "red" },
     { key: "/app/code", dir: true },
@@ -148,7 +148,7 @@ test("v2 writes only over the index that was seen, and keeps a time to live", as
     seen: { ...seen, expiresMs: Date.now() + 60_000 },
     lifetime: "keep",
   } as const;
-  // The answer to the read that follows is the same error, which is no key.
+  // The following read gets the same error response, so it finds no key.
   await assert.rejects(space.write(writing));
   const form = new URLSearchParams(changed.requests[0]!.body);
   assert.deepEqual([form.get("value"), form.get("prevIndex"), form.get("ttl")], ["é", "7", "60"]);
@@ -160,7 +160,7 @@ test("v2 writes only over the index that was seen, and keeps a time to live", as
   assert.equal(made.requests[0]!.body, "value=%C3%A9&prevExist=false");
 });
 
-test("v2 refuses values that are no text before it sends them", async () => {
+test("v2 rejects binary values before sending them", async () => {
   const { connection } = memberWith({});
   await assert.rejects(
     keySpace2(connection, undefined).write({ key: "/a", value: "\xff", seen: undefined, lifetime: "always" }),

@@ -37,7 +37,7 @@ function memberWith(keys: readonly string[]): { readonly load: LoadChildren; rea
 
 const settle = () => new Promise((resolve) => setImmediate(resolve));
 
-/** Looks at every row from the top on, as somebody who scrolls does, and returns the names. */
+/** Scrolls through every row from the top, and returns the names. */
 async function readAll(tree: KeyTree): Promise<string[]> {
   const names: string[] = [];
   for (let row = 0; row < tree.rows; ) {
@@ -81,7 +81,7 @@ test("a folder of a million keys shows any row after one question", async () => 
   assert.equal(asked, 4);
 });
 
-test("whoever scrolls sees every name once and in order, wherever they jumped before", async () => {
+test("scrolling shows every name once and in order, after any earlier jumps", async () => {
   const name = fc.string({ unit: fc.constantFrom("a", "b", "c", "/"), minLength: 1, maxLength: 6 });
   const many = fc.integer({ min: 1, max: 900 }).map((count) => Array.from({ length: count }, (_, at) => `m${at}`));
   await fc.assert(
@@ -119,7 +119,7 @@ test("folders open and close in their place", async () => {
   assert.deepEqual(await readAll(tree), ["a 1", "b/ 3", "c 1"]);
 });
 
-test("a tree that takes the place of another has the same folders open", async () => {
+test("a tree that replaces another keeps the same folders open", async () => {
   const keys = ["a", "b/1", "b/2/x", "c/3"];
   const { load } = memberWith(keys);
   const before = treeOf(keys, load);
@@ -157,7 +157,7 @@ test("keys that this page creates and deletes are counted at once, wherever they
   );
 });
 
-test("names in sight become what others have made of them", async () => {
+test("visible names reflect changes by other clients", async () => {
   const key = fc.string({ unit: fc.constantFrom("a", "b", "c", "/"), minLength: 1, maxLength: 5 });
   const many = fc.integer({ min: 0, max: 500 }).map((count) => Array.from({ length: count }, (_, at) => `m${at}`));
   await fc.assert(
@@ -190,7 +190,7 @@ test("names in sight become what others have made of them", async () => {
   );
 });
 
-test("a refresh asks for what is in sight only, and keeps rows that are as they were", async () => {
+test("a refresh requests only visible rows, and keeps unchanged ones", async () => {
   const keys = Array.from({ length: 5_000 }, (_, at) => String(at).padStart(4, "0"));
   const { load, asked } = memberWith(keys);
   const tree = treeOf(keys, load);
@@ -206,7 +206,7 @@ test("a refresh asks for what is in sight only, and keeps rows that are as they 
   assert.equal(tree.rows, 5_000);
 });
 
-test("a folder that may not be read says so, and is not asked again", async () => {
+test("a folder without read permission shows an error, and is not requested again", async () => {
   let asked = 0;
   const refusal = new Error("no");
   const load: LoadChildren = async () => {

@@ -13,9 +13,9 @@ const limitMax = 1_000;
 /** Which names below a prefix to return. */
 export interface ChildrenQuery {
   readonly prefix: ByteString;
-  /** Only names behind this one are wanted. */
+  /** Only names after this one are requested. */
   readonly after: ByteString | undefined;
-  /** From so many keys on, instead. */
+  /** Alternatively, the number of keys to skip. */
   readonly offset: number | undefined;
   readonly limit: number;
 }
@@ -66,7 +66,7 @@ interface Walk {
   readonly visit: (folder: Folder, found: { child?: Child; gap?: Gap; gapRow: number; row: number }) => void;
 }
 
-/** Where the tree begins, how many keys it has if that is known, and how names of folders end. */
+/** The tree's root prefix, its key count if known, and the folder separator. */
 export interface TreeOptions {
   readonly prefix: ByteString;
   readonly keys: number | undefined;

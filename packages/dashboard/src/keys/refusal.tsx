@@ -1,4 +1,4 @@
-/** Says why keys are not listed, and leads to those that the user may read. */
+/** Explains why keys cannot be listed, and links to those that the user may read. */
 import { explain, type Permission, RequestError } from "../api/index.ts";
 import { endOfPrefix } from "../lib/byte-string.ts";
 import { KeyText, Notice, useApp } from "../ui/index.ts";
@@ -13,7 +13,7 @@ export interface RefusalOptions {
   readonly onGo: GoToKeys;
 }
 
-/** Says why keys cannot be listed, and which can; v2 needs a user of its own. */
+/** Explains why keys cannot be listed, and links to readable ones. v2 needs a separate login. */
 export function Refusal({ space, error, onV2Login, onGo }: RefusalOptions) {
   const { permissions } = useApp();
   const failure = error instanceof RequestError ? error.failure : undefined;

@@ -11,7 +11,7 @@ import type { KeyTree, TreeRow } from "./key-tree.ts";
 const rowPx = 26;
 const pageRows = 15;
 
-/** A tree, the key that is open beside it, and what happens to the one that the user chooses. */
+/** A tree, the currently open key, and the callback for the user's selection. */
 export interface TreeViewOptions {
   readonly tree: KeyTree;
   readonly chosen: ByteString | undefined;
@@ -84,7 +84,7 @@ interface RowOptions {
   readonly isChosen: boolean;
 }
 
-/** While the user scrolls, most rows stay what they are, and are not drawn anew. */
+/** Renders one row. Most rows are unchanged while the user scrolls, and are not redrawn. */
 function Row({ row, isActive, isChosen }: RowOptions) {
   const { child, depth, isOpen, error } = row;
   return useMemo(
@@ -114,13 +114,13 @@ function Row({ row, isActive, isChosen }: RowOptions) {
 }
 
 function Name({ row: { child, depth, prefix } }: { readonly row: TreeRow }) {
-  // A search ends within a name, whose beginning belongs before what it found.
+  // A search prefix can end inside a name, so that partial name is prepended to each match.
   const begun = depth === 0 ? prefix.slice(prefix.lastIndexOf("/", prefix.length - 1) + 1) : "";
   const name = begun + child!.name;
   return name === "" ? <span class="hint">(the folder's own key)</span> : <KeyText bytes={name} />;
 }
 
-/** Returns the row that a key of the keyboard leads to, or that it acts on this one; undefined: it means nothing here. */
+/** Returns the row that a key press moves to, or the action on this row; undefined if the key is not handled. */
 function rowAfterKey(
   key: string,
   { row, rows, tree }: { row: TreeRow; rows: number; tree: KeyTree },

@@ -1,4 +1,4 @@
-/** The login of v2, which has users of its own and wants their password with every request. */
+/** The login form for v2, which has separate users and requires the password with every request. */
 import { useState } from "preact/hooks";
 import { utf8Bytes } from "../lib/byte-string.ts";
 

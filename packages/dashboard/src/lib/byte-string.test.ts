@@ -3,19 +3,19 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { endOfPrefix, fromArray, prefixRange, toArray, utf8Bytes, utf8Text } from "./byte-string.ts";
 
-test("bytes become an array and come back", () => {
+test("a byte string round-trips through an array", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 20_000 }), (array) => assert.deepEqual(toArray(fromArray(array)), array)),
   );
 });
 
-test("text becomes UTF-8 and comes back, and other bytes are no text", () => {
+test("text round-trips through UTF-8, and invalid UTF-8 is not text", () => {
   fc.assert(fc.property(fc.string({ unit: "binary" }), (text) => assert.equal(utf8Text(utf8Bytes(text)), text)));
   assert.equal(utf8Text("\xff\xfe"), undefined);
   assert.equal(utf8Bytes("é"), "\xc3\xa9");
 });
 
-test("endOfPrefix() is behind every key that begins so, and before all others", () => {
+test("endOfPrefix() sorts after every key with the prefix, and before all later keys", () => {
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 3 }).map(fromArray);
   fc.assert(
     fc.property(bytes, bytes, (prefix, key) => {

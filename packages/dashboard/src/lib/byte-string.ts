@@ -16,7 +16,7 @@ export function utf8Bytes(text: string): ByteString {
   return fromArray(encoder.encode(text));
 }
 
-/** Returns the text that bytes stand for in UTF-8; undefined when they are none. */
+/** Decodes bytes as UTF-8; undefined if they are invalid. */
 export function utf8Text(bytes: ByteString): string | undefined {
   return strictText(toArray(bytes));
 }
@@ -36,7 +36,7 @@ export function toArray(bytes: ByteString): Uint8Array<ArrayBuffer> {
   return array;
 }
 
-/** Returns the first key behind all that begin with a prefix, as requests name it: one zero byte where there is no end. */
+/** Returns the range end of a prefix: the first key after all keys with it, or a single zero byte if there is no such key. */
 export function endOfPrefix(prefix: ByteString): ByteString {
   for (let at = prefix.length - 1; at >= 0; at--) {
     const code = prefix.charCodeAt(at);

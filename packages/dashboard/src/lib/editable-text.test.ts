@@ -15,18 +15,18 @@ const forms = [
 for (const [text, form] of forms)
   test(`${JSON.stringify(text)} is edited as ${form}`, () => assert.equal(editableText(utf8Bytes(text)).form, form));
 
-test("a value that went through a text field is the same, whatever bytes it has", () => {
+test("any value round-trips through a text field", () => {
   const lines = fc.string({ unit: fc.constantFrom("a", "\n", "\r", "\r\n", "é", "\t") }).map(utf8Bytes);
   fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 60 }).map(fromArray), lines), (value) => {
       const { text, form } = editableText(value);
-      // What a text field makes of every value that is put into it.
+      // A text field normalizes line endings in this way.
       const fromField = text.replaceAll("\r\n", "\n").replaceAll("\r", "\n");
       assert.equal(valueOfText({ text: fromField, form }), value);
     }),
   );
 });
 
-test("valueOfText() refuses digits that are none", () => {
+test("valueOfText() rejects invalid digits", () => {
   for (const text of ["0", "0g", "zz"]) assert.equal(valueOfText({ text, form: "hex" }), undefined);
 });

@@ -24,7 +24,7 @@ export function editableText(value: ByteString): EditableText {
   return { text: hexText(value), form: "hex" };
 }
 
-/** Returns the value that an edited text stands for; undefined when hexadecimal digits are none. */
+/** Converts edited text to a value; undefined if it has invalid hexadecimal digits. */
 export function valueOfText({ text, form }: EditableText): ByteString | undefined {
   if (form === "hex") return bytesOfHex(text);
   return utf8Bytes(form === "lines" ? text : text.replaceAll("\n", "\r\n"));

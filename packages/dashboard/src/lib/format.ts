@@ -1,4 +1,4 @@
-/** Figures for people: short, of even width, and exact enough to act upon. A dash stands for what is not known. */
+/** Formats numbers for display: short, of even width, and precise enough to act on. A dash marks an unknown value. */
 
 const dash = "–";
 /** `toLocaleString` would make one for each number. */

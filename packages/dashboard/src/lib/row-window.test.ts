@@ -24,7 +24,7 @@ test("the rows in sight cover the view, at any place of a list of any length", (
   );
 });
 
-test("scrollTo() brings any row into sight, and leaves alone what is", () => {
+test("scrollTo() scrolls any row into view, and does not move if it is already visible", () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 5_000_000 }), fc.nat(), (rows, wanted) => {
       const row = wanted % rows;

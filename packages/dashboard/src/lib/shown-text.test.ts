@@ -17,19 +17,19 @@ const cases = [
 for (const [text, shown] of cases)
   test(`${JSON.stringify(text)} is shown as ${shown}`, () => assert.equal(shownText(utf8Bytes(text)), shown));
 
-test("bytes that are no UTF-8 are shown one by one, between those that are", () => {
+test("invalid UTF-8 bytes are shown individually, between the valid characters", () => {
   assert.equal(shownText("a\xffb\xc3\xa9\xc3"), "a\\xffbé\\xc3");
 });
 
-test("whatever bytes there are, what is shown stands for them alone", () => {
+test("the displayed text identifies any byte string unambiguously", () => {
   const bytes = fc.oneof(fc.uint8Array({ maxLength: 40 }).map(fromArray), fc.string({ unit: "binary" }).map(utf8Bytes));
   fc.assert(fc.property(bytes, (key) => assert.equal(bytesOfShown(shownText(key)), key)));
 });
 
-test("bytesOfShown() takes a backslash without a meaning for one", () => {
+test("bytesOfShown() treats a backslash that starts no escape as a literal", () => {
   assert.equal(bytesOfShown("a\\q\\u{110000}"), "a\\q\\u{110000}");
 });
 
-test("shownLines() keeps lines and joined letters, and writes out what would reorder them", () => {
+test("shownLines() keeps line breaks and joiners, and escapes bidirectional control characters", () => {
   assert.equal(shownLines(utf8Bytes("a\n\tb\\ 👩‍💻 \u202e\x07")), "a\n\tb\\ 👩‍💻 \\u{202e}\\x07");
 });

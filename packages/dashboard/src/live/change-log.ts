@@ -4,7 +4,7 @@ import type { Change, Changes } from "../api/index.ts";
 /** A change with its place among all that were reported. */
 export interface LoggedChange extends Change {
   readonly number: number;
-  /** When the page heard of it. */
+  /** When the page received the change. */
   readonly atMs: number;
 }
 

@@ -16,7 +16,7 @@ const parts = [
 ] as const;
 type Part = (typeof parts)[number][0];
 
-/** Shows one part of what goes on. */
+/** Shows one tab of the live activity view. */
 export function LiveView({ cluster, place }: { readonly cluster: ClusterReport; readonly place: Place }) {
   const part: Part = parts.find(([name]) => name === place.part)?.[0] ?? "follow";
   return (

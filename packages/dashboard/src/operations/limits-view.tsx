@@ -11,7 +11,7 @@ const obstacles: Readonly<Record<string, string>> = {
   "peer-unreachable": "a member is unreachable",
 };
 
-/** As the gateway writes them: integers as strings, and without defaults. */
+/** A quota in the gateway's JSON: integers are strings, and default values are omitted. */
 type Quota = Partial<Record<"prefix" | "max_bytes" | "max_keys" | "used_bytes" | "used_keys", string>>;
 type RateLimit = Partial<Record<"name" | "writes" | "reads" | "read_bytes" | "write_bytes" | "watches", string>>;
 type Format = (value: number) => string;

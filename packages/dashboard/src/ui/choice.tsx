@@ -2,7 +2,7 @@
 
 /** The choices by name, and the one that counts now. */
 export interface ChoiceOptions<T extends string> {
-  /** Says to screen readers what is chosen. */
+  /** The label of the choice for screen readers. */
   readonly name: string;
   readonly choices: readonly (readonly [value: T, words: string])[];
   readonly chosen: T;

@@ -42,7 +42,7 @@ export function Dialog({ title, action, isDangerous, isDisabled, children, onSub
   );
 }
 
-/** Runs what a form is for, once at a time, and keeps what went wrong. */
+/** Runs a form's action, at most one at a time, and keeps its error. */
 export function useSubmit(run: () => Promise<void>, onDone: () => void = () => {}) {
   const [error, setError] = useState<unknown>();
   const [isBusy, setBusy] = useState(false);

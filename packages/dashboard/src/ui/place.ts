@@ -1,4 +1,4 @@
-/** Places of the page, as its address names them behind `#`: a view, a part of it, and what it shows. */
+/** Locations in the page, encoded in the URL after `#`: a view, a part of it, and the selected item. */
 import { useEffect, useState } from "preact/hooks";
 import { currentPlace, onMove } from "../adapters/index.ts";
 

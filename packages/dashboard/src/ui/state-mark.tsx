@@ -4,7 +4,7 @@ import type { ComponentChildren } from "preact";
 /** States that have a shape of their own. */
 export type State = "good" | "warn" | "bad" | "none";
 
-/** Draws the shape of a state; the words beside it say the same. */
+/** Draws the icon of a state. It is decorative, because the adjacent text has the same information. */
 export function StateMark({ state }: { readonly state: State }) {
   return (
     <svg class={`mark ${state}`} viewBox="0 0 12 12" aria-hidden="true">
@@ -16,7 +16,7 @@ export function StateMark({ state }: { readonly state: State }) {
   );
 }
 
-/** Says something in a frame of its own; screen readers say it at once when it appears. */
+/** Shows a boxed message, which screen readers announce as soon as it appears. */
 export function Notice({ state, children }: { readonly state: State; readonly children: ComponentChildren }) {
   return (
     <div class={`notice ${state}`} role={state === "bad" ? "alert" : "status"}>

@@ -1,12 +1,12 @@
 /** Tables that become a list of cards where the page is narrow: each cell then says its column's name. */
 import type { ComponentChildren } from "preact";
 
-/** One column, from its name to what it shows of a row. */
+/** One table column: its heading, and how it renders a row. */
 export interface Column<T> {
   readonly name: string;
   /** Figures stand at the right, so that their digits are below each other. */
   readonly isFigure?: boolean;
-  /** Takes the room that the others leave, and wraps what is longer. */
+  /** Whether the column fills the remaining width, and wraps longer text. */
   readonly isWide?: boolean;
   readonly show: (row: T) => ComponentChildren;
 }

@@ -2,13 +2,13 @@
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { nowMs, repeatWhileVisible } from "../adapters/index.ts";
 
-/** The last response, and what went wrong since. */
+/** The last response, and any error since then. */
 export interface RequestState<T> {
   /** Undefined until the first response. */
   readonly value: T | undefined;
   /** The error of the last request; undefined if it succeeded. */
   readonly error: unknown;
-  /** When `value` came, on the browser's clock. */
+  /** When `value` arrived, on the browser's clock. */
   readonly answeredMs: number;
   /** Returns when the pending request was sent. */
   readonly sentMs: () => number | undefined;

@@ -7,7 +7,7 @@ import { PermissionList } from "./permission-list.tsx";
 import { RolesTable } from "./roles-table.tsx";
 import { UsersTable } from "./users-table.tsx";
 
-/** Shows users to those who may see them, and everybody their own rights. */
+/** Shows all users to those with permission, and every user their own permissions. */
 export function UsersView() {
   const { connection, permissions, userName, isReadOnly } = useApp();
   const users = new Users(connection);

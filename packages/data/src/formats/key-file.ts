@@ -30,7 +30,7 @@ export interface KeyFile extends FileFacts {
 export interface KeyFileOptions {
   /** Default: recognized from the content. */
   readonly format?: KeyFileFormat | undefined;
-  /** The file's name, whose extension tells YAML in braces from JSON. */
+  /** The file's name, whose extension distinguishes flow-style YAML from JSON. */
   readonly name?: string | undefined;
 }
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { jsonLines } from "./json-lines.ts";
 
-test("jsonLines() gives each member a line and keeps figures as they were written", () => {
+test("jsonLines() puts each member on its own line and preserves the text of numbers", () => {
   const text = '{"id":12345678901234567890,"a":[1.0,2],"b":{},"c":[ ],"d":"x, {y}: \\" z"}';
   const expected = `{
   "id": 12345678901234567890,
@@ -18,11 +18,11 @@ test("jsonLines() gives each member a line and keeps figures as they were writte
   assert.equal(jsonLines(text), expected);
 });
 
-test("jsonLines() takes only objects and arrays", () => {
+test("jsonLines() accepts only objects and arrays", () => {
   for (const text of ["12", '"a"', "{a}", "[1", ""]) assert.equal(jsonLines(text), undefined);
 });
 
-test("jsonLines() writes as JSON.stringify() does, whatever the spaces before", () => {
+test("jsonLines() formats like JSON.stringify(), regardless of the input's whitespace", () => {
   fc.assert(
     fc.property(fc.oneof(fc.array(fc.jsonValue()), fc.dictionary(fc.string(), fc.jsonValue())), (value) => {
       const expected = JSON.stringify(value, undefined, 2);

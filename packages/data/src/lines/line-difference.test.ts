@@ -6,12 +6,12 @@ import { aroundChanges, compareLines } from "./line-difference.ts";
 const shown = (before: string, after: string) =>
   compareLines(before, after).map(({ kind, text }) => `${kind[0]}${text}`);
 
-test("compareLines() names what went before what came", () => {
+test("compareLines() lists removed lines before added lines", () => {
   assert.deepEqual(shown("a\nb\nc", "a\nx\nc"), ["sa", "rb", "ax", "sc"]);
   assert.deepEqual(shown("a\nb\nc\nd", "b\nc\ne\nd"), ["ra", "sb", "sc", "ae", "sd"]);
 });
 
-test("compareLines() holds both texts, and no more changes than a naive search finds", () => {
+test("compareLines() reproduces both texts, with no more changes than a naive search finds", () => {
   const text = fc.array(fc.constantFrom("a", "b", "c"), { maxLength: 8 }).map((lines) => lines.join("\n"));
   const common = (old: readonly string[], fresh: readonly string[]): number => {
     if (old.length === 0 || fresh.length === 0) return 0;
@@ -30,7 +30,7 @@ test("compareLines() holds both texts, and no more changes than a naive search f
   );
 });
 
-test("aroundChanges() leaves out what is far from every change", () => {
+test("aroundChanges() omits lines that are far from any change", () => {
   const many = Array.from({ length: 20 }, (_, at) => `line ${at}`);
   const lines = aroundChanges(
     compareLines(many.join("\n"), [...many.slice(0, 10), "new", ...many.slice(10)].join("\n")),

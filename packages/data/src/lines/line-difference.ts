@@ -10,7 +10,7 @@ export interface ComparedLine {
 /** Pairs of lines that are compared at most; beyond, everything between the first and the last change counts as replaced. */
 const pairsMax = 4_000_000;
 
-/** Returns the lines of both texts; those that went stand before those that came in their place. */
+/** Returns the lines of both texts, with removed lines before the lines that replace them. */
 export function compareLines(before: string, after: string): ComparedLine[] {
   const old = before.split("\n");
   const fresh = after.split("\n");

@@ -128,7 +128,7 @@ test("a zero in a oneof is a member that is set", () => {
   assert.equal(Compare.decode(hex("1a01612000")).version, 0);
 });
 
-test("a message that comes in pieces is merged, its lists joined", () => {
+test("repeated occurrences of a message are merged, and their lists concatenated", () => {
   const { leader } = v3electionpb.ProclaimRequest.decode(hex("0a030a01610a0312016b"));
   assert.deepEqual(leader, v3electionpb.LeaderKey.create({ name: hex("61"), key: hex("6b") }));
   const user = authpb.User.decode(hex("1a01611a0162"));

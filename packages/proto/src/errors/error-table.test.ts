@@ -48,7 +48,7 @@ test("etcdError() carries the row of its key", () => {
   assert.equal(error.cause, cause);
 });
 
-test("etcdError() takes another gRPC code, and the HTTP status follows it", () => {
+test("etcdError() accepts a different gRPC code, and derives the HTTP status from it", () => {
   const error = etcdError("leaseNotFound", { grpc: grpcCodes.unknown });
   assert.equal(error.grpc, 2);
   assert.equal(error.http, 500);
@@ -61,7 +61,7 @@ test("formatStatus() prints a status as Go does", () => {
   );
 });
 
-test("the gateway of 3.4 answers a failed precondition with 412, and else as 3.7", () => {
+test("the gateway of 3.4 maps FailedPrecondition to 412, and other codes as 3.7 does", () => {
   assert.equal(gatewayStatusOf34(grpcCodes.failedPrecondition), 412);
   assert.equal(gatewayStatusOf34(grpcCodes.notFound), 404);
 });

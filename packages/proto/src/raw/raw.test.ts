@@ -75,7 +75,7 @@ test("wrapInternalRequest() has the bytes of the full codec, and peekInternalReq
   );
 });
 
-test("peekInternalRequest() tells a request of a later release by an undefined field", () => {
+test("peekInternalRequest() returns an undefined field for a request from a later release", () => {
   const entry = Uint8Array.of(0xa2, 0x06, 0x02, 0x08, 0x07, 0x82, 0x7d, 0x01, 0xff);
   assert.deepEqual(peekInternalRequest(entry), {
     id: 7n,
@@ -86,7 +86,7 @@ test("peekInternalRequest() tells a request of a later release by an undefined f
   });
 });
 
-test("peekInternalRequest() takes the entry's own id where it has one", () => {
+test("peekInternalRequest() uses the entry's own ID if it has one", () => {
   const entry = InternalRaftRequest.encode(InternalRaftRequest.create({ id: 3n, authEnable: {} }));
   assert.equal(peekInternalRequest(entry).id, 3n);
 });

@@ -12,7 +12,7 @@ import {
 } from "./conf-change.ts";
 import { MembershipDraft } from "./membership-draft.ts";
 
-/** A change that took effect, with the nodes whose progress starts from nothing; or why it cannot. */
+/** A successful change, with the nodes whose progress is reset, or the reason why it was rejected. */
 export type ChangeResult =
   | { ok: true; confState: ConfState; fresh: ReadonlySet<bigint> }
   | { ok: false; reason: string };
@@ -74,7 +74,7 @@ export function restoreMembership(from: ConfState): ChangeResult {
   return { ok: true, confState, fresh: new Set([...from.voters, ...from.votersOutgoing, ...from.learners]) };
 }
 
-/** Says what contradicts itself in a membership: every node has one part to play, and staged parts need a joint configuration. */
+/** Returns the inconsistency in a membership, if any: each node has one role, and staged roles need a joint configuration. */
 function contradiction(of: ConfState): string | undefined {
   const voters = new Set([...of.voters, ...of.votersOutgoing]);
   for (const id of of.learners) if (voters.has(id)) return `${id} is a learner and a voter`;

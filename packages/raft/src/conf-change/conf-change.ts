@@ -6,7 +6,7 @@ export const ConfChangeType = { addNode: 0, removeNode: 1, updateNode: 2, addLea
 /** One of the values of the constant of the same name. */
 export type ConfChangeType = (typeof ConfChangeType)[keyof typeof ConfChangeType];
 
-/** Whether a change goes through a joint configuration, and who leaves it; the numbers are raftpb's. */
+/** Whether a change uses a joint configuration, and whether Raft or the application leaves it. The values match raftpb. */
 export const ConfChangeTransition = { auto: 0, jointImplicit: 1, jointExplicit: 2 } as const;
 /** One of the values of the constant of the same name. */
 export type ConfChangeTransition = (typeof ConfChangeTransition)[keyof typeof ConfChangeTransition];

@@ -1,4 +1,4 @@
-// Membership changes: what they are, how they are encoded, what they do to a membership.
+// Membership changes: their types, their encoding, and their effect on a membership.
 export {
   type ChangeResult,
   changeMembership,

@@ -8,7 +8,7 @@ import { send } from "./outbox.ts";
 import type { Raft } from "./raft.ts";
 import { becomeCandidate, becomePreCandidate } from "./roles.ts";
 
-/** Why a node stands for election. */
+/** The kind of election that a node starts. */
 export type Campaign = "pre-election" | "election" | "transfer";
 
 /** Context of vote requests in a leadership transfer, which a follower grants even while its leader is active; etcd's text. */

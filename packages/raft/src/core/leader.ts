@@ -1,4 +1,4 @@
-// A leader: takes proposals and reads, and learns from its followers' responses how far they are.
+// The leader role: handles proposals and reads, and tracks the followers' progress from their responses.
 
 import { type Message, MessageType } from "../message.ts";
 import { type Progress, ProgressState } from "../tracker/index.ts";
@@ -46,7 +46,7 @@ function stepFromMember(raft: Raft, from: Progress, message: Message): void {
   }
 }
 
-/** A node that responds is there: whatever was held back for it may go on. */
+/** Handles a heartbeat response. It proves that the follower is reachable, so paused replication resumes. */
 function handleHeartbeatResponse(raft: Raft, from: Progress, message: Message): void {
   from.recentActive = true;
   from.silentTicks = 0;
@@ -67,15 +67,15 @@ export function checkQuorum(raft: Raft): void {
   for (const progress of raft.tracker.all) if (progress.id !== raft.id) progress.recentActive = false;
 }
 
-/** Takes the transport's word that messages to a node are being lost. */
+/** Handles the transport's report that messages to a node are being lost. */
 export function takeUnreachable(from: Progress): void {
   if (from.state === ProgressState.replicate) from.becomeProbe();
 }
 
-/** Takes the transport's word how the transfer of a snapshot ended. */
+/** Handles the transport's report on the result of a snapshot transfer. */
 export function takeSnapshotStatus(from: Progress, ok: boolean): void {
   if (from.state !== ProgressState.snapshot) return;
-  // A snapshot that did not arrive says nothing about where to go on.
+  // After a failed transfer, the snapshot's index must not be used as the point to resume from.
   if (!ok) from.pendingSnapshot = 0;
   from.becomeProbe();
   // Whether it arrived or not, the next word is the follower's: its response, or a heartbeat's.

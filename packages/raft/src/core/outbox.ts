@@ -26,7 +26,7 @@ export function send(raft: Raft, message: Message): void {
       return;
     case MessageType.prop:
     case MessageType.readIndex:
-      // Forwarded requests belong to no term, so that a leader takes them whatever its term.
+      // Forwarded requests carry no term, so that a leader of any term accepts them.
       message.term = 0;
       break;
     default:

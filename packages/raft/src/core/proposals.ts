@@ -19,7 +19,7 @@ import { wouldBlockHalf } from "./witness-policy.ts";
 /** Whether a proposal was taken (by this node or by the leader it was passed to), or dropped for the proposer to try again. */
 export type ProposeResult = "accepted" | "dropped";
 
-/** Takes entries on the leader; the entries become the log's. All of them are taken, or none, apart from `wouldBlockHalf`. */
+/** Appends proposals on the leader; the log takes ownership of the entries. It accepts all or none, except for `wouldBlockHalf`. */
 export function proposeOnLeader(raft: Raft, proposed: Entry[]): ProposeResult {
   // A removed leader knows no quorum for new entries, and one that transfers leadership must not grow its log any more.
   if (raft.tracker.progress(raft.id) === undefined || raft.transferee !== noNode) return "dropped";

@@ -34,7 +34,7 @@ test("5.2: nodes start as followers", () => {
   for (const node of new Group({ voters: 3 }).nodes) assert.equal(node.basicStatus().role, Role.follower);
 });
 
-test("5.2: a follower that hears of no leader for its election timeout stands for election", () => {
+test("5.2: a follower starts an election after an election timeout without a leader", () => {
   const group = new Group({ voters: 3 });
   group.node(1).pinElectionTimeout(12);
   for (let i = 0; i < 11; i++) group.node(1).tick();
@@ -63,7 +63,7 @@ test("5.2: a candidate that gets the votes of a majority leads, one that does no
   assert.equal(pending.node(1).basicStatus().role, Role.candidate);
 });
 
-test("5.2: a node votes for one candidate a term, first come first served, and again for the same", () => {
+test("5.2: a node votes for the first candidate of a term, and repeats that vote if asked again", () => {
   const group = new Group({ voters: 3 });
   const voter = group.node(1);
   const ask = (from: bigint) => {
@@ -83,7 +83,7 @@ test("5.2: a candidate yields to a leader of its own term", () => {
   assert.deepEqual([role, leader], [Role.follower, 2n]);
 });
 
-test("5.2: election timeouts are drawn from an interval, anew for every election", () => {
+test("5.2: the election timeout is randomized again for every election", () => {
   const group = new Group({ voters: 3 });
   const waits = new Set<number>();
   for (let i = 0; i < 200; i++) {
@@ -124,14 +124,14 @@ test("5.3: an entry that no majority holds is not committed", () => {
   assert.equal(group.node(1).basicStatus().commit, commit);
 });
 
-test("5.3: a follower without the preceding entry refuses, and says where the logs may agree", () => {
+test("5.3: a follower without the preceding entry rejects the append, with a hint where the logs may match", () => {
   const group = new Group({ voters: 3, logs: [[1, 1]] });
   group.node(1).step(message(MessageType.app, { term: 3, index: 7, logTerm: 2 }));
   const [response] = group.node(1).ready().messages;
   assert.deepEqual([response?.reject, response?.index, response?.rejectHint, response?.logTerm], [true, 7, 3, 1]);
 });
 
-/** Figure 7 of the paper: what followers' logs can look like when a leader comes to power. */
+/** Figure 7 of the paper: possible follower logs when a new leader is elected. */
 const figure7 = [
   [1, 1, 4, 4, 5, 5, 6, 6],
   [1, 1, 4],
@@ -228,7 +228,7 @@ test("thesis 3.10: leadership goes to a follower that is up to date, and proposa
   assert.equal(group.node(2).basicStatus().role, Role.leader);
 });
 
-test("thesis 3.10: a transfer that takes longer than an election timeout is given up", () => {
+test("thesis 3.10: a transfer that takes longer than an election timeout is aborted", () => {
   const group = new Group({ voters: 3 });
   group.elect(1);
   group.cut(2);
@@ -265,7 +265,7 @@ test("thesis 4.3: while memberships are joint, both majorities decide", () => {
   assert.ok(group.node(1).basicStatus().commit > before);
 });
 
-test("thesis 6.2: with quorum checks, a leader that nobody answers steps down", () => {
+test("thesis 6.2: with quorum checks, a leader that gets no responses steps down", () => {
   const group = new Group({ voters: 3, config: { checkQuorum: true } });
   group.elect(1);
   group.cut(1);
@@ -273,7 +273,7 @@ test("thesis 6.2: with quorum checks, a leader that nobody answers steps down", 
   assert.equal(group.node(1).basicStatus().role, Role.follower);
 });
 
-test("thesis 6.4: a leader confirms that it leads before it answers a read", () => {
+test("thesis 6.4: a leader confirms its leadership before it serves a read", () => {
   const group = new Group({ voters: 3 });
   group.elect(1);
   group.cut(1);
@@ -285,7 +285,7 @@ test("thesis 6.4: a leader confirms that it leads before it answers a read", () 
   assert.deepEqual(group.readStates[0], [{ index: 2, context: bytes("r") }]);
 });
 
-test("thesis 6.4: followers answer reads with their leader's index", () => {
+test("thesis 6.4: followers serve reads with their leader's read index", () => {
   const group = new Group({ voters: 3 });
   group.elect(1);
   group.node(2).readIndex(bytes("r"));
@@ -318,7 +318,7 @@ test("a follower that forwards its term with a read forms a quorum with the lead
   assert.deepEqual(five!.readStates[1], [{ index: 2, context: bytes("r") }]);
 });
 
-test("a read proves nothing to a leader whose term is not the asker's, nor to one that it was passed on to", () => {
+test("a read request does not confirm leadership if its term differs or it was forwarded", () => {
   const group = new Group({ voters: 3, config: { forwardsTermWithReads: true } });
   group.elect(1);
   const leader = group.node(1);
@@ -333,13 +333,13 @@ test("a read proves nothing to a leader whose term is not the asker's, nor to on
     group.sent.filter(({ type }) => type === MessageType.readIndexResp),
     [],
   );
-  // Another follower passes on what the asker said, and not its own term.
+  // A follower that forwards the request keeps the requester's term, instead of adding its own.
   group.node(3).step(message(MessageType.readIndex, { to: 3n, term: 0, entries }));
   group.settle();
   assert.equal(group.sent.findLast(({ type }) => type === MessageType.readIndex)?.logTerm, 0);
 });
 
-test("thesis 6.4: a leader answers no read before it has committed an entry of its term", () => {
+test("thesis 6.4: a leader serves no read before it has committed an entry of its term", () => {
   const group = new Group({ voters: 1 });
   group.node(1).campaign();
   group.work(group.node(1));
@@ -363,7 +363,7 @@ test("thesis 9.6: with pre-votes, a node that was cut off does not raise the ter
   assert.equal(group.node(1).basicStatus().role, Role.leader);
 });
 
-test("thesis 6.4: reads that wait for the leader's first commit are answered when a smaller membership brings it", () => {
+test("thesis 6.4: reads that wait for the leader's first commit are served when removing a member causes that commit", () => {
   const group = new Group({ voters: 2 });
   const leader = group.node(1);
   group.cut(2);

@@ -30,7 +30,7 @@ export class Raft {
   messagesAfterAppend: Message[] = [];
   readStates: ReadState[] = [];
 
-  /** To whom leadership is being transferred. */
+  /** The target of the leadership transfer in progress, if any. */
   transferee = noNode;
   /** No membership change may be proposed while the applied index is below this. */
   pendingConfIndex = 0;

@@ -1,5 +1,5 @@
-// What a leader sends: entries, snapshots to those who need entries that are gone, and heartbeats (Raft paper, 5.2, 5.3, 7);
-// and what it commits (`maybeCommit`), which the next messages announce.
+// Replication by the leader: it sends entries, heartbeats, and snapshots to followers that need compacted entries (Raft
+// paper, 5.2, 5.3, 7). `maybeCommit` advances the commit index, which the next messages announce.
 
 import { payloadsSize } from "../codec/index.ts";
 import { fail } from "../invariant.ts";

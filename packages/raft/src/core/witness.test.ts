@@ -118,7 +118,7 @@ test("a node that missed commits is not elected, and does not raise its term", (
   assert.deepEqual([role, term], [Role.preCandidate, 2]);
 });
 
-test("without the witness a majority goes on and a half stops", () => {
+test("without the witness a majority keeps committing, and half of the voters cannot", () => {
   const group = witnessed(2);
   group.isWitnessUp = false;
   group.tickAll(50);
@@ -148,7 +148,7 @@ test("either site of two survives the other, and can transfer leadership within 
   }
 });
 
-test("one of four is no half, and leaves the witness alone", () => {
+test("one of four voters is less than half, and does not contact the witness", () => {
   const group = witnessed(4);
   group.cut(1);
   tickOnly(group, 1);
@@ -194,7 +194,7 @@ test("a promotion in the log needs the learner's vote too, and then does not blo
   assert.equal(group.applied[1]!.filter(({ type }) => type !== 0).length, 1);
 });
 
-test("a candidate asks the witness once per term, so that it goes on campaigning", () => {
+test("a candidate queries the witness once per term, so that it keeps campaigning", () => {
   const group = new Group({ voters: 2 });
   group.node(1).setWitness(1);
   group.isWitnessUp = false;

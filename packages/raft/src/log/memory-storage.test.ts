@@ -1,4 +1,4 @@
-// The log in memory: what it answers inside and outside of what it holds.
+// Tests the in-memory log, for indexes inside and outside its range.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Entry, EntryType, emptyConfState, noBytes } from "../types.ts";
@@ -12,7 +12,7 @@ function storageOf(...entries: Entry[]): MemoryStorage {
   return storage;
 }
 
-test("an empty log begins at 1 and ends at 0", () => {
+test("an empty log has first index 1 and last index 0", () => {
   const storage = new MemoryStorage();
   assert.equal(storage.firstIndex(), 1);
   assert.equal(storage.lastIndex(), 0);

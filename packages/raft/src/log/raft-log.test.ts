@@ -63,7 +63,7 @@ function assertSame(log: RaftLog, model: readonly Entry[], limit: number): void 
   assert.ok(next === undefined || entriesSize([...limited, next]) > limit);
 }
 
-test("the log is what an array would be", () => {
+test("the log behaves like an array", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), fc.nat({ max: 40 }), (steps, limit) => {
       const storage = new MemoryStorage();
@@ -91,7 +91,7 @@ test("entries that do not follow the log are refused", () => {
   assert.equal(log.maybeAppend({ prevIndex: 4, prevTerm: 2, entries: [], commit: 0 }), undefined);
 });
 
-test("entries that are there already do not truncate what follows them", () => {
+test("appending entries that already exist does not truncate later ones", () => {
   const log = logOf([1, 1, 2]);
   assert.equal(log.maybeAppend({ prevIndex: 0, prevTerm: 0, entries: entriesOf(1, [1]), commit: 9 }), 1);
   assert.equal(log.lastIndex(), 3);
@@ -131,7 +131,7 @@ test("a write that completes after its entries were replaced does not count", ()
   assert.equal(log.unstable.hasNextEntries, true);
 });
 
-test("what is handed out for applying is bounded across batches", () => {
+test("the size of entries handed out for applying is limited across batches", () => {
   const storage = new MemoryStorage();
   storage.append(entriesOf(1, [1, 1, 1]));
   const log = new RaftLog(storage, 8);

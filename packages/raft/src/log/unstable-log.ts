@@ -54,7 +54,7 @@ export class UnstableLog {
     if (this.snapshot !== undefined) this.snapshotInProgress = true;
   }
 
-  /** Releases the entries up to a durable one. An entry that was replaced meanwhile is not the durable one: nothing happens. */
+  /** Releases the entries up to a durable one. Does nothing if that entry has been replaced in the meantime. */
   stableTo(index: number, term: number): void {
     if (index < this.offset || this.term(index) !== term) return;
     this.entries = this.entries.slice(index + 1 - this.offset);

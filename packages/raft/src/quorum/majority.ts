@@ -30,14 +30,14 @@ function insertDescending(value: number, count: number): void {
   scratch[at] = value;
 }
 
-/** How many of a set of voters said yes and no; the rest has not voted. */
+/** The granted and rejected votes in a set of voters. The others have not voted. */
 export interface Tally {
   voters: number;
   granted: number;
   rejected: number;
 }
 
-/** Returns whether a majority has said yes, can still say yes, or cannot any more. */
+/** Returns whether a majority has granted its vote, still can, or no longer can. */
 export function voteResult({ voters, granted, rejected }: Tally): VoteResult {
   if (voters === 0) return VoteResult.won;
   const majority = (voters >> 1) + 1;

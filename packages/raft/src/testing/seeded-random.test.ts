@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { SeededRandom } from "./seeded-random.ts";
 
-test("the same seed gives the same numbers, another seed others", () => {
+test("the same seed gives the same numbers, and a different seed different ones", () => {
   const draw = (seed: number) => {
     const random = new SeededRandom(seed);
     return Array.from({ length: 8 }, () => random.uint64());

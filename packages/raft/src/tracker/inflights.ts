@@ -40,7 +40,7 @@ export class Inflights {
     this.#bytes += sizeBytes;
   }
 
-  /** Forgets every message whose last entry is at or below the acknowledged index. */
+  /** Frees every in-flight message whose last entry is at or below the acknowledged index. */
   freeUpTo(index: number): void {
     const mask = this.#indexes.length - 1;
     while (this.#count > 0 && this.#indexes[this.#start]! <= index) {

@@ -106,7 +106,7 @@ export class Progress {
     return index > this.sentCommit && this.sentCommit < this.next - 1;
   }
 
-  /** Takes an acknowledgement; false when it is older than what is known. */
+  /** Records an acknowledgement. Returns false if it is outdated. */
   maybeUpdate(index: number): boolean {
     if (index <= this.match) return false;
     this.match = index;

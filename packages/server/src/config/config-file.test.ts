@@ -28,7 +28,7 @@ test("the settings of upstream's sample file are accepted", () => {
   assert.equal(config.log.level, "debug");
 });
 
-test("beside a file, flags and variables count for nothing, and that is said", () => {
+test("with a config file, flags and environment variables are ignored with a warning", () => {
   const { config, warnings } = accepted("data-dir: d\nname: m1\n");
   assert.equal(config.name, "m1");
   assert.deepEqual(warnings, [
@@ -91,7 +91,7 @@ test("a file is read as editors save it: UTF-16 or a mark in front, lines that e
   }
 });
 
-test("bytes that are no text are refused with their line, never kept as something else", () => {
+test("invalid UTF-8 is rejected with its line number, never replaced", () => {
   const errorOf = (bytes: Uint8Array) => {
     const result = load(bytes);
     return "ok" in result && !result.ok ? result.error : "accepted";
@@ -101,7 +101,7 @@ test("bytes that are no text are refused with their line, never kept as somethin
   assert.match(errorOf(Buffer.from([0xff, 0xfe, 0x61])), /^cannot read the config file f: it is not valid UTF-16/);
 });
 
-test("values mean what they mean to etcd: its YAML has more words for true and false, and more ways to write a number", () => {
+test("booleans and numbers are parsed as in etcd, whose YAML has more spellings for them", () => {
   const of = (text: string) => accepted(text).config;
   for (const no of ["no", "off", "n", "False"]) assert.equal(of(`pre-vote: ${no}`).preVote, false, no);
   assert.equal(of("strict-reconfig-check: Yes").strictReconfigCheck, true);
@@ -112,7 +112,7 @@ test("values mean what they mean to etcd: its YAML has more words for true and f
   assert.deepEqual(of("a: &a m1\nname: *a".replace("a: &a", "initial-cluster-token: &a")).name, "m1");
 });
 
-test("settings of older releases count under their names of today, or are told to be gone", () => {
+test("settings of older releases map to their current names, or are reported as removed", () => {
   const text = "experimental-warning-unary-request-duration: 1s\nexperimental-set-member-localaddr: true\n";
   const { config, warnings } = accepted(`${text}client-transport-security: {ca-file: , cert-file: }\n`);
   assert.equal(config.warningUnaryRequestMs, 1000);
@@ -121,7 +121,7 @@ test("settings of older releases count under their names of today, or are told t
   );
 });
 
-test("settings of somebody else's program are mentioned, and change nothing", () => {
+test("settings of another program are reported and ignored", () => {
   const { config, warnings } = accepted("name: m1\nmember-name-prefix: x\nbackup: {every: 1h}\n");
   assert.equal(config.name, "m1");
   for (const key of ["member-name-prefix", "backup"])

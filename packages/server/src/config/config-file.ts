@@ -12,7 +12,7 @@ import { type FlagRow, flagRows } from "./flag-table.ts";
 import { asksForProtection, describeUnknown, type UnknownSetting } from "./unknown-settings.ts";
 
 const refuse = (error: string) => ({ ok: false, error }) as const;
-/** Where each setting stands in the file, as a path with dots. */
+/** The flag rows, keyed by their dotted path in the config file. */
 const rowsByPath = new Map([...flagRows.values()].map((row) => [row.file ?? row.name, row]));
 /** Inner nodes of those paths. */
 const sections = new Set(
@@ -55,7 +55,7 @@ export function parseConfigFile(text: string, { parseYaml, warn }: Reading): Par
 }
 
 interface Place {
-  /** Where the section stands, with a dot behind it. */
+  /** The section's path, with a trailing dot. */
   readonly prefix: string;
   /** Collects the keys that are no settings. */
   readonly unknown: UnknownSetting[];

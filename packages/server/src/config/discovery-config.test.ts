@@ -14,17 +14,17 @@ function accepted(argv: string) {
   return result.config;
 }
 
-test("without a flag the founders are those of --initial-cluster", () => {
+test("without a discovery flag the initial members come from --initial-cluster", () => {
   const { discovery, initialCluster } = accepted("--name a");
   assert.deepEqual([discovery, initialCluster], [undefined, "a=http://localhost:2380"]);
 });
 
-test("DNS discovery takes the place of --initial-cluster's default", () => {
+test("DNS discovery replaces the default of --initial-cluster", () => {
   const { discovery, initialCluster } = accepted("--name a --discovery-srv example.com --discovery-srv-name prod");
   assert.deepEqual([discovery, initialCluster], [{ kind: "srv", domain: "example.com", serviceName: "prod" }, ""]);
 });
 
-test("v2 discovery: 3.4 would fall back to a proxy unless told otherwise, 3.7 has no such thing", () => {
+test("v2 discovery: 3.4 falls back to a proxy by default, and 3.7 does not support it", () => {
   const url = "http://127.0.0.1:2379/v2/keys/meeting";
   const v2 = { kind: "v2", url, proxy: "", fallsBack: false, peers: [] };
   assert.deepEqual(accepted(`--discovery ${url}`).discovery, v2);
@@ -96,7 +96,7 @@ for (const [argv, error] of refusals) {
   });
 }
 
-test("v3 discovery: a timeout of zero is none", () => {
+test("v3 discovery: a timeout of zero disables the timeout", () => {
   const zeros = "--discovery-dial-timeout 0 --discovery-request-timeout 0 --discovery-keepalive-timeout 0";
   const { discovery } = accepted(`--discovery-token t --discovery-endpoints a:1 ${zeros}`);
   assert.ok(discovery?.kind === "v3");

@@ -4,7 +4,7 @@
  */
 import type { Settings } from "./settings.ts";
 
-/** How the founders are found, when not by `--initial-cluster`. */
+/** How the initial members are discovered when there is no `--initial-cluster`. */
 export type DiscoveryConfig =
   | { readonly kind: "srv"; readonly domain: string; readonly serviceName: string }
   | {
@@ -37,7 +37,7 @@ export interface V3DiscoveryConfig {
   readonly password: string;
 }
 
-/** Whether one of the flags says that the founders are to be found. */
+/** Returns whether a flag requests discovery of the initial members. */
 export function discovers(settings: Settings): boolean {
   const { url, domain, endpoints } = readWays(settings);
   return url !== "" || domain !== "" || endpoints.length > 0 || joins(settings);

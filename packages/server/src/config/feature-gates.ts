@@ -1,10 +1,10 @@
-/** Names for `--feature-gates`, as etcd 3.7 and 3.8 have them, and what this server does about each. */
+/** The feature gates of etcd 3.7 and 3.8, and how this server handles each. */
 import type { Settings } from "./settings.ts";
 
 interface Gate {
   /** Whether it is on by default: as in etcd, except for lease checkpoints. */
   readonly on: boolean;
-  /** Describes what is missing with the other setting; absent: nothing. */
+  /** Describes what is unsupported with the opposite setting; absent if both settings work. */
   readonly missed?: string;
 }
 
@@ -47,7 +47,7 @@ export function readFeatures(settings: Settings): Feature[] {
   }));
 }
 
-/** Refuses names that etcd does not know, and what it does not allow. */
+/** Returns an error for gate names that etcd does not know, and for settings that it does not allow. */
 export function checkGates(settings: Settings): string | undefined {
   const given = settings.gates("feature-gates");
   const unknown = [...given.keys()].find((name) => !Object.hasOwn(gates, name));

@@ -110,8 +110,8 @@ function parseUnique(text: string): Parsed<MemberUrl[]> {
 }
 
 /**
- * Returns origins as browsers say them, without the port that goes without saying. Releases before 3.0 took any text; later ones read
- * addresses, and wanted a port where browsers have none.
+ * Parses origins into the form that browsers send, without a default port. Releases before 3.0 accepted any text; later
+ * ones parsed URLs, and required a port even where browsers omit it.
  */
 function parseOrigins(text: string, compat: Compat): Parsed<string[]> {
   const origins = text.split(",").map((one) => one.trim());

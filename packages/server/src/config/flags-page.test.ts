@@ -40,7 +40,7 @@ function flagsPage(): string {
   return head + groups.join("");
 }
 
-test("docs/flags.md is what the table of flags says; REWRITE_GOLDEN=1 writes it anew", () => {
+test("docs/flags.md matches the flag table; REWRITE_GOLDEN=1 regenerates it", () => {
   const path = new URL("../../../../docs/flags.md", import.meta.url);
   if (process.env["REWRITE_GOLDEN"] === "1") writeFileSync(path, flagsPage());
   assert.equal(readFileSync(path, "utf8"), flagsPage());

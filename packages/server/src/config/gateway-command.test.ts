@@ -35,7 +35,7 @@ test("endpoints may have schemes, and values may follow a space or a sign", () =
   assert.deepEqual([config.retryDelayMs, config.insecureDiscovery], [5000, true]);
 });
 
-test("flags may stand before the command", () => {
+test("flags may precede the command", () => {
   const start = (...words: string[]) => assert.deepEqual(parse(...words), parse("start", "--endpoints=m1:1"));
   start("--endpoints=m1:1", "start");
   start("--endpoints", "m1:1", "start");

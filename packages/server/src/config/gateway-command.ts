@@ -8,7 +8,7 @@ import { parseSubcommandLine, splitListFlag } from "./subcommand-line.ts";
 export interface GatewayConfig {
   readonly listenAddr: { readonly host: string; readonly port: number };
   readonly endpoints: readonly { readonly host: string; readonly port: number }[];
-  /** Domain whose SRV records name the endpoints; empty: `endpoints` does. */
+  /** The domain whose SRV records list the endpoints; if empty, `endpoints` is used. */
   readonly discoverySrv: string;
   readonly discoverySrvName: string;
   /** Accept discovered endpoints without verifying their TLS certificate against the domain. */

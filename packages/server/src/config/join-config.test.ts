@@ -19,7 +19,7 @@ test("joining is off by default, also with empty environment variables", () => {
   assert.equal(configOf([], { ETCD_JOIN: "", ETCD_BOOTSTRAP_EXPECT: "" }).join, undefined);
 });
 
-test("the flags give the peers and the size of the bootstrap", () => {
+test("the flags set the peers to join and the expected bootstrap size", () => {
   const urls = ["http://a:2380", "http://b:2380"];
   assert.deepEqual(configOf([join]).join, { urls, bootstrapExpect: 0 });
   assert.deepEqual(configOf([join], { ETCD_BOOTSTRAP_EXPECT: "3" }).join, { urls, bootstrapExpect: 3 });

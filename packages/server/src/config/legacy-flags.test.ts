@@ -45,7 +45,7 @@ test("-f and -force throw data away, before 2.0 only", () => {
   });
 });
 
-test("the size of a cluster before 2.0 is told by its flags, times in seconds", () => {
+test("the cluster size flags of releases before 2.0 are parsed, with times in seconds", () => {
   const { legacyCluster } = accepted(
     "--compat 0.4 -cluster-active-size 5 -cluster-remove-delay 2.5 -cluster-sync-interval 1",
   );

@@ -33,7 +33,7 @@ export function readLogRotation(settings: Settings, outputs: readonly string[]):
     return refuse("invalid log rotation config: it must be a JSON object");
   const values: Partial<Record<keyof typeof fields, unknown>> = {};
   for (const [name, value] of Object.entries(given)) {
-    // Go finds a field whatever its case, and leaves out null values and fields that it does not know.
+    // Go matches field names case-insensitively, and ignores null values and unknown fields.
     const field = name.toLowerCase() as keyof typeof fields;
     if (!Object.hasOwn(fields, field) || value === null) continue;
     const isRight = typeof value === fields[field] && (typeof value !== "number" || Number.isInteger(value));

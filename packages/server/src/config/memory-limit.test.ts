@@ -9,7 +9,7 @@ test("sizes are read as Kubernetes writes them", () => {
     assert.deepEqual(parseMemoryLimit(text), { ok: true, value }, text);
 });
 
-test("a mistyped size, or one that no member fits into, is an error that says so", () => {
+test("a malformed or too small memory limit is a clear error", () => {
   for (const text of ["lots", "-1GiB", "512XB", "MiB"]) assert.match(JSON.stringify(parseMemoryLimit(text)), /such as/);
   assert.match(JSON.stringify(parseMemoryLimit("512")), /512 bytes is below the minimum of 128MiB/);
 });

@@ -31,7 +31,7 @@ test("names that 3.4, 3.5 and 3.6 had count, behind those of today", () => {
   assert.equal(accepted("--debug").log.level, "debug");
 });
 
-test("defaults of 3.4 and 3.5, which files with every setting spell out, are taken under 3.7 too", () => {
+test("the explicit defaults of 3.4 and 3.5 in a complete config file are accepted under 3.7 too", () => {
   const env = { ETCD_V2_DEPRECATION: "not-yet" };
   assert.equal(accepted("--logger capnslog --discovery-fallback proxy", env).log.format, "console");
 });

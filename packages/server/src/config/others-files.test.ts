@@ -42,7 +42,7 @@ function testKubeadm(checks: readonly string[]): void {
   assert.ok(config.clientTls.clientCertAuth && config.peerTls.clientCertAuth);
 }
 
-test("Debian's unit: a name and a directory as variables, and whatever /etc/default/etcd adds", () => {
+test("Debian's unit works: name and data directory from environment variables, plus /etc/default/etcd", () => {
   const unit = { ETCD_NAME: "host1", ETCD_DATA_DIR: "/var/lib/etcd/default", DAEMON_ARGS: "" };
   assert.deepEqual(started([], unit).warnings, []);
   const added = { ETCD_LISTEN_CLIENT_URLS: "http://0.0.0.0:2379", ETCD_ADVERTISE_CLIENT_URLS: "http://host1:2379" };

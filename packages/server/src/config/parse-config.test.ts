@@ -60,11 +60,11 @@ test("without flags the defaults are etcd's", () => {
   assert.deepEqual([config.cors, config.hostWhitelist], [[], []]);
 });
 
-test("no request may be larger than what the log holds in one record", () => {
+test("the request size limit cannot exceed the size of one WAL record", () => {
   assert.equal(accepted("--max-request-bytes 1000000000").maxRequestBytes, 2 ** 27);
 });
 
-test("origins are what a browser says, with or without a port", () => {
+test("origins have the form that browsers send, with or without a port", () => {
   const origins = "http://one.example, https://two.example:8443";
   assert.deepEqual(accepted(["--cors", "http://one.example:80"]).cors, ["http://one.example"]);
   const expected = ["http://one.example", "https://two.example:8443"];
@@ -86,7 +86,7 @@ test("--compat 3.4 brings the defaults of 3.4, and its names", () => {
   assert.equal(accepted("--compat=3.4 --debug").log.level, "debug");
 });
 
-test("every word of a flag is read as Go's flag package reads it", () => {
+test("arguments are parsed as by Go's flag package", () => {
   assert.equal(accepted("-name m1").name, "m1");
   assert.equal(accepted("--name=m1").name, "m1");
   assert.equal(accepted("--name m1 --name m2").name, "m2");
@@ -248,7 +248,7 @@ const refusals: readonly (readonly [string, string])[] = [
 ];
 for (const [argv, error] of refusals) test(`refused: etcd ${argv}`, () => assert.equal(errorOf(argv), error));
 
-test("what Go's flag package refuses itself ends with code 2 and the usage, everything else with code 1", () => {
+test("errors of Go's flag package exit with code 2 and the usage, and all others with code 1", () => {
   const exit = (argv: string) => {
     const result = parse(argv);
     assert.ok("ok" in result && !result.ok);
@@ -261,7 +261,7 @@ test("what Go's flag package refuses itself ends with code 2 and the usage, ever
   assert.deepEqual(exit("--election-timeout 100"), [1, false]);
 });
 
-test("only what would break a promise is refused, with anything but its default", () => {
+test("an unsupported flag is rejected only if ignoring it would break a guarantee, and never at its default", () => {
   const later = [...flagRows.values()].filter((row) => row.status === "later");
   assert.deepEqual(
     later.map(({ name }) => name),
@@ -269,7 +269,7 @@ test("only what would break a promise is refused, with anything but its default"
   );
 });
 
-test("a flag whose feature is not there starts the member, with one warning that says what is missed", () => {
+test("a flag for a missing feature does not prevent startup, and one warning names the feature", () => {
   const inert = [...flagRows.values()].filter((row) => row.status === "inert" && !row.isOld && !row.hasOwnWarning);
   for (const row of inert) {
     const values: Record<string, string> = { switch: row.value === "true" ? "false" : "true", duration: "7s" };
@@ -281,7 +281,7 @@ test("a flag whose feature is not there starts the member, with one warning that
   }
 });
 
-test("feature gates add up, and those that are not there are told", () => {
+test("feature gates accumulate, and unsupported ones are reported", () => {
   const gates = "--feature-gates=PriorityRequest=true --feature-gates=LeaseCheckpoint=false,FastLeaseKeepAlive=true";
   assert.deepEqual(warningsOf(`--name m1 --data-dir d ${gates}`), [
     "feature gate PriorityRequest=true has no effect in this server: requests are not prioritized",
@@ -292,7 +292,7 @@ test("feature gates add up, and those that are not there are told", () => {
   assert.equal(accepted(urls).localPeerAddress, undefined);
 });
 
-test("the members' data are compared as gates of 3.7 or flags of 3.5 say", () => {
+test("corruption checks follow the feature gates of 3.7 or the flags of 3.5", () => {
   const checksOf = (words: string) => {
     const { initialCorruptCheck, corruptCheckMs, compactHashCheckMs } = accepted(words);
     return [initialCorruptCheck, corruptCheckMs, compactHashCheckMs];
@@ -320,7 +320,7 @@ test("variables set flags, and a flag that contradicts one is refused as etcd re
   );
 });
 
-test("variables that are no flags of this release are mentioned, without their values", () => {
+test("unrecognized environment variables are reported without their values", () => {
   const foreign = { ETCD_PORT: "tcp://1.2.3.4", ETCD_ROOT_PASSWORD: "secret", OTHER: "x", ETCDCTL_API: "3" };
   const old = { ETCD_PROXY: "off", ETCD_DEBUG: "true", ETCD_LOG_PACKAGE_LEVELS: "", ETCD_VERSION: "3.4" };
   const renamed = { ETCD_LOG_OUTPUT: "stdout" };
@@ -358,7 +358,7 @@ test("doubtful choices are mentioned", () => {
   mentions("--client-cert-auth", "ignoring client cert auth for this URL");
 });
 
-test("--help names every flag, --version answers in etcd's form", () => {
+test("--help lists every flag, and --version prints etcd's format", () => {
   const help = parse("--name x -h --foo");
   assert.ok("help" in help);
   for (const row of flagGroups.flatMap((group) => group.rows))
@@ -368,14 +368,14 @@ test("--help names every flag, --version answers in etcd's form", () => {
   assert.match(version.version, /^etcd Version: 3\.7\.1\nGit SHA: abc\nNode Version: v20.*\n.*x64\netcd-ts Version: /);
 });
 
-test("--help under --compat tells that release's defaults", () => {
+test("--help under --compat shows that release's defaults", () => {
   const texts = ["--help", "--compat 3.4 --help"].map((line) => parse(line));
   const counts = texts.map((told) => ("help" in told ? /--snapshot-count '(\d+)'/.exec(told.help)?.[1] : ""));
   assert.notEqual(counts[0], counts[1]);
   assert.equal(counts[1], "100000");
 });
 
-test("--version under --compat tells the release that is passed for, wherever the flag stands", () => {
+test("--version under --compat shows the emulated release, in any flag order", () => {
   for (const [line, wanted] of [
     ["--compat 3.4 --version", "3.4.23"],
     ["--version --compat=2.3", "2.3.8"],
@@ -387,7 +387,7 @@ test("--version under --compat tells the release that is passed for, wherever th
   }
 });
 
-test("a name of one's own brings its entry of --initial-cluster, other addresses do not", () => {
+test("a custom --name changes the default of --initial-cluster, but custom addresses do not", () => {
   assert.equal(accepted("--name m1").initialCluster, "m1=http://localhost:2380");
   const own = accepted("--name m1 --initial-advertise-peer-urls http://b:1,http://a:1");
   assert.equal(own.initialCluster, "m1=http://a:1,m1=http://b:1");
@@ -419,7 +419,7 @@ test("--listen-client-urls with an empty value counts as set and keeps the defau
   assert.equal(config.listenClientUrls[0]!.text, "http://localhost:2379");
 });
 
-test("TLS flags come out per side", () => {
+test("TLS flags are parsed separately for clients and peers", () => {
   const tls = accepted(
     "--cert-file c --key-file k --trusted-ca-file ca --client-cert-auth --client-crl-file r --client-cert-allowed-hostname a,b --client-cert-allowed-cn e --client-cert-file cc --client-key-file ck --tls-max-version TLS1.2 --cipher-suites TLS_RSA_WITH_AES_128_CBC_SHA --data-dir d",
   ).clientTls;
@@ -442,13 +442,13 @@ test("TLS flags come out per side", () => {
   });
 });
 
-test("a cipher suite that OpenSSL has given up is left out of a list, and that is said", () => {
+test("a cipher suite that OpenSSL no longer supports is dropped with a warning", () => {
   const argv = "--cipher-suites TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256";
   assert.deepEqual(accepted(argv).peerTls.cipherSuites, ["ECDHE-RSA-AES128-GCM-SHA256"]);
   assert.ok(warningsOf(argv).some((line) => line.startsWith("ignoring cipher suite TLS_ECDHE_RSA_WITH_3DES")));
 });
 
-test("any words whatever give an answer, never an exception", () => {
+test("arbitrary arguments give a result, never an exception", () => {
   const names = [...flagRows.keys(), "help", "config-file", "foo"];
   const flag = fc.tuple(
     fc.constantFrom("-", "--"),
@@ -469,7 +469,7 @@ test("any words whatever give an answer, never an exception", () => {
   );
 });
 
-test("flag, variable and config file say the same thing in the same words", () => {
+test("a flag, its environment variable and its config file setting are equivalent", () => {
   const name = fc.stringMatching(/^[a-z][a-z0-9-]{0,8}$/);
   const ms = fc.integer({ min: 1, max: 10_000 });
   fc.assert(

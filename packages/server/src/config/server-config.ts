@@ -19,7 +19,7 @@ import type { MemoryLimit } from "./memory-limit.ts";
 import type { ReplicaConfig } from "./replica-config.ts";
 import type { TracingConfig } from "./tracing-config.ts";
 
-/** The release whose responses a client listener gives. */
+/** The etcd release that a client listener emulates. */
 export type Dialect = Compat;
 
 /** A client address and the dialect spoken there. */
@@ -39,11 +39,11 @@ export interface LogConfig {
   readonly format: "json" | "console";
   /** `stderr`, `stdout`, `systemd/journal` or file paths; `default` has become `stderr`. */
   readonly outputs: readonly string[];
-  /** Of the one file among the outputs; absent: it grows. */
+  /** Rotation of the single log file among the outputs; if absent, the file is never rotated. */
   readonly rotation?: LogRotation;
 }
 
-/** How many machines of a release before 2.0 take part, and when others take their places. */
+/** The number of active machines in a pre-2.0 cluster, and when standbys replace them. */
 export interface LegacyClusterConfig {
   readonly activeSize: number;
   readonly removeDelayMs: number;
@@ -123,7 +123,7 @@ export interface ServerConfig {
   readonly compactionSleepMs: number;
   readonly clientTls: TlsConfig;
   readonly peerTls: TlsConfig & { readonly skipClientSanVerification: boolean };
-  /** Origins whose pages may use the API; `["*"]` allows every one, an empty list those of this machine. */
+  /** Origins whose pages may use the API. `["*"]` allows all, and an empty list allows only pages from this machine. */
   readonly cors: readonly string[];
   /** `["*"]` allows every host, an empty list all but names of websites that lead here. */
   readonly hostWhitelist: readonly string[];
@@ -135,7 +135,7 @@ export interface ServerConfig {
   readonly log: LogConfig;
   readonly metrics: "basic" | "extensive";
   readonly features: readonly Feature[];
-  /** Where traces go; undefined where there are none. */
+  /** The tracing settings; undefined if tracing is off. */
   readonly tracing: TracingConfig | undefined;
   /** The archive to follow; undefined without `--replica-of`. */
   readonly replica: ReplicaConfig | undefined;

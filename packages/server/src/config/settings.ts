@@ -59,7 +59,7 @@ export class Settings {
     return this.#settings.get(name)!.value as MemoryLimit;
   }
 
-  /** Whether the operator set it, to whatever value. */
+  /** Returns whether the operator set the flag explicitly, even to its default. */
   isSet(name: string): boolean {
     return this.#settings.get(name)!.isSet;
   }

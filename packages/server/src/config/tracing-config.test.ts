@@ -18,7 +18,7 @@ test("traces are off unless asked for, and then go to the usual port of this mac
   assert.deepEqual(parse("--compat 3.4 --experimental-enable-distributed-tracing"), usual);
 });
 
-test("a rate that is none, and an address without a port, are refused", () => {
+test("an invalid sampling rate and an address without a port are rejected", () => {
   const refusal = (reason: string) => `distributed tracing configurition is not valid: (${reason})`;
   const rate = (text: string) => parse(`--enable-distributed-tracing --distributed-tracing-sampling-rate ${text}`);
   assert.equal(rate("-1"), refusal("tracing sampling rate must be positive"));

@@ -1,6 +1,6 @@
 /**
- * Byte strings as etcd orders them: unsigned, byte by byte, a prefix before what it begins.
- * Plain loops: for keys of usual length they beat every call into native code.
+ * Byte strings in etcd's order: unsigned, byte by byte, with a prefix before any longer string. For typical keys, plain
+ * loops are faster than any call into native code.
  */
 
 /** Returns a negative number, zero or a positive one as `a` sorts before, with or after `b`. */

@@ -1,4 +1,4 @@
-/** Orders releases (`3.7.1`) by major and minor number; a text that is no release comes before all. */
+/** Orders versions such as `3.7.1` by major and minor number. An invalid version sorts first. */
 export function compareMinor(left: string, right: string): number {
   const a = minorOf(left);
   const b = minorOf(right);

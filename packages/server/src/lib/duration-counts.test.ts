@@ -17,7 +17,7 @@ test("quantileMs() is at most a quarter off the true duration", () => {
   );
 });
 
-test("durations beyond all measure count as the longest, and nothing counted gives no number", () => {
+test("out-of-range durations count in the last bucket, and empty counts give no value", () => {
   const counted = new DurationCounts();
   assert.ok(Number.isNaN(quantileMs(counted.counts, 0.5)));
   for (const seconds of [-1, 0, 1e12]) counted.add(seconds);

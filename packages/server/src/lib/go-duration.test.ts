@@ -22,7 +22,7 @@ const readable: readonly (readonly [string, number])[] = [
 for (const [text, ms] of readable) test(`${text} is ${ms} ms`, () => assert.equal(parseGoDuration(text), ms + 0));
 
 for (const text of ["", "5", "-", "+", "s", "1 s", "1x", "1h ", "1.2.3s", ".s", "1e3s", "3000000h", "--1s", "1S"])
-  test(`${JSON.stringify(text)} is no duration`, () => assert.equal(parseGoDuration(text), undefined));
+  test(`${JSON.stringify(text)} is not a duration`, () => assert.equal(parseGoDuration(text), undefined));
 
 const printed: readonly (readonly [number, string])[] = [
   [0, "0s"],
@@ -39,7 +39,7 @@ const printed: readonly (readonly [number, string])[] = [
 ];
 for (const [ms, text] of printed) test(`${ms} ms prints as ${text}`, () => assert.equal(formatGoDuration(ms), text));
 
-test("what is printed reads back as the same time", () => {
+test("a formatted duration parses back to the same value", () => {
   fc.assert(
     fc.property(fc.integer({ min: -1e12, max: 1e12 }), (ms) => assert.equal(parseGoDuration(formatGoDuration(ms)), ms)),
   );

@@ -3,12 +3,12 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { isPlain, quote } from "./go-json.ts";
 
-test("quote() escapes what Go does, and what it writes is the text", () => {
+test("quote() escapes the same characters as Go, and its output parses back to the text", () => {
   assert.equal(quote('a"\\\n<b>&\u2028é'), '"a\\"\\\\\\n\\u003cb\\u003e\\u0026\\u2028é"');
   fc.assert(fc.property(fc.string({ unit: "grapheme" }), (text) => assert.equal(JSON.parse(quote(text)), text)));
 });
 
-test("isPlain() is true of what needs nothing but quotes, and of ASCII alone", () => {
+test("isPlain() is true only for ASCII text that needs no escaping", () => {
   for (let code = 0; code < 0x3000; code++) {
     const text = String.fromCharCode(code);
     const wanted = code >= 0x20 && code < 0x7f && quote(text) === `"${text}"`;

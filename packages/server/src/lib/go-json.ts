@@ -6,7 +6,7 @@ const needsEscape = /["\\\u0000-\u001f<>&\u2028\u2029\ud800-\udfff]/;
 /** ASCII from the space to the tilde, without what JSON or Go escapes. */
 const plain = /^[ !#-%'-;=?-[\]-~]*$/;
 
-/** Returns whether a text is ASCII and stands in JSON as it is, but for the quotes around it. */
+/** Returns whether a text is ASCII and needs no escaping in JSON. */
 export function isPlain(text: string): boolean {
   return plain.test(text);
 }

@@ -1,7 +1,7 @@
 /**
- * A binary heap whose items know their place, so that one can be moved or taken out in O(log n) without a search.
+ * A binary heap whose items store their position, so that one can be moved or removed in O(log n) without a search.
  *
- * Invariants: an item in the heap stands at `heapPlace`, every other item has -1 there; no item comes before its parent.
+ * Invariants: an item in the heap is at index `heapPlace`, which is -1 for every other item; no item sorts before its parent.
  */
 import { assert } from "./assert.ts";
 
@@ -57,7 +57,7 @@ export class PlacedHeap<T extends HeapItem> {
     this.#items.length = 0;
   }
 
-  /** Moves an item up past parents that come after it, or else down past children that come before it. */
+  /** Sifts an item up or down to restore the heap order. */
   #settle(item: T): void {
     const items = this.#items;
     let place = item.heapPlace;

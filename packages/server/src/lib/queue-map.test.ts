@@ -13,7 +13,7 @@ function namesOf(map: QueueMap<Entry>): string[] {
   return names;
 }
 
-test("a queue map holds, finds and orders what a Map does", () => {
+test("a queue map behaves like a Map", () => {
   // Ids that end alike share a bucket.
   const id = fc.oneof(
     fc.bigInt({ min: 0n, max: 40n }),
@@ -51,7 +51,7 @@ test("a queue map grows beyond its first buckets", () => {
   for (let i = 0; i < 5_000; i++) assert.equal(map.get(BigInt(i))?.name, String(i));
 });
 
-test("what was removed holds on to nothing", () => {
+test("a removed entry keeps no references", () => {
   const map = new QueueMap<Entry>();
   const entries = [0n, 256n, 512n].map((id): Entry => ({ id, name: "" }));
   for (const entry of entries) map.add(entry);
@@ -60,6 +60,6 @@ test("what was removed holds on to nothing", () => {
     assert.deepEqual([older, newer, alike], [undefined, undefined, undefined]);
 });
 
-test("what is not there cannot be removed", () => {
+test("removing a missing entry fails", () => {
   assert.throws(() => new QueueMap<Entry>().remove({ id: 1n, name: "" }), /is in the map/);
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SampledTimer } from "./sampled-timer.ts";
 
-test("one in so many is timed, and the others count as long as the last one that was", () => {
+test("only every nth operation is timed, and the others reuse the last sample", () => {
   let nowMs = 0;
   let looks = 0;
   const look = () => {

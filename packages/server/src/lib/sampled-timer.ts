@@ -1,6 +1,6 @@
 /**
- * Times what happens too often, and is over too soon, to look at the clock each time: one in so many is timed, and those up to the next
- * one count as long as it took.
+ * Times operations that are too frequent and too short to read the clock for each. It times every nth one, and reuses
+ * that duration until the next sample.
  */
 export class SampledTimer {
   readonly #nowMs: () => number;
@@ -15,7 +15,7 @@ export class SampledTimer {
     this.#every = every;
   }
 
-  /** Says that it begins; returns what `end` has to be given. */
+  /** Marks the start of an operation, and returns the value to pass to `end`. */
   begin(): number {
     if (this.#untimed > 0) {
       this.#untimed--;
@@ -25,7 +25,7 @@ export class SampledTimer {
     return this.#nowMs();
   }
 
-  /** Says that it is over; returns how many seconds it took, or the last one that was timed. */
+  /** Marks the end of an operation. Returns its duration in seconds, or that of the last sampled one. */
   end(begunMs: number): number {
     if (!Number.isNaN(begunMs)) this.#lastMs = this.#nowMs() - begunMs;
     return this.#lastMs / 1000;

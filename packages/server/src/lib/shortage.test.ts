@@ -13,7 +13,7 @@ test("a shortage is recognized by code, by number, by text, and as a cause", () 
   assert.equal(messageWithShortage(new Error("copy", { cause: coded("ENOSPC") })), "copy: no space left on device");
 });
 
-test("other errors are none", () => {
+test("other errors are not shortages", () => {
   for (const error of [coded("EIO"), new RangeError("Invalid array length"), "ENOSPC", undefined])
     assert.equal(shortageOf(error), undefined);
   assert.equal(messageWithShortage(coded("EIO")), "write a");

@@ -4,7 +4,7 @@ const noSpace = "no space left on device";
 const noDescriptors = "too many open files";
 const noMemory = "cannot allocate memory";
 
-/** By the `code` of an error: the name that Node gives, or the number that native libraries give. */
+/** Shortages keyed by an error's `code`, which is a name in Node and a number in native libraries. */
 const shortages = new Map<unknown, string>([
   ["ENOSPC", noSpace],
   [28, noSpace],

@@ -76,7 +76,7 @@ export function guardRefusal(
   return undefined;
 }
 
-/** Reads from the headers of a request or a response what a member runs; undefined when it does not say. */
+/** Reads a member's release from request or response headers; undefined if they do not name one. */
 export function releaseIn(headers: LinkHeaders): PeerRelease | undefined {
   const ours = headers[releaseHeader];
   const extensions = headers[extensionsHeader]?.split(",");

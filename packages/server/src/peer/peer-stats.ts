@@ -1,6 +1,6 @@
 /**
- * The figures behind `/v2/stats/self` and `/v2/stats/leader`, taken from the messages that pass the transport: appends sent and
- * received, their rates, and what a leader knows about each follower.
+ * The statistics for `/v2/stats/self` and `/v2/stats/leader`, derived from the transport's messages: appends sent and
+ * received, their rates, and the leader's figures for each follower.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { AppendCounts, AppendRates, Clock, FollowerStats } from "../ports/index.ts";
@@ -30,7 +30,7 @@ export class PeerStats {
     if (!this.#followers.has(id)) this.#followers.set(id, new FollowerCounters(id));
   }
 
-  /** Forgets a peer that is no member any more. */
+  /** Drops the statistics of a removed member. */
   forget(id: bigint): void {
     this.#followers.delete(id);
   }

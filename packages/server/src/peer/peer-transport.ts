@@ -29,7 +29,7 @@ import { streamSilenceMs } from "./stream-reader.ts";
 import type { StreamWriter } from "./stream-writer.ts";
 
 const requestTimeoutMs = 5_000;
-/** With so many peers none is taken any more on its own word. */
+/** At this many peers, no more are added from request headers. */
 const peersMax = 64;
 
 /** Collaborators of the transport, and the identity of this member. */
@@ -71,7 +71,7 @@ export class PeerTransport implements PeerNetwork {
     assert(this.#receiver === undefined, "the network was started before");
     this.#receiver = receiver;
     const { self, metrics } = this.#parts;
-    // As in etcd, a member knows itself.
+    // As in etcd, the known-peers metric includes the member itself.
     declareKnownPeer(metrics, { local: self.memberId, remote: self.memberId }).set(1);
     for (const [id, urls] of this.#known) this.#startPeer(id, { urls, receiver });
     this.#keepAliveLater();

@@ -231,7 +231,7 @@ export class Peer {
     );
   }
 
-  /** Once per turn, however many messages were lost in it. */
+  /** Reports the peer as unreachable once per event loop turn, however many messages were lost. */
   #reportUnreachable(): void {
     if (this.#unreachable || this.#stopped) return;
     this.#unreachable = true;

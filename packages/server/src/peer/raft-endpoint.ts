@@ -23,7 +23,7 @@ import type { PeerStats } from "./peer-stats.ts";
 import { carriesTree, probeHeaders, snapshotFormat, snapshotFormatHeader } from "./snapshot-sender.ts";
 import { decodeMessage, frameBytesMax, StreamFormatError, takeUint64 } from "./stream-codec.ts";
 
-/** Why a snapshot is refused whose message does not go with its content; nothing more of it is read. */
+/** The error for a snapshot whose message does not match its content's format. The rest of it is not read. */
 const unknownForm = "unsupported snapshot format";
 /** Refusals remembered so that they are logged once. */
 const loggedRefusalsMax = 1_000;

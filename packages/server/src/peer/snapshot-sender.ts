@@ -18,10 +18,10 @@ export const snapshotFormat = "store-pairs-1";
 /** Headers of the response to a probe, besides the usual. */
 export const probeHeaders = { "Content-Type": "application/json", [snapshotFormatHeader]: snapshotFormat } as const;
 const probeTimeoutMs = 4_000;
-/** How long the receiver may take after the last byte to bring the content into safety. */
+/** How long the receiver may take after the last byte to make the snapshot durable. */
 const responseTimeoutMs = 120_000;
 
-/** Where a snapshot goes, and what counts it. */
+/** The destination of a snapshot, and the metrics for its transfer. */
 export interface SnapshotSenderParts {
   readonly self: PeerIdentity;
   readonly connector: PeerConnector;

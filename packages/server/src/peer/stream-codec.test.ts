@@ -67,7 +67,7 @@ test("a message frame is its length in eight bytes, then the message", () => {
   assert.equal(hex(encodeFrame(message)), `00000000000000${body.length.toString(16).padStart(2, "0")}${hex(body)}`);
 });
 
-test("a keep-alive of the message stream is a heartbeat from and to nobody, and never delivered", () => {
+test("a keep-alive on the message stream is a heartbeat without sender or receiver, and is never delivered", () => {
   const { keepAlive } = new MessageEncoder();
   const message = raftpb.Message.decode(keepAlive.subarray(8));
   assert.deepEqual([message.type, message.from, message.to], [MessageType.heartbeat, 0n, 0n]);
@@ -127,7 +127,7 @@ test("a run of entries is encoded once for all followers", () => {
   assert.notEqual(entries.encode(message.entries.slice(0, 1)), bytes);
 });
 
-test("what is no stream is an error, not a hang or a crash", () => {
+test("malformed stream data is an error, not a hang or a crash", () => {
   const decoder = () => new AppendDecoder({ local: 1n, remote: 2n });
   assert.throws(() => decoder().push(Uint8Array.of(9), []), StreamFormatError);
   const huge = new Uint8Array(9).fill(0xff);
@@ -160,7 +160,7 @@ test("eight-byte numbers go up to the largest safe integer", () => {
   }
 });
 
-test("a message of another member that claims to be from this one's own disk is refused, or it could vouch for what is not written", () => {
+test("a peer's message that claims to come from local storage is rejected, because it could acknowledge unwritten entries", () => {
   for (const from of [appendThread, applyThread]) {
     const forged = { ...newMessage(MessageType.storageAppendResp, 1n), from, term: 1, index: 9, logTerm: 1 };
     assert.throws(() => decodeMessage(raftpb.Message.encode(forged)), StreamFormatError);

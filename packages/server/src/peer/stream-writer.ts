@@ -38,7 +38,7 @@ export class StreamWriter {
     return this.#sink !== undefined;
   }
 
-  /** Takes over a stream; returns what to call when it is gone. */
+  /** Attaches a stream, and returns the function to call when it closes. */
   attach(sink: StreamSink): () => void {
     this.close("replaced by a newer stream");
     this.#sink = sink;

@@ -53,7 +53,7 @@ describe("a TLS listener", () => {
     return result;
   }
 
-  it("serves gRPC to a client that agrees on h2, and knows its certificate", async () => {
+  it("serves gRPC to a client that negotiates h2, and exposes its certificate", async () => {
     const result = await who({ key: file("client.key"), cert: file("client.crt") });
     assert.equal(result.ok, true);
     assert.deepEqual(peers.at(-1)?.tls, {
@@ -83,7 +83,7 @@ describe("a TLS listener", () => {
     assert.equal(body, "plain");
   });
 
-  it("tells the protocol by the first bytes when the client agrees on none", async () => {
+  it("detects the protocol from the first bytes when the client negotiates none", async () => {
     const socket = connectTls({ host: "127.0.0.1", port: listener.port, ca });
     socket.write("GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
     const head = await new Promise<string>((resolve) => socket.once("data", (chunk) => resolve(String(chunk))));
@@ -91,7 +91,7 @@ describe("a TLS listener", () => {
     socket.destroy();
   });
 
-  it("drops a client that does not finish the handshake, and one that says nothing after it", async () => {
+  it("drops a client that does not finish the handshake, and one that sends nothing after it", async () => {
     const silent = connectTcp({ host: "127.0.0.1", port: listener.port });
     await new Promise((resolve) => silent.once("close", resolve).resume());
     assert.equal(failures.length, 1);

@@ -22,7 +22,7 @@ function afterSlowChunk() {
   return { reader, server, endTurn: () => turns.shift()!() };
 }
 
-test("a connection whose input has taken its share is not read again before the next turn", () => {
+test("a connection that has used its share of a turn is not read again until the next turn", () => {
   const { reader, server, endTurn } = afterSlowChunk();
   reader.resume();
   assert.equal(server.isPaused, true);

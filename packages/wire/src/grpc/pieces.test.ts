@@ -77,7 +77,7 @@ function serving(
 }
 
 describe("a reply in pieces", () => {
-  it("arrives as one message, whatever its size and pieces", () => {
+  it("arrives as one message, for any size and any split", () => {
     const sizes = fc.record({ size: fc.nat(200_000), pieceSize: fc.integer({ min: 500, max: 100_000 }) });
     fc.assert(
       fc.property(sizes, ({ size, pieceSize }) => {
@@ -97,7 +97,7 @@ describe("a reply in pieces", () => {
     );
   });
 
-  it("holds no more than a high-water mark and a piece for a client that does not read", () => {
+  it("buffers at most the high-water mark plus one piece for a client that does not read", () => {
     const message = pattern(2_000_000);
     const { link, producer, result } = serving(message);
     link.clientEnd.isPaused = true;
@@ -128,7 +128,7 @@ describe("a reply in pieces", () => {
     assert.equal(result()?.ok, true);
   });
 
-  it("tells a producer once when the caller is gone, and takes nothing more", () => {
+  it("notifies the producer once when the caller disconnects, and accepts no more data", () => {
     const { link, producer, codes } = serving(pattern(500_000));
     producer.go(100_000);
     link.settle();
@@ -140,7 +140,7 @@ describe("a reply in pieces", () => {
     assert.deepEqual(codes, [1]);
   });
 
-  it("is reset when the producer gives up or fails the call", () => {
+  it("is reset when the producer aborts or fails the call", () => {
     for (const giveUp of ["abort", "fail"] as const) {
       const { link, producer, result, codes } = serving(pattern(500_000));
       producer.go(100_000);
@@ -173,7 +173,7 @@ describe("a reply in pieces", () => {
     assert.equal(end.message.length, 0);
   });
 
-  it("does nothing on a call that is over", () => {
+  it("does nothing on a finished call", () => {
     let pieces: ReplyPieces | undefined;
     const link = new Link({}, (server) => {
       server.unary("/t.T/Fail", (call) => {
@@ -213,7 +213,7 @@ describe("the reader of a reply in pieces", () => {
     }
   }
 
-  it("is given up when it takes nothing for too long", () => {
+  it("is aborted when it reads nothing for too long", () => {
     const served = serving(pattern(2_000_000), { server: { limits } });
     served.link.clientEnd.isPaused = true;
     served.producer.go();
@@ -234,7 +234,7 @@ describe("the reader of a reply in pieces", () => {
     assert.equal(result()?.ok, true);
   });
 
-  it("earns time with what it takes", () => {
+  it("gets more time as it reads data", () => {
     const served = serving(pattern(3_000_000), { server: { limits } });
     assert.ok(readNowAndThen(served, 6_000) > 4);
     assert.equal(served.result()?.ok, true);

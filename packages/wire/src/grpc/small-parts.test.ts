@@ -44,7 +44,7 @@ describe("grpc-timeout", () => {
 });
 
 describe("grpc-message", () => {
-  it("comes back as it was, in printable ASCII on the way", () => {
+  it("round-trips, encoded as printable ASCII", () => {
     fc.assert(
       fc.property(fc.string({ unit: "grapheme", maxLength: 40 }), (message) => {
         const escaped = encodeStatusMessage(message);
@@ -55,7 +55,7 @@ describe("grpc-message", () => {
     );
   });
 
-  it("keeps escapes that are none", () => {
+  it("keeps invalid escapes unchanged", () => {
     assert.equal(decodeStatusMessage("100%, %zz, %4"), "100%, %zz, %4");
   });
 });
@@ -95,7 +95,7 @@ describe("metadata", () => {
     assert.deepEqual([metadata.get("a"), metadata.getAll("a"), metadata.get("c")], ["1", ["1", "3"], undefined]);
   });
 
-  it("refuses what would not survive the wire", () => {
+  it("rejects values that cannot be transmitted", () => {
     assert.throws(() => new Metadata().add("a b", "1"));
     assert.throws(() => new Metadata().add("a", "line\nbreak"));
     assert.throws(() => new Metadata().add("a", new Uint8Array(1)));

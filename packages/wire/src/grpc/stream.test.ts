@@ -52,7 +52,7 @@ function serving(options: ConstructorParameters<typeof Link>[0] = {}): { link: L
 }
 
 describe("a streaming call", () => {
-  it("sends messages that it encodes itself, small ones and those that need many frames, and says when to stop", () => {
+  it("encodes messages in place, both small and multi-frame, and signals backpressure", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");
     link.settle();
@@ -82,7 +82,7 @@ describe("a streaming call", () => {
     assert.equal(endOf(heard), 0);
   });
 
-  it("goes on from the server after the client's half close", () => {
+  it("continues from the server after the client's half close", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");
     heard.stream.halfClose();
@@ -177,7 +177,7 @@ describe("a streaming call", () => {
     assert.equal(received, total * 10_000);
   });
 
-  it("tells the handler when the client cancels", () => {
+  it("notifies the handler when the client cancels", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");
     link.settle();
@@ -204,7 +204,7 @@ describe("sending on a streaming call", () => {
     assert.deepEqual([one.sizeBytes, two.sizeBytes, one.end?.code, two.end?.code], [1_000_000, 1_000_000, 0, 0]);
   });
 
-  it("takes several messages at once behind their prefixes", () => {
+  it("accepts several length-prefixed messages at once", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");
     link.settle();
@@ -255,7 +255,7 @@ describe("sending on a streaming call", () => {
     assert.deepEqual([heard.sizeBytes, endOf(heard), call.cancelled, call.sendPiece(bytes("x"))], [0, 13, true, false]);
   });
 
-  it("holds small messages back while the reader has much to read, for a while or until it has read", () => {
+  it("delays small messages while the reader has a backlog, until it drains or a timeout passes", () => {
     const { link, calls } = serving({ client: { limits: { streamWindowSize: 100_000 } } });
     const heard = open(link, "/t.T/Open");
     link.settle();
@@ -291,7 +291,7 @@ describe("sending on a streaming call", () => {
     assert.equal(call.sendFramed(large, 1), true, "a large message needs no company");
   });
 
-  it("is cancelled when a reader of limited stalls takes nothing", () => {
+  it("is cancelled when a reader with a stall limit reads nothing", () => {
     const { link, calls } = serving({ server: { limits: { writeStallMs: Number.POSITIVE_INFINITY } } });
     const heard = open(link, "/t.T/Open");
     link.settle();

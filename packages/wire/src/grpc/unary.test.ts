@@ -70,7 +70,7 @@ describe("a unary call", () => {
     );
   });
 
-  it("keeps what waits for the client's window apart from the replies after it", () => {
+  it("keeps a reply that waits for the client's window separate from later replies", () => {
     const sizes = [300_000, 200_000, 2_000_000, 100_000];
     const client = { limits: { streamWindowSize: 65_535, connectionWindowSize: 65_535 } };
     const link = new Link({ client }, (server) => {
@@ -100,7 +100,7 @@ describe("a unary call", () => {
     );
   });
 
-  it("costs one write for replies that come together later", () => {
+  it("uses one write for asynchronous replies that complete together", () => {
     const { link, calls } = waiting();
     const asked = [1, 2, 3].map(() => ask(link, "/t.T/Wait"));
     link.settle();
@@ -166,7 +166,7 @@ describe("a unary call that does not succeed", () => {
     assert.deepEqual([calls[0]!.cancelled, cancels], [true, 1]);
   });
 
-  it("tells the handler when the caller cancels, and ignores its answer", () => {
+  it("notifies the handler when the caller cancels, and ignores its response", () => {
     const { link, calls } = waiting();
     let cancels = 0;
     const asked = ask(link, "/t.T/Wait");
@@ -183,7 +183,7 @@ describe("a unary call that does not succeed", () => {
     assert.equal(link.serverEnd.writeCount, before);
   });
 
-  it("tells both ends when the connection is lost", () => {
+  it("notifies both ends when the connection is lost", () => {
     const { link, calls } = waiting();
     const asked = ask(link, "/t.T/Wait");
     link.settle();
@@ -227,7 +227,7 @@ describe("a unary call that does not succeed", () => {
 });
 
 describe("a graceful drain", () => {
-  it("lets calls under way finish and takes no new ones", async () => {
+  it("lets in-flight calls finish and accepts no new ones", async () => {
     const { link, calls } = waiting();
     const asked = ask(link, "/t.T/Wait");
     link.settle();

@@ -16,7 +16,7 @@ const step = fc.oneof(
 );
 
 describe("HPACK", () => {
-  it("decodes what it encoded, whatever was encoded before and however the table shrank", () => {
+  it("round-trips after any earlier blocks and table size changes", () => {
     fc.assert(
       fc.property(fc.boolean(), fc.array(step, { maxLength: 30 }), (usesHuffman, steps) => {
         const encoder = new HpackEncoder({ usesHuffman });
@@ -79,7 +79,7 @@ describe("HPACK", () => {
 });
 
 describe("the dynamic table", () => {
-  it("holds what a plain list with eviction holds", () => {
+  it("behaves like a plain list with eviction", () => {
     const action = fc.oneof(
       fc.record({ insert: fc.integer({ min: 0, max: 200 }) }),
       fc.record({ resize: fc.integer({ min: 0, max: 2000 }) }),

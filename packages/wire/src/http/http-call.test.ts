@@ -25,7 +25,7 @@ const textOf = (exchange: HttpExchange | undefined) =>
   exchange?.body === "too large" ? exchange.body : new TextDecoder().decode(exchange?.body);
 
 describe("a request that is no gRPC call", () => {
-  it("is served with its head and answered beside the calls of the connection", () => {
+  it("is served with its headers, alongside the gRPC calls of the connection", () => {
     const link = start();
     link.peer.headers(1, [...page, ["cookie", "a=1"], ["cookie", "b=2"], ["x", " 1 "], ["x", "2"]], true);
     link.peer.headers(3);
@@ -68,7 +68,7 @@ describe("a request that is no gRPC call", () => {
     ["announced", "101"],
     ["sent", undefined],
   ] as const)
-    it(`is told to be too large once that is ${name}, and can be answered before it has ended`, () => {
+    it(`is reported as too large once that is ${name}, and can get a response before it has ended`, () => {
       const link = start();
       link.peer.headers(1, length === undefined ? post : [...post, ["content-length", length]]);
       if (length === undefined) link.peer.frame(FrameType.data, 0, 1, new Uint8Array(101));
@@ -100,7 +100,7 @@ describe("a request that is no gRPC call", () => {
       assert.deepEqual([link.asked.length, link.peer.resets(1)], [0, [ErrorCode.protocolError]]);
     });
 
-  it("comes from a client that may ping as it likes", () => {
+  it("exempts its client from the ping limit", () => {
     const link = start();
     link.peer.headers(1, page, true);
     link.settle();
@@ -163,7 +163,7 @@ describe("the answer to a request that is no gRPC call", () => {
     assert.equal(link.peer.frames.at(-1)?.flags, 1);
   });
 
-  it("is given up, and its maker told, when the client takes nothing for too long", () => {
+  it("is aborted, and its producer notified, when the client reads nothing for too long", () => {
     const link = start({ sendStallMs: 1000 }, smallWindow);
     link.peer.headers(1, page, true);
     link.settle();
@@ -178,7 +178,7 @@ describe("the answer to a request that is no gRPC call", () => {
     assert.deepEqual([link.peer.resets(1), isTold, exchange!.cancelled], [[ErrorCode.cancel], true, true]);
   });
 
-  it("may take any time while nothing waits for the client, which is told of by its reset", () => {
+  it("has no timeout while no data is queued, and a reset by the client is reported", () => {
     const link = start({ sendStallMs: 1000, requestDeadlineMs: 1000 });
     link.peer.headers(1, page, true);
     link.settle();

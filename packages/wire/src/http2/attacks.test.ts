@@ -134,7 +134,7 @@ describe("work is not taken for a flood:", () => {
     assert.deepEqual([link.peer.goAway], [undefined]);
   });
 
-  it("any number of watches that are answered and cancelled", () => {
+  it("any number of watches that get a response and are cancelled", () => {
     const link = RawLink.greeted({ resetBurst: 10, resetsPerSecond: 0 });
     for (let id = 1; id < 2000; id += 2) {
       link.peer.headers(id, to("/t.T/Open"));
@@ -182,7 +182,7 @@ describe("work is not taken for a flood:", () => {
     assert.equal(link.peer.frames.filter(({ type, flags }) => type === FrameType.ping && flags === 1).length, 20);
   });
 
-  it("pings that follow what we sent", () => {
+  it("pings that follow data from the server", () => {
     const link = RawLink.greeted();
     for (let count = 0; count < 50; count++) {
       link.peer.headers(2 * count + 1);
@@ -263,7 +263,7 @@ describe("memory stays bounded against", () => {
     assert.equal(link.peer.sections().at(-1)?.fields["grpc-status"], "8");
   });
 
-  it("a peer that never reads: no more of its requests are read, then the connection goes", () => {
+  it("a peer that never reads: its requests are no longer read, then the connection is closed", () => {
     const link = RawLink.greeted({ writeStallMs: 5000, connectionWindowSize: 8 * 1024 * 1024 }, [[4, 2 ** 30]]);
     link.peer.number(FrameType.windowUpdate, 0, 2 ** 30);
     link.settle();
@@ -290,7 +290,7 @@ describe("memory stays bounded against", () => {
 });
 
 describe("time is bounded for", () => {
-  it("a connection that says nothing", () => {
+  it("a connection that sends nothing", () => {
     const link = new RawLink();
     link.advance(9_900);
     assert.equal(link.server.connectionCount, 1);
@@ -334,7 +334,7 @@ describe("time is bounded for", () => {
     assert.deepEqual(link.peer.resets(1), [ErrorCode.cancel]);
   });
 
-  it("a reply that the peer gives no window for, while other calls go on", () => {
+  it("a reply that gets no window from the peer, while other calls continue", () => {
     const link = RawLink.greeted({}, [[4, 3]]);
     link.peer.headers(1);
     link.peer.message(1, new Uint8Array(100));
@@ -350,7 +350,7 @@ describe("time is bounded for", () => {
     assert.deepEqual(link.peer.resets(3), [ErrorCode.cancel]);
   });
 
-  it("a reply whose window drips in", () => {
+  it("a reply whose window opens very slowly", () => {
     const link = RawLink.greeted({}, [[4, 1]]);
     link.peer.headers(1);
     link.peer.message(1, new Uint8Array(1000));
@@ -371,7 +371,7 @@ describe("time is bounded for", () => {
     assert.equal(link.server.connectionCount, 0);
   });
 
-  it("a peer that answers the question stays", () => {
+  it("a peer that acknowledges the ping stays connected", () => {
     const link = RawLink.greeted();
     for (let count = 0; count < 3; count++) {
       link.advance(7_200_100);
@@ -382,7 +382,7 @@ describe("time is bounded for", () => {
     assert.equal(link.server.connectionCount, 1);
   });
 
-  it("an idle connection, when the server is told so", () => {
+  it("an idle connection, if an idle timeout is configured", () => {
     const link = RawLink.greeted({ idleTimeoutMs: 60_000 });
     link.peer.headers(1, to("/t.T/Wait"));
     link.peer.message(1, none);
@@ -412,7 +412,7 @@ describe("time is bounded for", () => {
     assert.deepEqual([link.serverEnd.isDestroyed, link.clock.timerCount], [true, 0]);
   });
 
-  it("a peer that says it has nothing more to send, and then takes nothing: it would hold the transport for ever", () => {
+  it("a peer that half-closes and then never reads, which would hold the transport forever", () => {
     const link = RawLink.greeted({ writeStallMs: 5_000 });
     link.peer.headers(1);
     link.peer.message(1, new Uint8Array(10_000));

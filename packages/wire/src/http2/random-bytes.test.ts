@@ -48,7 +48,7 @@ function play(link: RawLink, steps: readonly Step[]): void {
 }
 
 describe("a server that gets random bytes", () => {
-  it("neither throws nor hangs, and serves on or says GOAWAY and lets go of everything", () => {
+  it("neither throws nor hangs, and either keeps serving or sends GOAWAY and releases everything", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const link = RawLink.greeted();

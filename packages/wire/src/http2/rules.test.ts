@@ -234,7 +234,7 @@ describe("the connection ends with GOAWAY on", () => {
     });
   }
 
-  it("a preface that is none", () => {
+  it("an invalid preface", () => {
     const link = new RawLink();
     link.peer.bytes(new TextEncoder().encode("GET / HTTP/1.1\r\n\r\n"));
     link.settle();
@@ -335,14 +335,14 @@ describe("A ping", () => {
     link.settle();
   };
 
-  it("is answered at once when nothing was sent before it", () => {
+  it("is acknowledged at once when nothing was sent before it", () => {
     const link = RawLink.greeted();
     link.peer.frame(ping, 0, 0, zeros(8).fill(1));
     link.settle();
     assert.equal(pongs(link).length, 1);
   });
 
-  it("that follows our answer is answered behind a later one, or by itself after a moment", () => {
+  it("that follows a response is acknowledged with a later response, or alone after a short delay", () => {
     const link = RawLink.greeted();
     call(link, 1);
     link.peer.frame(ping, 0, 0, zeros(8).fill(1));
@@ -361,7 +361,7 @@ describe("A ping", () => {
     );
   });
 
-  it("is answered with the next output while a stream is open", () => {
+  it("is acknowledged with the next output while a stream is open", () => {
     const link = RawLink.greeted();
     call(link, 1);
     link.peer.headers(3);
@@ -372,7 +372,7 @@ describe("A ping", () => {
     assert.equal(pongs(link).length, 1);
   });
 
-  it("is answered soon while much is sent", () => {
+  it("is acknowledged promptly during heavy output", () => {
     const link = RawLink.greeted();
     call(link, 1);
     link.peer.frame(ping, 0, 0, zeros(8).fill(1));
@@ -381,7 +381,7 @@ describe("A ping", () => {
     assert.ok(pongs(link).length === 1 && sentBytes > 16_384 && sentBytes < 17_000, `${sentBytes} bytes`);
   });
 
-  it("is answered although another follows it", () => {
+  it("is acknowledged although another follows it", () => {
     const link = RawLink.greeted();
     call(link, 1);
     for (const first of [1, 3]) link.peer.frame(ping, 0, 0, zeros(8).fill(first));

@@ -8,7 +8,7 @@ function streamOf(id: number): Http2Stream {
   return { id, alike: undefined } as unknown as Http2Stream;
 }
 
-test("a stream table holds and finds what a Map does, and lists it in the order of identifiers", () => {
+test("a stream table behaves like a Map, and lists streams in ID order", () => {
   const id = fc.integer({ min: 0, max: 300 }).map((n) => 2 * n + 1);
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.integer({ min: 0, max: 2 }), id), { maxLength: 1_000 }), (steps) => {

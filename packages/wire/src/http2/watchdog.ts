@@ -21,7 +21,7 @@ export class Watchdog {
     this.#check = check;
   }
 
-  /** Makes sure that the check runs no later than `dueMs`, give or take a few milliseconds. */
+  /** Schedules the check no later than `dueMs`, to within a few milliseconds. */
   wakeAt(dueMs: number): void {
     if (dueMs >= this.#dueMs || this.#isStopped) return;
     this.#timer?.cancel();

@@ -44,7 +44,7 @@ describe("the connection's receive window", () => {
     assert.deepEqual([fast.sizeBytes, slow.sizeBytes], [400_000, 65_535]);
   });
 
-  it("gives no credit for what is held", () => {
+  it("grants no flow-control credit for buffered data", () => {
     const window = new ReceiveWindow(65_535);
     window.take(60_000);
     assert.equal(window.credit(0, 50_000), 0);
@@ -127,6 +127,6 @@ describe("sniffProtocol()", () => {
     ["\u0016\u0003", "http1"],
   ] as const;
   for (const [text, expected] of cases) {
-    it(`says ${expected} to ${JSON.stringify(text)}`, () => assert.equal(sniffProtocol(bytes(text)), expected));
+    it(`returns ${expected} for ${JSON.stringify(text)}`, () => assert.equal(sniffProtocol(bytes(text)), expected));
   }
 });

@@ -152,7 +152,7 @@ describe("this server and @grpc/grpc-js answer the same calls alike", () => {
 });
 
 describe("gzipCodec", () => {
-  it("inflates what it should and stops at the limit", () => {
+  it("decompresses valid input, and stops at the size limit", () => {
     const packed = gzipSync(Buffer.alloc(1000, 1));
     assert.equal(gzipCodec.decompress(packed, 1000).length, 1000);
     assert.equal(gzipCodec.decompress(packed, 999), "tooLarge");

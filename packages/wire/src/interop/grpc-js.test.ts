@@ -70,7 +70,7 @@ describe("@grpc/grpc-js as client of this server", () => {
     }
   });
 
-  it("gets many answers at once", async () => {
+  it("gets many concurrent responses", async () => {
     const results = await Promise.all(Array.from({ length: 200 }, (_, n) => say("/demo.Echo/Say", Buffer.alloc(n, n))));
     results.forEach((result, n) => {
       assert.deepEqual(result, Buffer.alloc(n, n));

@@ -139,7 +139,7 @@ describe("clients of other makes", () => {
     });
   });
 
-  it("curl is told 415 when it speaks no gRPC", async (t) => {
+  it("curl gets 415 for a request that is not gRPC", async (t) => {
     const args = ["-s", "-o", "/dev/null", "-w", "%{http_version} %{http_code}", "--http2-prior-knowledge", url];
     await using(t, run("curl", args), ({ stdout }) => assert.equal(stdout, "2 415"));
   });
@@ -167,7 +167,7 @@ describe("clients of other makes", () => {
     });
   });
 
-  it("h2load gets every answer", async (t) => {
+  it("h2load gets every response", async (t) => {
     const args = ["-n", "5000", "-c", "4", "-m", "50", "-d", body, ...grpcHeaders, `${url}/demo.Echo/Say`];
     await using(t, run("h2load", args), ({ stdout }) => assert.match(stdout, /5000 succeeded, 0 failed, 0 errored/));
   });

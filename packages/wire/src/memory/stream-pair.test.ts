@@ -32,7 +32,7 @@ test("bytes, the end and the close reach the other end in order, behind the turn
   assert.deepEqual(farEvents, ["bytes 3", "bytes 300000", "end", "close"]);
 });
 
-test("a paused end takes nothing until it is resumed, and a destroyed one nothing more", () => {
+test("a paused end receives nothing until it is resumed, and a destroyed end receives nothing more", () => {
   const clock = new ManualClock();
   const [near, far] = streamPair(clock);
   const events: string[] = [];

@@ -67,7 +67,7 @@ export async function checkLossIsReported({ arena, seed, print }: LostTailParts)
     await wipe(stage, stage.cluster.members, () => arena.failOver());
     await sleep(2_000);
   };
-  // Without a bystander, whose complaints would hide that the checkers have none.
+  // No bystander, because its violations would hide that the checkers found none.
   const cast = { ...castWith(new Map([["lose entries and all witnesses", loseEntries]])), bystander: undefined };
   const { complaints } = await runRound({ arena, seed, only: [], cast, print });
   const first = complaints.find((text) => /revision/.test(text));

@@ -39,7 +39,7 @@ type Actions = {
   events: { id: string; watch: number | string; idle?: number };
   /** Like `events`, for every watch of several streams. */
   sync: { ids: string[]; idle?: number };
-  /** Takes whatever arrives within the time, usually nothing. */
+  /** Collects the responses that arrive within the time, usually none. */
   quiet: { id: string };
   /** Closes the sending side of a stream. */
   close: { id: string };

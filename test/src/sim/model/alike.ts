@@ -1,4 +1,6 @@
-/** Whether two things would be shown alike, without showing them: nearly always they are, and texts of thousands of answers take time. */
+/**
+ * Checks whether two values would format identically, without formatting them. They nearly always do, and formatting thousands of responses is slow.
+ */
 import { show } from "./answers.ts";
 
 /** Whether `show` gives the same text for both. */

@@ -1,4 +1,4 @@
-/** Builds the model of the key space from what the observer was told. */
+/** Builds the model of the key space from the events that the observer received. */
 import type { SeenEvent, WatchLog } from "../history.ts";
 import { KeyModel } from "./key-model.ts";
 

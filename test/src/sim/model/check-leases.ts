@@ -20,9 +20,9 @@ export interface LeaseFacts {
   readonly shortTtlSeconds: number;
 }
 
-/** Seconds a change of leader may add to what is left of a lease, rounded up, and what spreading expiries adds. */
+/** Seconds that a leader change may add to a lease's remaining TTL, rounded up, including the spreading of expiries. */
 const extensionSeconds = 2;
-/** An event may have happened before an answer that came up to so many sightings earlier. */
+/** An event may precede a response that was observed up to this many observations earlier. */
 const slackSightings = 50;
 
 /** Checks the life of every lease, and lists complaints. */

@@ -1,6 +1,6 @@
 /**
- * Real time: what was told is there for everybody who asks later, and nobody is told of a revision before it was asked
- * for. Together with the contents of every answer this is linearizability, because revisions put all writes in one order.
+ * Checks real-time order: every later request sees a revision that was reported, and no revision is reported before its write was
+ * sent. Revisions order all writes, so together with the check of each response's content this proves linearizability.
  */
 import type { AnyCall, History } from "../history.ts";
 import type { Authors } from "./check-writes.ts";
@@ -38,7 +38,7 @@ export function checkOrder(history: History, { authors }: Authors, timeline: Tim
   return [...complaints, ...checkLives(history)];
 }
 
-/** One life of a host never goes back, whoever asks it. */
+/** Checks that the revision of one process run never decreases, across all clients. */
 function checkLives({ calls }: History): string[] {
   const complaints: string[] = [];
   const lives = groupBy(calls.filter(hasRevision), ({ host, life }) => `${host}/${life}`);

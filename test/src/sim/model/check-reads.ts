@@ -63,7 +63,7 @@ function judgeRefusal(call: AnyCall, facts: ReadFacts): string | undefined {
       if (revision.some((one) => one <= facts.compactions.possible(call.returnedAt))) return undefined;
       return `refused as compacted: ${call.error}`;
     case "futureRevision":
-      // Who may answer from an old state may find anything to be in the future.
+      // A serializable read may come from a stale member, for which any revision can be in the future.
       if (!isLinearizable(call) || revision.some((one) => one > facts.timeline.seenBefore(call.calledAt)))
         return undefined;
       return `refused as a future revision: ${call.error}`;

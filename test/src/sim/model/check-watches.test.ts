@@ -30,13 +30,13 @@ function complaintsOf(told: readonly SeenEvent[], everything = [put("b"), deleti
   return checkWatches(history, { model: buildModel(observer), compactions: new Compactions(history) });
 }
 
-test("a put that the revision of a compaction undid itself may be missing, also for who hears of no deletions", () => {
+test("a put that is superseded within the compacted revision may be missing, also for a watch that filters deletes", () => {
   assert.deepEqual(complaintsOf([put("c")]), []);
   assert.deepEqual(complaintsOf([put("b"), put("c")]), []);
   assert.deepEqual(complaintsOf([], [put("b"), deletion("b")]), []);
 });
 
-test("what the revision of a compaction left is never missing", () => {
+test("the final state of the compacted revision is never missing", () => {
   assert.match(complaintsOf([put("b")])[0]!, /^watch of step 1: was told/);
   assert.match(complaintsOf([])[0]!, /^watch of step 1: missed .* before progress at 2$/);
 });

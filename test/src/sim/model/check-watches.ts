@@ -40,7 +40,7 @@ class WatchCheck {
   run(): string[] {
     for (const told of this.#log.told) this.#judge(told);
     const { latest } = this.#facts.model;
-    // The schedule ends with everybody served and nothing going on, so that nothing may be missing.
+    // The schedule ends idle and fully caught up, so no event may be missing.
     if (this.#log.told.length > 0) this.#expectNothing(latest + 1, { by: "the end", at: Number.POSITIVE_INFINITY });
     return this.#complaints;
   }
@@ -78,7 +78,7 @@ class WatchCheck {
     this.#position = Math.max(this.#position, last + 1);
   }
 
-  /** There must be no event of interest from the position up to a revision, except what a compaction may have taken. */
+  /** Checks that there is no matching event between the position and a revision, except those that a compaction may have removed. */
   #expectNothing(before: number, { by, at }: { readonly by: string; readonly at: number }): void {
     const compacted = this.#facts.compactions.possible(at);
     for (let revision = this.#position; revision < before; revision++) {
@@ -118,8 +118,8 @@ class WatchCheck {
   }
 
   /**
-   * Whether events are what was expected. What a compaction may have taken can be missing: previous versions from before it,
-   * and at its own revision changes that were undone within it.
+   * Returns whether the events match the expected ones. A compaction may have removed earlier previous versions, and
+   * superseded changes at its own revision.
    */
   #isTold(events: readonly SeenEvent[], expected: readonly SeenEvent[], compacted: number): boolean {
     let at = 0;

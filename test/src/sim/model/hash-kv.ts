@@ -1,7 +1,7 @@
 /**
- * HashKV computed from the model: CRC32C over the name of the bucket and every stored change up to a revision, as etcd
- * stores them; of what lies at or below the compacted revision only what a reader at the hashed revision still sees, or, when
- * that reader sees no key at all, what a reader at the compacted revision does.
+ * Computes HashKV from the model: CRC32C over the bucket's name and every stored change up to a revision, in etcd's
+ * encoding. At or below the compacted revision it includes only the versions visible at the hashed revision or, if no
+ * key is visible there, at the compacted revision.
  */
 import { KeyValue } from "@etcd-ts/proto";
 import { bytesOf } from "../build-request.ts";

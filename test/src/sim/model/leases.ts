@@ -9,7 +9,7 @@ export class LeaseRecord {
   readonly #grants: Call<"grant">[] = [];
   readonly #revokes: Call<"revoke">[] = [];
   readonly #renewals: Call<"keepAlive">[] = [];
-  /** When its expiry was first told, if it was. */
+  /** When its expiry was first observed, if ever. */
   expiredAt = Number.POSITIVE_INFINITY;
 
   constructor(id: bigint) {
@@ -37,7 +37,7 @@ export class LeaseRecord {
     return this.#grants.some((call) => endOf(call) !== "refused" && call.calledAt < at);
   }
 
-  /** Whether somebody may have revoked it before a moment. */
+  /** Returns whether a client may have revoked the lease before `at`. */
   maybeRevokedBefore(at: number): boolean {
     return this.#revokes.some((call) => endOf(call) !== "refused" && call.calledAt < at);
   }
@@ -47,7 +47,7 @@ export class LeaseRecord {
     return this.expiredAt < at || this.#revokes.some((call) => endOf(call) === "done" && call.returnedAt < at);
   }
 
-  /** Until when it must live, in milliseconds, by what was called before a moment and acknowledged. */
+  /** Returns the time in milliseconds until which the lease must live, given the acknowledged calls that started before `calledBefore`. */
   livesUntilMs(calledBefore = Number.POSITIVE_INFINITY): number {
     const granted = this.#grants
       .filter((call) => endOf(call) !== "refused")

@@ -1,4 +1,4 @@
-/** Judges from its error whether a call was done: it was not, or nobody knows. */
+/** Classifies a failed call by its error: it had no effect, or its outcome is unknown. */
 import { type EtcdErrorCode, errorCodeOfText } from "@etcd-ts/proto";
 import type { AnyCall } from "../history.ts";
 
@@ -15,7 +15,7 @@ const unknown: ReadonlySet<string> = new Set([
   "timeoutDueToConnectionLost",
 ]);
 
-/** Verdict on a call: done, refused, or nobody knows. */
+/** The outcome of a call: done, refused or unknown. */
 export type CallEnd = "done" | "unknown" | "refused";
 
 /** Judges a call by its answer. */

@@ -1,6 +1,6 @@
 /**
- * Which revisions were possible when: a revision that somebody was told of is there for everybody who asks later. Gives
- * for each call the least revision it must see, and the earliest moment at which a revision was known to exist.
+ * Tracks which revisions were possible at each time: once a client has seen a revision, every later request must see
+ * it. Provides the minimum revision for each call, and the earliest time at which a revision was known to exist.
  */
 import type { History } from "../history.ts";
 
@@ -24,7 +24,7 @@ export class Timeline {
     }
   }
 
-  /** Highest revision that anybody had been told of before a moment. */
+  /** Returns the highest revision that any client had seen before `at`. */
   seenBefore(at: number): number {
     let low = 0;
     let high = this.#observations.length;
@@ -36,7 +36,7 @@ export class Timeline {
     return low === 0 ? 1 : this.#highest[low - 1]!;
   }
 
-  /** When a revision, or a later one, was first told of. */
+  /** Returns when a client first saw this revision or a later one. */
   firstSeen(revision: number): number {
     let low = 0;
     let high = this.#highest.length;

@@ -1,4 +1,4 @@
-/** The checks of what `doctor` says. Each tries out a claim, so it takes simulated time. No other fault begins or ends meanwhile. */
+/** Checks the claims of `doctor` by trying each one, which takes simulated time. No other fault starts or ends during a check. */
 import type { Diagnosis } from "@etcd-ts/server";
 import type { Machine } from "./machine.ts";
 import { historyOf, type OperationsWorld } from "./operations-world.ts";

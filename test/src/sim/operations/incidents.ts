@@ -263,7 +263,7 @@ async function removeLiveMember(world: OperationsWorld, { member }: Machine): Pr
 /** The machines boot before their file server. */
 async function unmountBackup(world: OperationsWorld): Promise<void> {
   if (!world.features.hasBackup || !(await becomesRedundant(world))) return;
-  // Before the first upload, a mount point cannot be told from a new archive.
+  // Before the first upload, an empty mount point is indistinguishable from a new archive.
   await world.pass(startMs);
 
   for (const { host } of world.machines) world.storage.unmounted.set(host, new Map());

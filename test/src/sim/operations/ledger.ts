@@ -70,7 +70,7 @@ export class Ledger {
     this.#announcements.push({ ...announcement, sentCount: this.#sentCount });
   }
 
-  /** Permits the member on a volume to give up its writes, because a person has said so. */
+  /** Allows the member on a volume to lose its writes, because an operator has chosen that. */
   release(volume: object): void {
     this.#lastByVolume.delete(volume);
   }

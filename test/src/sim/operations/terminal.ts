@@ -17,7 +17,7 @@ export class Terminal {
   readonly #world: OperationsWorld;
   readonly #site: Machine | undefined;
 
-  /** With `site`, the terminal reaches what that machine reaches. */
+  /** With `site`, the terminal has the network connectivity of that machine. */
   constructor(world: OperationsWorld, site?: Machine) {
     this.#world = world;
     this.#site = site;

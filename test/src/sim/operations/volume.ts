@@ -51,7 +51,7 @@ export class Volume {
     return new MemoryBackend({ disk: this.#stores[this.#read(path)![0]!]! });
   }
 
-  /** Takes the volume from a process that has ended. A power cut also loses what was not fsynced. */
+  /** Detaches the volume from a process that has exited. A power cut also loses unsynced data. */
   detach({ isPowerCut }: { readonly isPowerCut: boolean }): void {
     this.disk = isPowerCut ? this.disk.cutPower() : this.disk.killProcess();
     this.#stores = this.#stores.map((store) => store.copy());

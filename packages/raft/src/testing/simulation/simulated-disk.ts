@@ -26,7 +26,7 @@ export interface AppliedState {
   confState: ConfState;
 }
 
-/** A log whose snapshot is the state machine as it is when it is requested, as far as the log goes. */
+/** A log whose snapshot is taken from the state machine on request, limited to the entries in the log. */
 class LiveStorage extends MemoryStorage {
   state: (() => AppliedState) | undefined;
 
@@ -39,7 +39,7 @@ class LiveStorage extends MemoryStorage {
   }
 }
 
-/** The log of one simulated node: what it sees, and what is left after a crash. */
+/** The log of one simulated node: its current view, and the part that survives a crash. */
 export class SimulatedDisk {
   readonly #mutation: Mutation;
   #durable: Durable = { hardState: { term: 0, vote: 0n, commit: 0 }, snapshot: undefined, entries: [] };

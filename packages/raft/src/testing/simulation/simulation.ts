@@ -46,7 +46,7 @@ export class Simulation {
   readonly #network: SimulatedNetwork;
   readonly #checker = new SafetyChecker();
   readonly #nodes: SimulatedNode[] = [];
-  /** In some schedules nodes stand for election, and crash while they do, all the time. */
+  /** Whether this schedule has constant elections, with crashes during them. */
   readonly #restless: boolean;
   readonly #witness: SimulatedWitness | undefined;
   #names = 0;
@@ -80,7 +80,7 @@ export class Simulation {
 
   /** Lets things happen; throws a SafetyViolation as soon as a promise is broken. */
   run(actions: number): SimulationResult {
-    // Most schedules begin with a leader, because it takes long to get one among faults.
+    // Most schedules start with a leader, because electing one under faults takes long.
     if (!this.#restless && this.#random.percent(80)) this.#nodes[0]!.raw.campaign();
     this.#settle();
     for (let i = 0; i < actions; i++) this.#act();
@@ -95,9 +95,9 @@ export class Simulation {
   }
 
   /**
-   * Ends all faults, and returns whether the group then commits a new entry on all its members in so many rounds. A group
-   * whose leader was voted out may not: only that node may know that its vote is not needed any more, and refuse it
-   * because its own log is longer. It is excused; the README says how to avoid it.
+   * Ends all faults, and returns whether the group commits a new entry on all members within `rounds`. A group whose
+   * leader was removed is excused: only that node may know that its vote is no longer needed, and it may refuse the
+   * vote because its log is longer. The README explains how to avoid this.
    */
   recovers(rounds: number): boolean {
     this.#network.cut(new Set());
@@ -185,7 +185,7 @@ export class Simulation {
     this.#report(message, node?.running ?? false);
   }
 
-  /** A transport owes the sender of a snapshot word of what became of it. */
+  /** Reports the result of a snapshot transfer to its sender, as a transport must. */
   #report({ type, from, to }: Message, ok: boolean): void {
     const sender = this.#nodes[Number(from) - 1];
     if (type === MessageType.snap && sender?.running) sender.raw.reportSnapshot(to, ok);
@@ -242,7 +242,7 @@ export class Simulation {
     return { type, nodeId: BigInt(1 + this.#random.below(this.#nodes.length)) };
   }
 
-  /** Two nodes at once, or a node that comes back at once: what is needed for split votes and double votes. */
+  /** Starts two elections at once, or restarts a node immediately, to provoke split votes and double votes. */
   #stirElection(): void {
     if (this.#random.percent(10)) {
       this.#running()?.raw.campaign();

@@ -1,4 +1,4 @@
-// How traces print what nodes do: one line per message, entry and state, in etcd's words.
+// Formats messages, entries and states for traces, one line each, in etcd's wording.
 
 import { decodeConfChange, decodeConfChangeV2 } from "../../conf-change/index.ts";
 import { appendThread, applyThread, type Message, MessageType } from "../../message.ts";

@@ -1,11 +1,11 @@
-// The world of one interaction trace: its nodes, the one queue of messages between them, and what is printed.
+// The environment of one interaction trace: its nodes, their shared message queue, and the output.
 
 import type { Message } from "../../message.ts";
 import { isStorageThread } from "../../message.ts";
 import type { TraceNode } from "./trace-node.ts";
 import { TraceOutput } from "./trace-output.ts";
 
-/** The nodes whose messages are taken from the queue, and whether these are lost. */
+/** A node whose queued messages are delivered or dropped. */
 export interface Recipient {
   id: bigint;
   drop: boolean;

@@ -14,7 +14,7 @@ const escapes: Record<string, string> = {
 
 const unprintable = /[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/u;
 
-/** Quotes bytes; what is no UTF-8 is shown byte by byte. */
+/** Quotes bytes as Go does. Invalid UTF-8 is escaped byte by byte. */
 export function goQuote(bytes: Uint8Array): string {
   let quoted = "";
   for (let at = 0; at < bytes.length; ) {

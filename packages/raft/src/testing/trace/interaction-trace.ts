@@ -4,7 +4,7 @@ import { commands } from "./commands/index.ts";
 import { TraceEnvironment } from "./environment.ts";
 import type { TraceCase } from "./trace-file.ts";
 
-/** Returns a function that runs one case after the other in one world and returns what each prints. */
+/** Returns a function that runs successive cases in one environment, and returns the output of each. */
 export function interactionTrace(): (of: TraceCase) => string {
   const environment = new TraceEnvironment();
   const { output } = environment;

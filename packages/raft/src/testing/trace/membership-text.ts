@@ -14,7 +14,7 @@ export function formatMembership({ voters, votersOutgoing, learners, learnersNex
   return autoLeave ? `${text} autoleave` : text;
 }
 
-/** Describes what a leader knows of each node, one line each. */
+/** Formats the leader's progress for each node, one per line. */
 export function formatProgress(progress: ReadonlyMap<bigint, ProgressStatus>): string {
   let text = "";
   for (const [id, of] of progress) text += `${id}: ${formatOne(of)}\n`;

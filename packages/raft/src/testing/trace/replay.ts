@@ -1,4 +1,4 @@
-// Replaying a trace file: every case runs, what it prints is compared with what it must print.
+// Replays a trace file: runs every case, and compares its output with the expected output.
 
 import { confChangeTrace } from "./conf-change-trace.ts";
 import { interactionTrace } from "./interaction-trace.ts";

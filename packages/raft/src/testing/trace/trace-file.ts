@@ -9,7 +9,7 @@ export interface TraceArgument {
   values: string[];
 }
 
-/** One command of a trace file and what it must print. */
+/** One command of a trace file and its expected output. */
 export interface TraceCase {
   /** Line number of the command, from 1. */
   line: number;

@@ -64,7 +64,7 @@ export class TraceNode {
   readonly appendWork: Message[] = [];
   readonly applyWork: Message[] = [];
 
-  /** A first snapshot of index 0 stands for a node that knows nothing. */
+  /** An initial snapshot with index 0 creates a node with an empty state. */
   constructor(id: bigint, { config, first }: { config: TraceConfig; first: Snapshot }) {
     this.id = id;
     this.config = config;

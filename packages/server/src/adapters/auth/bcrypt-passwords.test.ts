@@ -11,13 +11,13 @@ test("a password matches its hash and no other", async () => {
   assert.equal(await passwords.matches("Secret", hashed), false);
 });
 
-test("hashes that Go's library has made are understood, whatever they cost", async () => {
+test("hashes from Go's bcrypt library are verified at any cost", async () => {
   const ofA = "$2a$06$m0CrhHm10qJ3lXRY.5zDGO3rS2KdeeWLuGmsfGlMfOxih58VYVfxe";
   assert.equal(await passwords.matches("a", ofA), true);
   assert.equal(await passwords.matches("b", ofA), false);
 });
 
-test("what is no hash matches nothing", async () => {
+test("a malformed hash matches no password", async () => {
   for (const stored of ["", "plain", "$2a$", "$2a$06$short"])
     assert.equal(await passwords.matches("plain", stored), false);
 });

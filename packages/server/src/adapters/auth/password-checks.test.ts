@@ -24,7 +24,7 @@ function fixture() {
 
 const idle = () => new Promise(setImmediate);
 
-test("equal checks are one, and what was right is not checked again", async () => {
+test("identical password checks are merged, and successful ones are cached", async () => {
   const { checks, finish, count } = fixture();
   const same = [checks.matches("a", "a"), checks.matches("a", "a"), checks.matches("b", "a")];
   await finish();
@@ -38,7 +38,7 @@ test("equal checks are one, and what was right is not checked again", async () =
   assert.equal(count(), 3);
 });
 
-test("few run at a time, and whoever has gone by then is left out", async () => {
+test("concurrent checks are limited, and those of disconnected clients are skipped", async () => {
   const { checks, finish, count, atOnce } = fixture();
   let isGone = false;
   const first = Array.from({ length: 3 }, (_, i) => checks.matches(`${i}`, `${i}`));
@@ -54,7 +54,7 @@ test("few run at a time, and whoever has gone by then is left out", async () => 
   assert.ok(count() <= 5);
 });
 
-test("the line of checks has an end, and whom it had no place for may come again", async () => {
+test("the queue of checks is bounded, and a rejected client can retry", async () => {
   const { checks, finish } = fixture();
   const refused: string[] = [];
   const many = Array.from({ length: 70 }, async (_, i) => {

@@ -54,7 +54,7 @@ function greeting(socket: Socket): Promise<string> {
   });
 }
 
-test("close() leaves a connection that was handed on over TLS to whoever has it, as it does one without", async () => {
+test("close() leaves a handed-over connection open, with or without TLS", async () => {
   const tls = await openTlsMaterial({ config: autoTls, hosts: ["127.0.0.1"], clock, log });
   for (const material of [undefined, tls]) {
     const { listener, port } = await open({ tls: material });
@@ -70,7 +70,7 @@ test("close() leaves a connection that was handed on over TLS to whoever has it,
   }
 });
 
-test("connections beyond the descriptors are closed at once, and taken again when others have ended", async () => {
+test("connections over the descriptor limit are closed at once, and accepted again when others have closed", async () => {
   const { listener, port } = await open({ descriptors: 4 });
   const first = dial(port);
   const second = dial(port);
@@ -84,7 +84,7 @@ test("connections beyond the descriptors are closed at once, and taken again whe
   await listener.close();
 });
 
-test("a connection that cannot be accepted for want of descriptors is told of, and no end of the process", async () => {
+test("running out of descriptors on accept is logged, and does not crash the process", async () => {
   const { listener, port } = await open();
   const handles = (process as unknown as { _getActiveHandles(): unknown[] })._getActiveHandles();
   const server = handles.find((one) => one instanceof Server && listenerPort(one) === port) as Server;
@@ -98,7 +98,7 @@ function listenerPort(server: Server): number {
   return address !== null && typeof address === "object" ? address.port : 0;
 }
 
-test("an address may take connections with TLS and without", async () => {
+test("one address can accept both TLS and plaintext connections", async () => {
   const tls = await openTlsMaterial({ config: autoTls, hosts: ["127.0.0.1"], clock, log });
   const { listener, port } = await open({ tls, takesPlain: true });
   const secure = connectTls({ port, host: "127.0.0.1", rejectUnauthorized: false });

@@ -51,7 +51,7 @@ for (const url of ["http://127.0.0.1:99999", " http://127.0.0.1:1", "nonsense"])
     connector.close();
   });
 
-test("an upload that is refused before it is whole is broken off: nobody wants the rest", async () => {
+test("an upload that is rejected before it is complete is aborted", async () => {
   const url = await listening(
     createHttpServer((_request, response) => {
       response.writeHead(403, { "Content-Length": "2" });
@@ -81,7 +81,7 @@ test("an upload that is refused before it is whole is broken off: nobody wants t
 
 const small = { method: "GET", path: "/version", headers: {}, body: new Uint8Array(0), timeoutMs: 1_000 } as const;
 
-test("a request whose answer drips in without end is given up in its time", async () => {
+test("a request whose response trickles in forever times out", async () => {
   const url = await listening(
     createServer((socket) => {
       socket.write("HTTP/1.1 200 OK\r\nContent-Length: 100000\r\n\r\n");

@@ -52,7 +52,7 @@ test("a length may have spaces and tabs around it", () => {
   for (const length of ["5\t5", "5,", "\v5", ""]) assert.equal(send(length), undefined);
 });
 
-test("what may be read in two ways, or changes how the connection goes on, is left to node:http", () => {
+test("ambiguous requests, and those that change the connection's state, are left to node:http", () => {
   const get = (more: string, line = "GET / HTTP/1.1"): string => `${line}\r\nHost: x\r\n${more}\r\n`;
   const strange = {
     "a piece of a request": ordinary.slice(0, -1),
@@ -175,7 +175,7 @@ function withoutTabs(text: string): string {
   return text.replace(/^(content-length:[\t ]*\d+)[\t ]+\r$/im, "$1\r");
 }
 
-test("node:http reads whatever is accepted here, and reads it alike", async () => {
+test("node:http parses every request that this reader accepts, with the same result", async () => {
   let accepted = 0;
   await fc.assert(
     fc.asyncProperty(requestText, async (text) => {

@@ -69,7 +69,7 @@ test("redirects are followed with method and form, but not in a circle", async (
   await assert.rejects(client.ask({ method: "GET", url: urlOf("/circle") }), { message: "stopped after 10 redirects" });
 });
 
-test("no answer in time, or nobody there, is a rejection", async () => {
+test("a timeout or a refused connection rejects the promise", async () => {
   const silent = client.ask({ method: "GET", url: urlOf("/silent"), timeoutMs: 50 });
   await assert.rejects(silent, { message: "no response within 50 ms" });
   await assert.rejects(client.ask({ method: "GET", url: "http://127.0.0.1:1/" }), /ECONNREFUSED/);

@@ -115,7 +115,7 @@ describe("a page is the same over HTTP/2 and HTTP/1.1:", () => {
   });
 });
 
-test("a handler learns that its client has gone, whose connection goes on", async () => {
+test("a handler is notified when its request is cancelled, and the connection stays open", async () => {
   let asked = () => {};
   const begun = new Promise<void>((resolve) => {
     asked = resolve;
@@ -155,7 +155,7 @@ test("requests beyond the bound are refused, so that clients ask again", async (
   assert.equal((await first).body, "late");
 });
 
-test("close() lets an answer under way finish, then ends the connection", async () => {
+test("close() lets an in-flight response finish, then closes the connection", async () => {
   let respond = () => {};
   let asked = () => {};
   const begun = new Promise<void>((resolve) => {

@@ -55,7 +55,7 @@ async function hear(respond: (socket: Socket) => void, silenceMs = 60_000): Prom
 
 const usual = "HTTP/1.1 200 OK\r\nX-Etcd-Cluster-Id:  7f \r\nTransfer-Encoding: chunked\r\n\r\n";
 
-test("a stream is asked for once, and heard to its end, however it is cut", async () => {
+test("a stream is requested once and read to its end, however it is split", async () => {
   const whole = `${usual}5\r\nhello\r\nA;name=value\r\n, members!\r\n0\r\n\r\n`;
   const { headers, text, end, questions } = await hear((socket) => {
     socket.setNoDelay(true);
@@ -74,7 +74,7 @@ test("a stream is asked for once, and heard to its end, however it is cut", asyn
   );
 });
 
-test("a refusal is told with its status and text", async () => {
+test("a rejection is reported with its status and text", async () => {
   const refusal = "HTTP/1.1 412 Precondition Failed\r\nContent-Length: 2\r\nConnection: close\r\n\r\nno";
   const { end, questions } = await hear((socket) => socket.end(refusal));
   assert.equal(questions.length, 1);
@@ -82,14 +82,14 @@ test("a refusal is told with its status and text", async () => {
   assert.equal(Buffer.from(end.refusal?.body ?? []).toString(), "no");
 });
 
-test("a refusal in chunks is told, too", async () => {
+test("a rejection with a chunked body is reported too", async () => {
   const refusal = "HTTP/1.1 410 Gone\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n4\r\ngone\r\n0\r\n\r\n";
   const { end } = await hear((socket) => socket.end(refusal));
   assert.equal(end.refusal?.status, 410);
   assert.equal(Buffer.from(end.refusal?.body ?? []).toString(), "gone");
 });
 
-test("a body of another kind is heard all the same", async () => {
+test("a body with different framing is read as well", async () => {
   const { text, end } = await hear((socket) => socket.end("HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello"));
   assert.equal(text, "hello");
   assert.deepEqual(end, {});
@@ -111,7 +111,7 @@ test("a stream that falls silent ends in its time", async () => {
   assert.equal(end.error?.message, "read timeout");
 });
 
-test("chunks are read whole, whatever their sizes and wherever they are cut", () => {
+test("chunks of any size are decoded, wherever the input is split", () => {
   const pieces = fc.array(fc.uint8Array({ minLength: 1, maxLength: 300 }), { maxLength: 20 });
   fc.assert(
     fc.property(pieces, fc.integer({ min: 1, max: 400 }), (chunks, cut) => {

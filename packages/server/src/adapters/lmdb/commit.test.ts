@@ -4,7 +4,7 @@ import { type Commit, committed } from "./commit.ts";
 
 const listFault = "MDB_BAD_TXN: Transaction must abort: reserved freelist had a data entry with zero-size, last id 7";
 
-/** A commit as lmdb answers it: with what went wrong, or undefined. */
+/** Returns a commit that resolves as lmdb's does: with the failure, or undefined. */
 function commitOf(fault: string | undefined): Commit {
   if (fault === undefined) return Promise.resolve(true);
   const commitError = Promise.reject(new Error(fault));
@@ -12,7 +12,7 @@ function commitOf(fault: string | undefined): Commit {
   return Promise.reject(Object.assign(new Error("Commit failed (see commitError for details)"), { commitError }));
 }
 
-/** Commits with one fault after the other; answers how often was written, and what came of it. */
+/** Commits with the given sequence of faults. Returns the number of write attempts and the result. */
 async function tried(faults: (string | undefined)[]): Promise<{ writes: number; cause: string | undefined }> {
   let writes = 0;
   try {
@@ -23,7 +23,7 @@ async function tried(faults: (string | undefined)[]): Promise<{ writes: number; 
   }
 }
 
-test("a commit that LMDB gives up over its list of free pages is tried once more", async () => {
+test("a commit that fails because of LMDB's free list is retried once", async () => {
   assert.deepEqual(await tried([listFault, undefined]), { writes: 2, cause: undefined });
   assert.deepEqual(await tried([listFault, listFault]), { writes: 2, cause: listFault });
 });

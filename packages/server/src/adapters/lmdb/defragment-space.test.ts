@@ -11,7 +11,7 @@ import { LmdbBackend } from "./lmdb-backend.ts";
 
 const mebibyte = 1024 * 1024;
 
-test("a defragmentation gives up before its copy takes the space that commits need", async (t) => {
+test("a defragmentation aborts before its copy uses the space that commits need", async (t) => {
   const path = mkdtempSync(join(tmpdir(), "lmdb-space-"));
   const backend = LmdbBackend.open(path);
   t.after(async () => {

@@ -150,7 +150,7 @@ function openLending(root: RootDatabase<Uint8Array, Uint8Array>, name: string): 
       encode: () => {
         throw new Error("a read-only handle is written to");
       },
-      // The buffer is larger than the value, whatever its length says.
+      // The buffer is larger than the value, regardless of its `length` property.
       decode: (source: Uint8Array, length: number) => values.view(source, 0, length),
     },
   } as DatabaseOptions);

@@ -30,7 +30,7 @@ const generationsIn = (path: string) => readdirSync(path).filter((name) => name 
 
 for (const { name, run } of backendContract) test(`LmdbBackend ${name}`, () => run(open, assert));
 
-test("LmdbBackend with next to nothing in it fits into a quota of 13 pages, whatever it went through", async () => {
+test("a nearly empty LmdbBackend fits into a quota of 13 pages, regardless of its history", async () => {
   const { backend } = await open();
   const writeAndCommit = async () => {
     for (const bucket of [buckets.key, buckets.alarm, buckets.meta])
@@ -114,7 +114,7 @@ test("LmdbBackend keeps views of more commits open than LMDB has reader slots by
   await backend.close();
 });
 
-test("LmdbBackend refuses to read a view of a store that was closed meanwhile, and lets it be closed", async () => {
+test("LmdbBackend rejects reads from a view of a closed store, but the view can still be closed", async () => {
   const { backend } = await open();
   backend.put(buckets.key, Uint8Array.of(1), Uint8Array.of(2));
   await backend.commit();
@@ -330,7 +330,7 @@ test("LmdbBackend makes a defragmented copy durable before it removes the old fi
   await backend.close();
 });
 
-test("LmdbBackend counts what is staged at the last moment when it asks whether the disk has room", async (t) => {
+test("LmdbBackend includes writes staged just before a commit in its check for free disk space", async (t) => {
   const { backend } = await open();
   t.mock.method(promises, "statfs", async () => ({ bavail: 20 * 1024, bsize: 1024 }));
   syncBuiltinESMExports();

@@ -17,7 +17,7 @@ import { buildStoreFile, StoreFileBuilder } from "./write-store-file.ts";
 const firstKey: Uint8Array = new Uint8Array(0);
 const copyOrder = [...allBuckets.filter((bucket) => bucket !== buckets.key), buckets.key];
 const slice = { limit: 500, bytesMax: 256 * 1024 } as const;
-/** After so much work the copy pauses for as long, and so takes at most half of the event loop. */
+/** After this much work the copy pauses for the same time, so it uses at most half of the event loop. */
 const workMsMax = 3;
 /** Changed keys are copied in transactions of this size. */
 const batchBytes = 1024 * 1024;

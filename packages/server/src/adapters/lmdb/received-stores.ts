@@ -53,7 +53,7 @@ export class ReceivedStores {
     throw new StoreCorruptionError(file, "the meta pages or the free list are invalid");
   }
 
-  /** The rename comes first, so that a name never stands for half a store. */
+  /** Removes a store. It is renamed first, so that its name never refers to a partly deleted store. */
   async remove(name: string): Promise<void> {
     const removed = join(this.#path, `incoming.${this.#incoming++}`);
     this.#written.delete(name);

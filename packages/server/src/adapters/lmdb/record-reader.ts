@@ -29,7 +29,7 @@ const keyDatabases = [buckets.key, bodyDatabases[buckets.key]];
 let slab = new Uint8Array(slabBytes);
 let slabUsed = 0;
 
-/** Says which transaction is read, and what happens on corruption. */
+/** The transaction to read from, and the handler for corruption. */
 export interface RecordReaderOptions {
   /** Absent: each read sees the latest commit. */
   readonly transaction?: Transaction;

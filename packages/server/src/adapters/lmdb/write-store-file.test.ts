@@ -1,4 +1,4 @@
-/** LMDB itself reads, changes and shrinks what was written without it. */
+/** Checks that LMDB can read, change and shrink a file that was written without it. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -47,14 +47,14 @@ const entries = fc.array(fc.tuple(keys, lengths), { maxLength: 400 }).map((all) 
 const ordered = (all: readonly BackendEntry[]) => [...all].sort((left, right) => compareBytes(left.key, right.key));
 const pairsOf = (bucket: Bucket, all: readonly BackendEntry[]) => all.map((entry) => ({ bucket, ...entry }));
 
-test("a file that was written at once holds everything, and takes changes as any other", async () => {
+test("a bulk-written file has all records, and accepts later changes", async () => {
   await fc.assert(
     fc.asyncProperty(entries, entries, fc.boolean(), async (some, others, isOrdered) => {
       const content = { [buckets.key]: isOrdered ? ordered(some) : some, [buckets.v2]: ordered(others) };
       const { backend } = await storeOf([
         ...pairsOf(buckets.key, content.key),
         ...pairsOf(buckets.v2, content.v2),
-        // What comes late replaces what was there.
+        // A later record replaces an earlier one with the same key.
         ...pairsOf(buckets.key, content.key.slice(0, 1)),
       ]);
       const check = (expected: readonly BackendEntry[]) => {

@@ -80,7 +80,7 @@ test("an output that cannot be opened is an error at start", () => {
   assert.throws(() => new PinoLogger({ level: "info", format: "json", outputs: [join(dir, "no", "a.log")] }), /ENOENT/);
 });
 
-test("a full disk keeps nobody from logging, and gets the lines once it has room", (t) => {
+test("logging continues on a full disk, and the lines are written once there is space", (t) => {
   const text = logged("json", (logger) => {
     const full = Object.assign(new Error("ENOSPC: no space left on device, write"), { code: "ENOSPC" });
     const write = t.mock.method(fs, "writeSync", () => {

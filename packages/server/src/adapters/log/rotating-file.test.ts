@@ -39,7 +39,7 @@ function open(rotation: Partial<LogRotation> = {}): RotatingFile {
 
 const backups = () => readdirSync(dir).filter((name) => name !== "etcd.log");
 
-test("a file that would grow too large is put aside under the time, and a new one is begun", () => {
+test("a file that would exceed its limit is renamed with a timestamp, and a new one is started", () => {
   const file = open();
   file.write("12345\n");
   file.write("6789\n");
@@ -50,7 +50,7 @@ test("a file that would grow too large is put aside under the time, and a new on
   assert.equal(readFileSync(join(dir, "etcd.log"), "utf8"), "6789\n");
 });
 
-test("what an earlier process wrote counts", () => {
+test("data written by an earlier process counts toward the size limit", () => {
   open().write("12345\n");
   open().write("6789\n");
   assert.equal(backups().length, 1);

@@ -5,7 +5,7 @@ import { PromMetrics } from "./prom-metrics.ts";
 
 const help = "h";
 
-test("counters, gauges and read values come out in Prometheus' text form", async () => {
+test("counters, gauges and sampled values are rendered in the Prometheus text format", async () => {
   const metrics = new PromMetrics({ process: false });
   metrics.counter({ name: "a_total", help: "Things." }).inc();
   metrics.counter({ name: "a_total", help: "Things." }).inc(2);
@@ -43,7 +43,7 @@ test("a histogram counts cumulatively up to +Inf, with sum and count", async () 
   ]);
 });
 
-test("the same name and labels are the same series, in whatever order the labels stand", () => {
+test("the same name and labels select the same series, in any label order", () => {
   const metrics = new PromMetrics({ process: false });
   const first = metrics.counter({ name: "n", help, labels: { a: "1", b: "2" } });
   assert.equal(metrics.counter({ name: "n", help, labels: { b: "2", a: "1" } }), first);
@@ -52,7 +52,7 @@ test("the same name and labels are the same series, in whatever order the labels
   assert.equal(metrics.histogram({ name: "h", help, buckets: [1] }), histogram);
 });
 
-test("labels come out in the order of their names, that of a bucket last", async () => {
+test("labels are sorted by name, with the bucket label last", async () => {
   const metrics = new PromMetrics({ process: false });
   const labels = { type: "unary", service: "KV", method: "Put" };
   metrics.counter({ name: "a", help, labels });
@@ -110,7 +110,7 @@ test("a family that has an older name is exported under both, with the same figu
   assert.deepEqual(lines, series);
 });
 
-test("the event loop goes on while a long text is made", async () => {
+test("rendering many metrics does not block the event loop", async () => {
   const metrics = new PromMetrics({ process: false });
   const buckets = Array.from({ length: 50 }, (_, i) => i);
   for (let i = 0; i < 1_000; i++) metrics.histogram({ name: `waits_${i}`, help: "Waits.", buckets });

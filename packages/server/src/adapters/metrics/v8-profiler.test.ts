@@ -14,7 +14,7 @@ test("profiles have V8's form: nodes with samples, and a tree of allocations", a
   }
 });
 
-test("one profile is taken at a time, and given up when nobody wants it any more", async () => {
+test("one profile runs at a time, and stops when its request is cancelled", async () => {
   const profiler = new V8Profiler();
   const leaving = new AbortController();
   const first = profiler.take("cpu", { seconds: 3600, signal: leaving.signal });

@@ -39,7 +39,7 @@ for (const host of ["", "0.0.0.0", "::"])
     assert.match(await answer({ host: "::1", port }), /^hello \[::1\]:\d+$/);
   });
 
-test("without IPv6 every address is every one of IPv4; a port that is taken stays taken", async () => {
+test("without IPv6 the wildcard address falls back to IPv4, and a port in use is still an error", async () => {
   const asked: string[] = [];
   /** Fails on IPv6 with this code. */
   const failing = (code: string) => {
@@ -60,7 +60,7 @@ test("without IPv6 every address is every one of IPv4; a port that is taken stay
   assert.deepEqual(asked, ["::", "0.0.0.0", "::"]);
 });
 
-test("localhost is 127.0.0.1, whatever else it is", async () => {
+test("localhost binds 127.0.0.1, even if it has other addresses", async () => {
   const server = create();
   await listenOn(server, { host: "localhost", port: 0 });
   assert.match(boundAddress(server), /^127\.0\.0\.1:\d+$/);
@@ -76,7 +76,7 @@ test("a socket file is replaced when its server was killed, and only then", asyn
   assert.equal(await answer({ path }), "hello ");
 });
 
-test("a file of another kind is left alone, and an impossible path is told", async () => {
+test("a file that is not a socket is not replaced, and an invalid path is reported", async () => {
   const path = join(dir, "data");
   writeFileSync(path, "precious");
   await assert.rejects(listenOn(create(), { path }), { code: "EADDRINUSE" });

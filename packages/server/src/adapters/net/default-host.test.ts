@@ -23,7 +23,7 @@ test("the machine's address is that of the interface that leads everywhere, the 
   assert.equal(hostBy(via("none0", 100), via(loopback, 200)), undefined);
 });
 
-test("without a way everywhere, or anybody who tells of it, there is no such address", () => {
+test("there is no default host without a default route or a routing table", () => {
   assert.equal(hostBy(`${loopback}\t0000000A\t00000000\t0001\t0\t0\t0\t000000FF`), undefined);
   assert.equal(defaultHost(join(dir, "missing")), undefined);
 });

@@ -14,7 +14,7 @@ const silent = failure("ETIMEOUT");
 interface World {
   readonly hosts?: string;
   readonly resolv?: string;
-  /** By `name kind`; what is missing does not exist. */
+  /** Records keyed by `name kind`. A missing key means that the name does not exist. */
   readonly records?: Readonly<Record<string, readonly string[] | Error | Promise<string[]>>>;
   readonly timeoutMs?: number;
 }
@@ -77,12 +77,12 @@ test("name servers are asked along the search list, names with enough dots as th
   assert.ok(!asked.includes("m1..a.local A"));
 });
 
-test("a name server that is silent about IPv6 holds up nobody who has IPv4", async () => {
+test("a name server that ignores IPv6 queries does not delay a host with an IPv4 address", async () => {
   const { hosts } = machine({ records: { "m1 A": ["10.0.0.1"], "m1 AAAA": new Promise(() => {}) } });
   assert.deepEqual(await addresses(hosts, "m1"), ["10.0.0.1"]);
 });
 
-test("the system is asked for what name servers do not know, and never while they are silent", async () => {
+test("the system resolver is used for names that DNS does not know, but never while DNS is unresponsive", async () => {
   const { hosts, asked } = machine({ records: { "gone A": silent, "gone AAAA": silent } });
   assert.deepEqual(await addresses(hosts, "printer"), ["10.0.0.9"]);
   await assert.rejects(addresses(hosts, "gone"), silent);
@@ -92,7 +92,7 @@ test("the system is asked for what name servers do not know, and never while the
   );
 });
 
-test("who asks for a host of silent name servers waits once, and has the answer as soon as it is there", async () => {
+test("with unresponsive name servers only the first lookup waits, and the result is used as soon as it arrives", async () => {
   let respond = (_addresses: string[]): void => {};
   const late = new Promise<string[]>((resolve) => {
     respond = resolve;
@@ -107,7 +107,7 @@ test("who asks for a host of silent name servers waits once, and has the answer 
   assert.equal(asked.length, 2);
 });
 
-test("those who ask at the same time share a question, and sockets get the answer in both forms", async () => {
+test("concurrent lookups share one query, and sockets get the result in both callback forms", async () => {
   const { hosts, asked } = machine({ records: { "m1 A": ["10.0.0.1", "10.0.0.2"] } });
   const one = new Promise((resolve) => hosts.lookup("m1", {}, (...response) => resolve(response)));
   const all = new Promise((resolve) => hosts.lookup("m1", { all: true }, (...response) => resolve(response)));

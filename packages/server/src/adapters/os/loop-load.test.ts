@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LoopLoad } from "./loop-load.ts";
 
-test("a loop is busy while work and the wait for a processor take most of its time", () => {
+test("the event loop is busy while CPU time and run-queue wait take most of its time", () => {
   const sums = { nowMs: 0, idleMs: 0, starvedMs: 0 };
   const load = new LoopLoad({ nowMs: () => sums.nowMs, idleMs: () => sums.idleMs, starvedMs: () => sums.starvedMs });
   const isBusyAfter = (passedMs: number, { idleMs = 0, starvedMs = 0 }) => {
@@ -18,7 +18,7 @@ test("a loop is busy while work and the wait for a processor take most of its ti
   assert.equal(isBusyAfter(100, { idleMs: 70, starvedMs: 30 }), true);
 });
 
-test("work alone counts where the system does not tell the rest", () => {
+test("only work time counts if the system does not report run-queue wait", () => {
   const isBusy = (idleMs: number) =>
     new LoopLoad({ nowMs: () => 100, idleMs: () => idleMs, starvedMs: () => undefined }).isBusy();
   assert.deepEqual([40, 60].map(isBusy), [true, false]);

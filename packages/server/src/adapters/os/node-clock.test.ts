@@ -42,7 +42,7 @@ test("end-of-turn work runs in order, after the current turn, with two immediate
   assert.deepEqual(order, ["turn", ...Array.from({ length: 100 }, (_, i) => `${i}`)]);
 });
 
-test("answers are sent once the end of a turn is through, promises included, and before the next", async () => {
+test("responses are flushed after the end-of-turn callbacks and their promises, before the next turn", async () => {
   const clock = new NodeClock();
   const order: string[] = [];
   clock.endOfTurn(() => {
@@ -60,7 +60,7 @@ test("answers are sent once the end of a turn is through, promises included, and
   assert.deepEqual(order, ["end of turn", "answered", "sent", "sent, too", "next turn"]);
 });
 
-test("answers given while input is read wait for the end of its turn", async () => {
+test("responses written while input is read are flushed at the end of that turn", async () => {
   const clock = new NodeClock();
   const order: string[] = [];
   clock.afterTurn(() => order.push("sent"));

@@ -16,7 +16,7 @@ for (const { name, run } of diskContract) {
   });
 }
 
-test("stat() tells the permissions of a directory that others may enter", async (t) => {
+test("stat() reports the permissions of a directory that other users can access", async (t) => {
   const dir = await mkdtemp(join(tmpdir(), "etcd-disk-"));
   t.after(() => rm(dir, { recursive: true, force: true }));
   const modes = [];
@@ -31,7 +31,7 @@ test("mkdir() fails at once where the system makes no directories, as below /pro
   await assert.rejects(new NodeDisk({ syncs: true }).mkdir("/proc/etcd/member"), /mkdir/);
 });
 
-test("lockDirectory() refuses a directory of another process, and takes it once that one was killed", async (t) => {
+test("lockDirectory() fails while another process holds the lock, and succeeds once it is killed", async (t) => {
   const dir = await mkdtemp(join(tmpdir(), "etcd-disk-"));
   t.after(() => rm(dir, { recursive: true, force: true }));
   const module = new URL("./node-disk.js", import.meta.url).href;

@@ -37,7 +37,7 @@ const variables = {
   target_session_attrs: "PGTARGETSESSIONATTRS",
 } as const;
 type Keyword = keyof typeof variables;
-/** Accepted without effect: they tune what this server decides for itself. */
+/** Parameters that are accepted and ignored, because this server chooses those settings itself. */
 const ignored =
   /^(keepalives.*|tcp_user_timeout|client_encoding|fallback_application_name|sslcompression|sslsni|load_balance_hosts)$/;
 

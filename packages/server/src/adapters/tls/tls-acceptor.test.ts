@@ -78,7 +78,7 @@ test("a handshake that takes too long is ended", async () => {
   while (acceptor.pendingCount > 0) await turn();
 });
 
-test("what breaks the encryption ends the connection", async () => {
+test("corrupt TLS data closes the connection", async () => {
   const { port, admitted } = await start(plain);
   let spoil = () => {};
   const relay = createServer((near) => {
@@ -114,7 +114,7 @@ test("an authority alone already requires certificates, as in etcd", async () =>
   assert.deepEqual([await said(port), await said(port, alice)], ["", "hello"]);
 });
 
-test("a client that takes up its earlier session is admitted and known as before", async () => {
+test("a client that resumes a session is accepted with the same identity", async () => {
   const { port, admitted } = await start(mutual);
   for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const) {
     const session = await (await enter(port, { ...alice, maxVersion })).session;
@@ -135,12 +135,12 @@ test("allowed host names are looked for in the alternative names, not in the com
   assert.deepEqual(await admitted("bob.example"), ["", ""]);
 });
 
-test("allowed common names admit nobody else", async () => {
+test("only the allowed common names are accepted", async () => {
   const { port } = await start({ ...mutual, allowedCommonNames: ["bob", "alice"] });
   assert.deepEqual([await said(port, alice), await said(port, mallory)], ["hello", ""]);
 });
 
-test("a refused client is told of with its address, its names and the reason, in etcd's words", async () => {
+test("a rejected client is logged with its address, its names and the reason, in etcd's wording", async () => {
   const { port, told } = await start({ ...mutual, allowedCommonNames: ["nobody"] });
   const stranger = await (await Authority.create("CN=stranger")).issue("CN=eve", { hosts: ["eve.example"] });
   await said(port, stranger);
@@ -181,7 +181,7 @@ test("a certificate is admitted from its own address only, where that is asked f
   assert.deepEqual([acceptor.pendingCount, clock.pendingTimers], [0, 0]);
 });
 
-test("alternative names are told apart, quoted ones included", () => {
+test("subject alternative names are parsed separately, including quoted ones", () => {
   const subjectaltname = 'DNS:a, URI:"x, DNS:evil", IP Address:10.0.0.1, DNS:*.b, IP Address:FD00:0:0:0:0:0:0:1';
   const certificate = { subjectaltname } as PeerCertificate;
   const names = { addresses: ["10.0.0.1", "FD00:0:0:0:0:0:0:1"], hosts: ["a", "*.b"] };
@@ -189,12 +189,12 @@ test("alternative names are told apart, quoted ones included", () => {
   assert.deepEqual(alternativeNamesOf({} as PeerCertificate), { addresses: [], hosts: [] });
 });
 
-test("who shows no certificate is not asked where it comes from", async () => {
+test("the source address of a client without a certificate is not checked", async () => {
   const { port } = await start(plain, { checkAddress: async () => "asked" });
   assert.equal(await said(port), "hello");
 });
 
-test("a look-up of names that takes too long ends the connection", async () => {
+test("a DNS lookup that times out closes the connection", async () => {
   let onAsked = () => {};
   const started = new Promise<void>((done) => {
     onAsked = done;

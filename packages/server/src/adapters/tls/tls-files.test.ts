@@ -28,7 +28,7 @@ function save(name: string, content: string | Uint8Array): string {
 const subjects = (content: string | Uint8Array) =>
   readCertificates(save("bundle", content)).map(({ subject }) => subject);
 
-test("a bundle is read whole, whatever stands between its certificates and however its lines end", () => {
+test("a certificate bundle is read completely, with any text between certificates and any line endings", () => {
   const both = ["CN=server", "CN=authority"];
   const bundle = server.cert + authority.cert;
   const forms = {
@@ -60,7 +60,7 @@ test("a bundle with a certificate that cannot be read is refused, not shortened"
 const pairWith = (content: string | Uint8Array, cert = server.cert) =>
   readKeyPair({ certFile: save("cert", cert), keyFile: save("key", content) });
 
-test("private keys are read in every form that tools write, under whatever label", () => {
+test("private keys are read in every common format, under any PEM label", () => {
   const pkcs8 = key.export({ type: "pkcs8", format: "pem" }) as string;
   const sec1 = key.export({ type: "sec1", format: "pem" }) as string;
   const parameters = "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n";

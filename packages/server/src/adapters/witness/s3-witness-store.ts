@@ -21,7 +21,7 @@ import { S3Connection } from "../archive/s3-connection.ts";
 import { TimedOperations } from "../archive/timed-operations.ts";
 
 const writeIntervalMs = 1_000;
-/** With the pauses between them, they fit in the default timeout. */
+/** Maximum number of attempts. With their backoff, they fit in the default timeout. */
 const attemptsMax = 4;
 
 /** The response HTTP 429, in a form that the SDK does not retry: its backoff is shorter than the limit. */

@@ -29,7 +29,7 @@ export interface AuditLogParts {
   readonly logsReads: boolean;
 }
 
-/** The fields of a line that say who called what. */
+/** The fields of an audit line that identify the caller and the method. */
 interface Origin extends Pick<ClientRequest, "api" | "kind" | "method"> {
   readonly client: Client;
   /** The KV or Lease call that the server made for a Lock or Election call. */

@@ -22,7 +22,7 @@ export interface AuditWriterParts {
 }
 
 const queuedBytesMax = 16 * 1024 * 1024;
-/** A pipe that is full for a moment is no failure: responses wait for this many quick retries. */
+/** A briefly full pipe is not a failure: responses wait for this many quick retries. */
 const quickRetries = 200;
 const quickRetryMs = 5;
 const slowRetryMs = 250;

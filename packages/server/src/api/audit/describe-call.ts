@@ -24,7 +24,7 @@ const keysMax = 1_024;
 const textLengthMax = 1_024;
 const listLengthMax = 64;
 const publicFields: ReadonlySet<string> = new Set("name user role key rangeEnd prefix peerUrls version".split(" "));
-/** The errors of authentication whose gRPC code does not show that they are one. */
+/** Authentication errors that cannot be recognized by their gRPC code. */
 const denials: ReadonlySet<string | undefined> = new Set([
   "authFailed",
   "userEmpty",

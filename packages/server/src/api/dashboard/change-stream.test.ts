@@ -31,7 +31,7 @@ function follow(t: TestContext, store: WatchFixture, fromRevision = 0) {
   return { next, told, news, gone, hasBegun, streams };
 }
 
-test("the first change is told at once, those of the next moment together", async (t) => {
+test("the first change is sent at once, and those shortly after it in one batch", async (t) => {
   const store = new WatchFixture();
   const { told, news, gone } = follow(t, store);
   const first = told();
@@ -50,13 +50,13 @@ test("the first change is told at once, those of the next moment together", asyn
   assert.equal(store.metrics.value("etcd_debugging_mvcc_watcher_total"), 0);
 });
 
-test("whoever was away gets what happened meanwhile", async (t) => {
+test("a client that reconnects gets the changes that it missed", async (t) => {
   const store = new WatchFixture();
   for (const change of ["a=1", "b=1", "a=2"]) store.write(change);
   assert.deepEqual(await follow(t, store, 3).told(), ["4 put a=2"]);
 });
 
-test("a burst is told whole, of a flood the newest changes", async (t) => {
+test("a burst is sent completely, and of a flood only the newest changes", async (t) => {
   const store = new WatchFixture({ answerBytes: 1_000 });
   const { next } = follow(t, store, 2);
   const readUntil = async (revision: number) => {
@@ -94,7 +94,7 @@ test("changes of one revision stay together, up to a bound", async (t) => {
   ]);
 });
 
-test("what was compacted is left out", async (t) => {
+test("compacted changes are omitted", async (t) => {
   const store = new WatchFixture();
   for (const change of ["a=1", "a=2", "a=3", "a=4"]) store.write(change);
   store.history.compact(4);

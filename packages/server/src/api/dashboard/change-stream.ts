@@ -9,7 +9,9 @@ import { bytesToBase64 } from "./base64.ts";
 import type { ChangeReport, ChangesReport } from "./reports.ts";
 import type { KeyRange } from "./request-guard.ts";
 
-/** Pause after a response, by the number of changes in it. Nobody reads faster, and a browser takes up to a millisecond to draw one. */
+/**
+ * The pause after a response, which grows with its number of changes. A browser needs up to a millisecond to draw one, and a user longer to read it.
+ */
 const pauseMs = { least: 200, perChange: 5, most: 1_000 };
 /** Changes that are sent at once; those of one revision stay together. */
 const reportedMax = 100;
@@ -117,7 +119,7 @@ class Follower {
     });
   }
 
-  /** Returns what came next since the last time. */
+  /** Returns the changes since the previous call. */
   take(): ChangesReport {
     let count = Math.min(reportedMax, this.#changes.length);
     while (count > 0 && this.#changes[count]?.revision === this.#changes[count - 1]!.revision) count++;
@@ -177,7 +179,7 @@ class Follower {
       this.#isCut = true;
     }
     this.#wake?.();
-    // Where the stream pauses, `take` opens the next one.
+    // If this pauses the stream, `take` opens a new one.
     if (!fragment) return this.#changes.length < reportedMax && compactRevision === 0;
     // The next stream skips the rest of this revision.
     this.#isCut ||= this.#changes.length === heldMax;

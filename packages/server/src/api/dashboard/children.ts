@@ -69,7 +69,7 @@ function isFolder(name: Uint8Array, separator: Uint8Array): boolean {
   return isLonger && equalBytes(name.subarray(-separator.length), separator);
 }
 
-/** Returns where the separator stands first from an offset on; -1 for an empty one, and where there is none. */
+/** Returns the first index of the separator at or after `from`; -1 if it is empty or not found. */
 function indexOf(key: Uint8Array, separator: Uint8Array, from: number): number {
   const [first] = separator;
   if (first === undefined) return -1;

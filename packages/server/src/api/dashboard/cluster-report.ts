@@ -1,4 +1,4 @@
-/** The cluster as one member sees it: its own state, what the others say of themselves, and for those that say nothing what raft knows. */
+/** The cluster as one member sees it: its own state, the reports of the others, and Raft's view of those that send no report. */
 import { AlarmType } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
 import { alarmName } from "../../state/alarm/index.ts";
@@ -54,7 +54,7 @@ export function clusterReport(parts: ClusterReportParts): ClusterReport {
 interface View {
   readonly member: FullMember;
   readonly own: MemberReport;
-  /** The last entry that anybody knows to be committed. */
+  /** The highest commit index that any member reports. */
   readonly committed: number;
   readonly leaderReport: MemberReport | undefined;
   readonly contactWith: ClusterWatch["contactWith"];
@@ -64,7 +64,7 @@ function memberSummary(one: ReadonlyMember, report: MemberReport | undefined, vi
   const { member, own, committed, leaderReport, contactWith } = view;
   const id = formatId(one.id);
   const { isReachable, sinceMs } = contactWith(one.id);
-  // A member of another make says nothing of itself; the leader knows how far its log goes.
+  // A Go member sends no report, but the leader knows the last index of its log.
   const heldIndex = isReachable ? leaderReport?.heldIndexes[id] : undefined;
   const known = isReachable ? report : undefined;
   const alarms = member.alarms.get(AlarmType.NONE).filter(({ memberId }) => memberId === one.id);
@@ -107,6 +107,6 @@ function lagOf(report: MemberReport | undefined, view: View & { readonly heldInd
   if (leaderReport === undefined || heldIndex === undefined)
     return Math.max(0, committed - (report?.appliedIndex ?? committed));
   const { raftIndex = 0, appliedIndex = 0 } = report ?? {};
-  // A new leader does not know yet what its followers hold.
+  // A new leader does not know its followers' match indexes yet.
   return Math.max(0, leaderReport.raftIndex - Math.max(heldIndex, raftIndex)) + Math.max(0, raftIndex - appliedIndex);
 }

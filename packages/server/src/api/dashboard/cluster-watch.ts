@@ -1,6 +1,6 @@
 /**
- * Notices what changes in the cluster and says it in short sentences: who leads, who went down or came back, members, alarms. It looks
- * once a second at what this member knows anyway, so that a user who opens the page later can read what happened.
+ * Records cluster events as short sentences: changes of leader, reachability, membership and alarms. It polls this
+ * member's own state once a second, so that a user who opens the page later can read what happened.
  */
 import { AlarmType } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";

@@ -20,7 +20,7 @@ import type { DashboardPeers, ReportCollector } from "./report-collector.ts";
 import type { ChildReport, ClusterReport, LockReport, QuotaReport, SlowRequest } from "./reports.ts";
 import type { KeyRange, RequestGuard } from "./request-guard.ts";
 
-/** The member, and what was noted about it. */
+/** The member, and the recorders of its activity. */
 export interface DashboardApiParts extends ActivitySources {
   readonly clock: Pick<Clock, "wallMs">;
   readonly peers: DashboardPeers;

@@ -88,7 +88,7 @@ const guards = {
 };
 /** Forms to choose from, the smallest first. */
 const encodings = ["br", "gzip"];
-/** Their names hold a hash of what is in them. */
+/** The folder of files whose names contain a hash of their content. */
 const hashedFolder = "assets/";
 
 /** Serves a file of the page, in an encoding that the browser accepts, unless it has it cached. Undefined if there is none at this path. */

@@ -1,6 +1,6 @@
 /**
- * The figures of this member for the last hour, in steps of five seconds, and for the last two minutes by the second: a user who looks
- * only after an incident sees it. Kept in memory, some 150 KiB; a restart forgets it.
+ * This member's metrics history: five-second samples for the last hour, and one-second samples for the last two
+ * minutes, so that a user can inspect a past incident. It uses about 150 KiB of memory and is lost on restart.
  */
 import type { Clock, Timer } from "../../ports/index.ts";
 import { FigureRing } from "./figure-ring.ts";
@@ -44,7 +44,7 @@ export class FigureHistory {
     this.#calendarMs = Math.round(clock.wallMs() - clock.nowMs());
   }
 
-  /** Begins to take samples, at the end of every step. */
+  /** Starts taking a sample at the end of every interval. */
   start(): void {
     const { stepMs } = this.#tracks[0];
     this.#timer = this.#clock.setTimer(stepMs - (this.#clock.nowMs() % stepMs), () => {
@@ -75,7 +75,7 @@ export class FigureHistory {
     if (Math.abs(calendarMs - this.#calendarMs) > driftMsMax) this.#calendarMs = calendarMs;
     for (const track of this.#tracks) {
       const step = Math.floor(nowMs / track.stepMs) - 1;
-      // A timer may come a moment early.
+      // A timer may fire slightly early.
       if (nowMs - track.sampledMs < track.stepMs / 2 || step < track.ring.end) continue;
       track.ring.add(step, track.sampler.take((nowMs - track.sampledMs) / 1000));
       track.sampledMs = nowMs;

@@ -16,7 +16,7 @@ export interface Levels {
   readonly cpuSeconds: number;
 }
 
-/** Where the figures come from. */
+/** The sources of the sampled figures. */
 export interface FigureSources {
   readonly metrics: MetricsReader;
   levels(): Levels;
@@ -128,7 +128,7 @@ function noDurations(): Float64Array {
 
 type Labels = ReadableSeries["labels"];
 
-/** Adds up the series of a name whose labels are wanted; series that are declared later join them. */
+/** Sums the series of one metric whose labels match, including series that are declared later. */
 class SeriesGroup {
   readonly #metrics: MetricsReader;
   readonly #name: string;

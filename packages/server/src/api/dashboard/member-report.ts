@@ -28,7 +28,7 @@ export interface MemberReport {
   readonly heldIndexes: Readonly<Record<string, number>>;
 }
 
-/** Returns what a member says of itself now. `auditFailure` is why its audit log makes it refuse requests. */
+/** Returns a member's current report. `auditFailure` is the reason why its audit log makes it refuse requests. */
 export function reportOf(member: FullMember, auditFailure?: string): MemberReport {
   const { options, store, cluster, leaderId, membership, memberId } = member;
   const { commit, applied } = member.raftStatus();

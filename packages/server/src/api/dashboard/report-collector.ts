@@ -30,7 +30,7 @@ interface PollState {
   isWaiting: boolean;
   /** Whether the last request got no response. */
   hasFailed: boolean;
-  /** When it last responded, by a report or otherwise; undefined: never. */
+  /** When the member last responded in any way; undefined if it never has. */
   answeredMs: number | undefined;
   report: MemberReport | undefined;
 }

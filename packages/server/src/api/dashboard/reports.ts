@@ -75,7 +75,7 @@ export interface MemberSummary {
   readonly latenciesMs: Readonly<Record<string, number>>;
   /** Names of its alarms: NOSPACE, CORRUPT. */
   readonly alarms: readonly string[];
-  /** Whatever else is wrong with it, in words. */
+  /** Descriptions of the member's other problems. */
   readonly errors: readonly string[];
   /** Whether the member's requests to the backup destination fail. Only root may see the error. */
   readonly isBackupFailing: boolean;
@@ -177,7 +177,7 @@ export interface SlowRequest {
 
 /** Keys that begin alike, in `api/children`. */
 export interface ChildReport {
-  /** The part behind the prefix, up to the separator and with it; or to the end, where there is none. */
+  /** The part after the prefix, up to and including the separator, or to the end of the key if there is none. */
   readonly name: string;
   /** Keys that begin with the prefix and this name. */
   readonly count: number;
@@ -209,7 +209,7 @@ export interface LockKey {
 export interface LockReport {
   readonly name: string;
   readonly holder: LockKey;
-  /** In the order in which they get it. */
+  /** The waiters, in the order in which they will acquire the lock. */
   readonly waiting: readonly LockKey[];
 }
 
@@ -220,11 +220,11 @@ export interface ChangeReport {
   readonly revision: number;
   /** Whether the key did not exist before. */
   readonly isNew: boolean;
-  /** The beginning of the new value, of a deletion that of the last one; `null` where nobody knows it any more. */
+  /** The start of the new value or, for a deletion, of the last value; `null` if that is no longer available. */
   readonly value: string | null;
 }
 
-/** Changes since the previous response, in the stream `api/changes`; the first response has none, and says that the stream has begun. */
+/** Changes since the previous response of the stream `api/changes`. The first response is empty and signals that the stream is open. */
 export interface ChangesReport {
   /** Everything up to this revision was sent, or left out: a client that reconnects resumes after it. */
   readonly revision: number;

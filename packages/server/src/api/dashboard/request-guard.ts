@@ -35,12 +35,12 @@ export class RequestGuard {
     this.#parts = parts;
   }
 
-  /** Returns the refusal for a caller who is no user; undefined lets the request in. */
+  /** Returns the error response for an unauthenticated caller, or undefined to allow the request. */
   async refusalOf(request: HttpRequest): Promise<HttpResponse | undefined> {
     if (!this.#parts.auth.store.isEnabled) return undefined;
     const response = await this.#ask(request, "/v3/maintenance/status", {});
     if (response.status === 200) return undefined;
-    // An empty request has nothing wrong in it but that nobody is named.
+    // The request is empty, so a 400 can only mean that it has no user.
     return response.status === 400 ? { ...response, status: 401 } : response;
   }
 

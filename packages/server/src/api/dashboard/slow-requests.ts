@@ -57,7 +57,7 @@ export class SlowRequests {
     this.#clock = clock;
   }
 
-  /** Takes a call of the v3 API that has ended; copies what it keeps. */
+  /** Records a finished v3 call, and copies the data that it keeps. */
   addCall(path: string, call: HandledCall, tookMs: number): void {
     const { message, answerBytes, peer } = call;
     const { isBlocking, hasPassword } = methodRulesOf(path);
@@ -75,7 +75,7 @@ export class SlowRequests {
     });
   }
 
-  /** Begins a new minute when one is over; to be called about once a second. */
+  /** Starts a new minute when the current one has ended. Call it about once a second. */
   turn(): void {
     const minute = Math.floor(this.#clock.wallMs() / minuteMs);
     if (this.#minutes.at(-1)?.number === minute) return;
@@ -124,7 +124,7 @@ function oneKey({ key }: { readonly key: Uint8Array }): NamedKeys {
   return { key, rangeEnd: new Uint8Array(0) };
 }
 
-/** Messages lie in buffers of the network. Nobody reads a key of thousands of bytes in a list. */
+/** Returns truncated copies of the keys, because messages are views of network buffers and long keys are unreadable in a list. */
 function copied(keys: NamedKeys | undefined): NamedKeys | undefined {
   if (keys === undefined || keys.key.length + keys.rangeEnd.length > keyBytesMax) return undefined;
   return { key: keys.key.slice(), rangeEnd: keys.rangeEnd.slice() };

@@ -28,7 +28,7 @@ function refusalOf(path: string, body: string): string | null {
 }
 
 for (const path of new Set(recorded.map(([path]) => path))) {
-  test(`the gateway of 3.4 refuses at ${path} what etcd 3.4.23 refused, in its words`, () => {
+  test(`the gateway of 3.4 rejects the same input at ${path} as etcd 3.4.23, with the same text`, () => {
     const expected = recorded.filter((one) => one[0] === path);
     assert.deepEqual(
       expected.map(([, body]) => [path, body, refusalOf(path, body)]),
@@ -46,11 +46,11 @@ const taken: readonly (readonly [body: string, message: object])[] = [
 ];
 
 for (const [body, message] of taken) {
-  test(`the gateway of 3.4 takes ${JSON.stringify(body)}`, () =>
+  test(`the gateway of 3.4 accepts ${JSON.stringify(body)}`, () =>
     assert.deepEqual(messageFromRaw(PutRequest, loneRawValue(body)), message));
 }
 
-test("every message of the API comes back from its JSON as it was", () => {
+test("every API message round-trips through JSON", () => {
   for (const type of messageTypes.filter(({ typeName }) => typeName.startsWith("etcdserverpb."))) {
     fc.assert(
       fc.property(arbitraryMessage(type), (message) => {
@@ -62,7 +62,7 @@ test("every message of the API comes back from its JSON as it was", () => {
   }
 });
 
-test("what is JSON and what is not is decided as by JSON.parse()", () => {
+test("the parser accepts the same input as JSON.parse()", () => {
   const isTaken = (parse: () => unknown) => {
     try {
       parse();

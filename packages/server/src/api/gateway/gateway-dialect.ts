@@ -29,7 +29,7 @@ export interface GatewayDialect {
   ): Generator<unknown, void, undefined>;
 }
 
-/** Takes what 3.7 takes, and refuses the rest in words of our own, which name the field. */
+/** Accepts the same requests as 3.7. Its own error messages name the offending field. */
 export const gatewayOf37: GatewayDialect = {
   missingPaths: [],
   httpStatusOf: gatewayStatusOf,
@@ -41,7 +41,7 @@ export const gatewayOf37: GatewayDialect = {
 /** etcd 3.4 has HashKV, but no gateway path for it. */
 const younger = [...allMethods.filter(({ path }) => methodRulesOf(path).isAfter34), services.Maintenance.HashKV];
 
-/** Takes what 3.4 took, and refuses the rest in its words; a stream without any good request fails as `unknown`, as it did there. */
+/** Accepts the same requests as 3.4, with the same error messages. A stream without a valid request fails with `unknown`, as in 3.4. */
 export const gatewayOf34: GatewayDialect = {
   missingPaths: younger.flatMap(({ gatewayPaths }) => gatewayPaths),
   httpStatusOf: gatewayStatusOf34,

@@ -43,7 +43,7 @@ export interface GatewayParts {
   readonly log: Logger;
   /** Counts the calls; absent: nobody does. */
   readonly observed?: CallObserver;
-  /** The release whose paths to have and whose requests to take; default: `gatewayOf37`. */
+  /** The release whose paths and request syntax to emulate; default: `gatewayOf37`. */
   readonly dialect?: GatewayDialect;
 }
 
@@ -192,7 +192,7 @@ export function gatewayCallerOf(
     if (name === "authorization") metadata.add(name, value);
     else if (/^grpc-metadata-[0-9a-z_.-]+$/.test(name)) metadata.addWire(name.slice("grpc-metadata-".length), value);
   }
-  // As in etcd, a certificate is no login here: only the token counts.
+  // As in etcd, a certificate does not authenticate a gateway client; only the token does.
   const gateway = { commonName: tls?.clientCommonName ?? "", hasLeft: () => request.signal.aborted };
   return { metadata: metadata.seal(), peer: { address: remoteAddress, tls: undefined, gateway } };
 }

@@ -142,7 +142,7 @@ function readBytes(value: unknown, place: Place): Uint8Array {
   }
 }
 
-/** Returns the bytes that stand in base64, padded or not; throws when it is none. */
+/** Decodes base64, with or without padding. Throws if it is invalid. */
 export function fromBase64(text: string): Uint8Array {
   const binary = atob(text);
   const bytes = new Uint8Array(binary.length);

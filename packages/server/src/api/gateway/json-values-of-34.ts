@@ -29,7 +29,7 @@ export function* rawValues(text: string): Generator<RawValue, void, undefined> {
   while (!scanner.isAtEnd()) yield scanner.value();
 }
 
-/** Returns the value that a text consists of; throws `JsonSyntaxError` when there is none, or more behind it. */
+/** Parses a text that is exactly one JSON value. Throws `JsonSyntaxError` if it has no value, or trailing data. */
 export function loneRawValue(text: string): RawValue {
   const scanner = new Scanner(text, "unexpected end of JSON input");
   const value = scanner.value();
@@ -74,7 +74,7 @@ class Scanner {
           continue;
         }
       }
-      // Whatever is complete goes into what is open around it, which may be complete with it.
+      // Add each completed value to its enclosing container, which may then be complete too.
       for (;;) {
         const around = open.at(-1);
         if (around === undefined) return value;

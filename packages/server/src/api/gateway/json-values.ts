@@ -8,7 +8,7 @@ export class JsonSyntaxError extends Error {
   override readonly name = "JsonSyntaxError";
 }
 
-/** Begins a text in which a long integer stands: a zero character, as JSON has to write it. */
+/** The start of a string that wraps a long integer: an escaped NUL character. */
 const markBegin = '"\\u0000';
 const longInteger = /(?<![\d.eE+-])-?\d{16,20}(?![\d.eE])/g;
 

@@ -76,7 +76,7 @@ export class JsonBytes {
     this.length += encoder.encodeInto(text, this.#bytes.subarray(this.length)).written;
   }
 
-  /** One value of a field; of a repeated one, an element. */
+  /** Writes a field's value, or one element of a repeated field. */
   value(field: FieldInfo, value: unknown): void {
     switch (field.type) {
       case "message":

@@ -28,7 +28,7 @@ function read<T>(type: MessageType<T>, text: string, form: BytesForm = "base64")
   return messageFromJson(type, [...jsonValues(text, 1)][0], form);
 }
 
-test("every message of the API comes back from its JSON as it was, with bytes in either form", () => {
+test("every API message round-trips through JSON, with bytes in either encoding", () => {
   for (const type of messageTypes.filter(({ typeName }) => typeName.startsWith("etcdserverpb."))) {
     fc.assert(
       fc.property(arbitraryMessage(type), fc.constantFrom<BytesForm>("base64", "utf8"), (message, form) => {
@@ -60,7 +60,7 @@ test("messages are written as etcd's gateway writes them", () => {
   assert.equal(textOf(RangeResponse, RangeResponse.create()), "{}");
 });
 
-test("a long answer comes in pieces, which make one text", () => {
+test("a long response is written in pieces that form one JSON text", () => {
   const kv = { key: bytes("k"), value: new Uint8Array(1000), createRevision: 1, modRevision: 1, version: 1, lease: 0n };
   const pieces = [...jsonPieces(RangeResponse, RangeResponse.create({ kvs: Array(500).fill(kv) }), "base64")];
   assert.ok(pieces.length > 5);
@@ -133,7 +133,7 @@ for (const [text, message] of refused) {
   });
 }
 
-test("what is no JSON is refused as such", () => {
+test("invalid JSON is rejected as a syntax error", () => {
   for (const text of ["not json", '{"key":', '{"key":"YQ==', "}", '"', "{]", "\\", "\ufeff{}"]) {
     assert.throws(() => read(PutRequest, text), JsonSyntaxError, text);
   }

@@ -16,7 +16,7 @@ export interface HostWhitelistOptions {
 
 /** The flags `--host-whitelist` and `--cors`, and what the gateway must refuse. */
 export interface AccessControlOptions extends HostWhitelistOptions {
-  /** With `*`: every origin; empty: pages of this machine. */
+  /** The allowed origins. `*` allows all, and an empty list allows only pages from this machine. */
   readonly cors: readonly string[];
   /** Whether a certificate's common name must not be taken for the gateway's user: client certificates and auth are on. */
   readonly refusesCommonNames: () => boolean;
@@ -57,7 +57,7 @@ function refuseHost(
   { hosts, onRefusedHost }: { hosts: ReadonlySet<string> | undefined; onRefusedHost?: (host: string) => void },
 ): HttpResponse | undefined {
   if (hosts === undefined || request.tls !== undefined) return undefined;
-  // Without the port; as Go does it, what does not look like `host:port` is taken whole.
+  // Strip the port. As in Go, a value that is not `host:port` is used unchanged.
   const named = request.headers["host"] ?? "";
   const parts = /^(?:\[([^[\]]*)\]|([^:[\]]*)):[^:[\]]*$/.exec(named);
   const host = parts?.[1] ?? parts?.[2] ?? named;

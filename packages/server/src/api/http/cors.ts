@@ -8,7 +8,7 @@ import type { HttpHandler } from "../../ports/index.ts";
 export interface CorsForm {
   /** Sent with the allowed origin. */
   readonly others: Readonly<Record<string, string>>;
-  /** Whether OPTIONS is served at all: 0.2 did not know it. */
+  /** Whether OPTIONS is served at all; 0.2 did not support it. */
   readonly servesOptions: boolean;
   /** 0.2 left the header out where no handler was found. */
   readonly skipsNotFound: boolean;

@@ -12,7 +12,7 @@ import { plainError } from "./responses.ts";
 
 /** The flag `--cors`, and the names by which the cluster is known. */
 export interface ForeignSitesOptions {
-  /** Origins whose pages may do everything; with `*` all of them. */
+  /** Origins that have full access; `*` allows all. */
   readonly cors: readonly string[];
   /** Whether any name may lead here: `--host-whitelist` decides about names by itself, where it is given. */
   readonly takesAllHosts: boolean;
@@ -36,7 +36,7 @@ export function withoutForeignSites(handler: HttpHandler, options: ForeignSitesO
         `cross-origin request from ${origin} rejected to prevent CSRF; start etcd with --cors ${origin} to allow it`,
       );
     }
-    // Browsers always say which languages they want, and no page can keep them from it.
+    // Browsers always send Accept-Language, and a page cannot suppress it.
     const isBrowser = origin !== undefined || headers["accept-language"] !== undefined;
     if (takesAllHosts || !isBrowser || !isRebound(request, options) || cors.includes(origin ?? ""))
       return handler(request);
@@ -65,7 +65,7 @@ export function isForeign({ headers }: HttpRequest): boolean {
   return site === "" || !(isLocalName(site) || site === hostIn(headers["host"]));
 }
 
-/** Without TLS, from a browser on this machine, under a name that anybody may own. */
+/** Detects DNS rebinding: a plaintext request from a browser on this machine, with a host name that anyone could own. */
 function isRebound(request: HttpRequest, { isKnownHost }: ForeignSitesOptions): boolean {
   if (request.tls !== undefined || request.headers["sec-fetch-site"] !== undefined) return false;
   const host = hostIn(request.headers["host"]);

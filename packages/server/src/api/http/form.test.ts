@@ -78,7 +78,7 @@ const cleaned = [
 for (const [path, expected] of cleaned)
   test(`cleanUrlPath(${path}) is ${expected}`, () => assert.equal(cleanUrlPath(path), expected));
 
-test("decodePath() gives back what escapePath() wrote, and nothing for a broken escape", () => {
+test("decodePath() inverts escapePath(), and returns nothing for an invalid escape", () => {
   fc.assert(fc.property(fc.string({ unit: "grapheme" }), (text) => assert.equal(decodePath(escapePath(text)), text)));
   assert.equal(decodePath("/a%2"), undefined);
   assert.equal(escapePath("/a b$&+,/:;=@!?"), "/a%20b$&+,/:;=@%21%3F");
@@ -91,10 +91,10 @@ function secondsOf(call: () => unknown): number {
   return (performance.now() - start) / 1000;
 }
 
-test("parseMediaType() takes no longer for a header of nothing but blanks than for any other", () => {
+test("parseMediaType() is not slow on a header that consists of spaces", () => {
   assert.ok(secondsOf(() => parseMediaType(`a/b;${" ".repeat(250_000)}x`)) < 2);
 });
 
-test("decodePath() reads long paths that are no UTF-8", () => {
+test("decodePath() decodes long paths that are not UTF-8", () => {
   assert.equal(decodePath(`/${"x".repeat(300_000)}%ff`)?.length, 300_002);
 });

@@ -35,7 +35,7 @@ function parseBody(request: HttpRequest, values: Map<string, string>): string | 
   return error ?? pairsError;
 }
 
-/** Adds the pairs whose name is not there yet; returns the problem of the first broken one. */
+/** Adds the pairs whose name is not in `values` yet. Returns the error of the first malformed pair. */
 function parsePairs(text: string, values: Map<string, string>): string | undefined {
   let error: string | undefined;
   for (const pair of text.split("&")) {

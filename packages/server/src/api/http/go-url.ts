@@ -25,7 +25,7 @@ export function isLossyPath(path: string): boolean {
   }
 }
 
-/** Returns a text without its escapes, of which some are no UTF-8: U+FFFD stands for these. */
+/** Percent-decodes a text that may contain invalid UTF-8, which becomes U+FFFD. */
 export function decodeBytes(text: string): string {
   const bytes: number[] = [];
   for (const part of text.split(/(%[0-9a-fA-F]{2})/)) {

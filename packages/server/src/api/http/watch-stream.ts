@@ -28,7 +28,7 @@ export function eventStream(watcher: V2Watcher, options: EventStreamOptions): As
   return new EventStream(watcher, options);
 }
 
-/** Not a generator: long polls come by the thousand, and each would wait through more promises. */
+/** Iterates over a watcher's events. It is not a generator, because that would cost each of thousands of long polls more promises. */
 class EventStream implements AsyncIterableIterator<Uint8Array> {
   readonly #watcher: V2Watcher;
   readonly #options: EventStreamOptions;

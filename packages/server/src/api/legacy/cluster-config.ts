@@ -12,7 +12,7 @@ export interface ClusterConfig {
   readonly activeSize: number;
   /** How long a machine may be unreachable before it is removed. */
   readonly removeDelay: number;
-  /** How often a machine that stands by polls the cluster. */
+  /** How often a standby machine polls the cluster. */
   readonly syncInterval: number;
 }
 

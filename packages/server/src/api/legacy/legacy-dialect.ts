@@ -93,7 +93,7 @@ export const legacyTraits: Readonly<Record<LegacyDialect, LegacyTraits>> = {
 /** The member, its guard, and the release to emulate. */
 export interface LegacyParts {
   readonly member: V2Member;
-  /** These releases knew no users; but what is forbidden on one listener is forbidden on all. */
+  /** These releases had no users, but v2's access rules apply on every listener. */
   readonly guard: V2AuthGuard;
   readonly dialect: LegacyDialect;
   readonly traits: LegacyTraits;

@@ -22,7 +22,7 @@ export function legacyEvent(event: V2Event, { traits }: LegacyParts): string {
   return formatEvent(asShown(event, traits), form);
 }
 
-/** Returns the event as the release showed it, where that is not what happened. */
+/** Returns the event as the release reported it, which can differ from the actual operation. */
 function asShown(event: V2Event, traits: LegacyTraits): V2Event {
   const { action, node, prevNode } = event;
   const isRewrite = action === v2Actions.update || action === v2Actions.compareAndSwap;
@@ -65,7 +65,7 @@ function flatNode(
   return `${text},"modifiedIndex":${node.modifiedIndex}`;
 }
 
-/** Returns the seconds left as 0.2 counted them: cut off, with one added, so that what is just over still has one. */
+/** Returns the remaining seconds as 0.2 computed them: truncated, plus one, so that a key that has just expired shows 1. */
 function roundedUp({ expiration, ttl }: NodeView): number {
   return expiration !== 0n && ttl <= 0 ? ttl + 1 : ttl;
 }

@@ -15,7 +15,7 @@ const sets = [
 ] as const;
 
 for (const [dialect, expected] of sets) {
-  test(`a second set is told in the words of ${dialect}`, async () => {
+  test(`a second set responds in the format of ${dialect}`, async () => {
     const { ask } = serveDialect(dialect);
     await ask("PUT /v2/keys/a", { form: "value=1" });
     assert.equal(await textOf(await ask("PUT /v2/keys/a", { form: "value=2" })), expected);
@@ -56,7 +56,7 @@ for (const dialect of ["0.2", "0.3", "0.4"] as const) {
     assert.equal(await textOf(await ask("GET /v2/machines")), "http://c:2/, http://c:1");
   });
 
-  test(`a member of ${dialect} that knows no leader says so`, async () => {
+  test(`a member of ${dialect} without a leader reports that`, async () => {
     const { ask, member } = serveDialect(dialect);
     member.leader = undefined;
     const write = await ask("PUT /v2/keys/a", { form: "value=1" });
@@ -67,7 +67,7 @@ for (const dialect of ["0.2", "0.3", "0.4"] as const) {
 }
 
 for (const dialect of ["0.3", "0.4"] as const) {
-  test(`${dialect} takes a removal with any condition for a comparison, also with one that always holds`, async () => {
+  test(`${dialect} treats any conditional delete as compare-and-delete, even if the condition always holds`, async () => {
     const { ask } = serveDialect(dialect);
     for (const key of ["a", "d/b"]) await ask(`PUT /v2/keys/${key}`, { form: "value=1" });
     const removed = JSON.parse(await textOf(await ask("DELETE /v2/keys/a?prevIndex=0"))) as { action: string };
@@ -79,7 +79,7 @@ for (const dialect of ["0.3", "0.4"] as const) {
   });
 }
 
-test("0.2 names the root where it is no file to write, and nothing where it is not removed", async () => {
+test("0.2 names the root in the error for a write to it, but not in the error for a delete", async () => {
   const { ask } = serveDialect("0.2");
   const causeOf = async (line: string, form = "value=1") => {
     const response = JSON.parse(await textOf(await ask(line, { form }))) as { errorCode: number; cause?: string };
@@ -114,7 +114,7 @@ test("the page of a redirect to the leader holds no markup of the client's", asy
   assert.equal(page.includes("<script>"), false);
 });
 
-test("asking for the cluster's configuration is no client's read", async () => {
+test("a request for the cluster's configuration does not count as a client read", async () => {
   const { peer, member } = serveDialect("0.4");
   const before = member.storeStats();
   assert.equal((await askHandler(peer, "GET /v2/admin/config")).status, 200);

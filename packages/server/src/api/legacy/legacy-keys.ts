@@ -20,7 +20,7 @@ import {
 import { watchKeys } from "./legacy-watch.ts";
 import { anyFormValues } from "./multipart-form.ts";
 
-/** Serves the keys; `key` is what follows `/v2/keys`, decoded. Undefined for a method nobody serves. */
+/** Serves the keys API; `key` is the decoded path after `/v2/keys`. Returns undefined for an unsupported method. */
 export function serveKeys(
   request: HttpRequest,
   parts: LegacyParts & { key: string },

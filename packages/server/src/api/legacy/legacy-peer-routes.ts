@@ -26,7 +26,7 @@ const storeVersion = "2";
 
 /** The member with its guard, and the release to show. */
 export interface LegacyPeerOptions extends Pick<LegacyOptions, "member" | "dialect" | "guard" | "protect"> {
-  /** How many machines take part, where the cluster does not keep it itself. */
+  /** The number of active machines, used if the cluster does not store its own setting. */
   readonly activeSize: number;
 }
 
@@ -66,7 +66,7 @@ function showPeerPage(path: string, { member }: LegacyParts): HttpResponse | und
       return textResponse(storeVersion);
     case "/etcdURL":
       return textResponse(own?.clientUrls[0] ?? "");
-    // The log itself is no longer in a form that anybody of that time could read.
+    // The log is no longer in a format that clients of those releases could read.
     case "/log":
       return jsonResponse(200, "[]\n");
     default:

@@ -103,7 +103,7 @@ function createPages(parts: LegacyParts): LegacyRoute {
   };
 }
 
-/** Returns the route from which 0.4 gave its store to those who moved to 2.0; none is written to disk here, where nobody would look for it. */
+/** Returns 0.4's route that exports the store for a migration to 2.0. Unlike in 0.4, nothing is written to disk. */
 function createMigration(parts: LegacyParts): LegacyRoute {
   return (request, path) => {
     if (path !== "/v2/migration/snapshot" || request.method !== "GET") return undefined;

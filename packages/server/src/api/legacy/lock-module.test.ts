@@ -14,7 +14,7 @@ async function pass(served: ServedDialect, seconds: number): Promise<void> {
   }
 }
 
-/** An answer under way, and whether it has come. */
+/** Wraps a pending response, and tracks whether it has arrived. */
 function pending(answer: Promise<HttpResponse>): { answer: Promise<HttpResponse>; isThere: () => boolean } {
   let isThere = false;
   void answer.then(() => {
@@ -23,7 +23,7 @@ function pending(answer: Promise<HttpResponse>): { answer: Promise<HttpResponse>
   return { answer, isThere: () => isThere };
 }
 
-test("those who want a lock get it in the order they came, when it is let go or runs out", async () => {
+test("waiters get a lock in arrival order when it is released or expires", async () => {
   const served = serveDialect("0.3");
   const { ask } = served;
   const first = await textOf(await ask("POST /mod/v2/lock/l", { form: "ttl=3&value=a" }));
@@ -40,7 +40,7 @@ test("those who want a lock get it in the order they came, when it is let go or 
   assert.ok(Number(await textOf(await third.answer)) > Number(first));
 });
 
-test("whoever waits keeps the place in line for longer than its time to live", async () => {
+test("a waiter keeps its place in the queue for longer than its TTL", async () => {
   const served = serveDialect("0.3");
   await served.ask("POST /mod/v2/lock/l", { form: "ttl=100&value=a" });
   const waiting = pending(served.ask("POST /mod/v2/lock/l", { form: "ttl=2&value=b" }));
@@ -53,7 +53,7 @@ test("whoever waits keeps the place in line for longer than its time to live", a
   assert.equal(await textOf(await served.ask("GET /mod/v2/lock/l")), "");
 });
 
-test("a client that goes, and one whose timeout passes, leave the line and no watcher", async () => {
+test("a client that disconnects or times out leaves the queue and leaks no watcher", async () => {
   const served = serveDialect("0.3");
   const { ask, member } = served;
   await ask("POST /mod/v2/lock/l", { form: "ttl=100&value=a" });
@@ -82,7 +82,7 @@ test("an election passes from leader to leader", async () => {
   assert.equal(await textOf(await ask("GET /mod/v2/leader/c")), "two");
 });
 
-test("the index of a lock leads to no key outside the lock", async () => {
+test("a lock index cannot address a key outside the lock", async () => {
   const { ask, member } = serveDialect("0.3");
   await ask("PUT /v2/keys/secret", { form: "value=x" });
   await ask("POST /mod/v2/lock/l", { form: "ttl=100&value=a" });
@@ -97,7 +97,7 @@ test("the index of a lock leads to no key outside the lock", async () => {
   assert.equal(member.peek("/1/secret")?.expiration, 0n);
 });
 
-test("a client that goes while the lock comes free does not get it", async () => {
+test("a client that disconnects as the lock is released does not acquire it", async () => {
   const served = serveDialect("0.3");
   const { ask, member } = served;
   await ask("POST /mod/v2/lock/l", { form: "ttl=100&value=a" });
@@ -111,7 +111,7 @@ test("a client that goes while the lock comes free does not get it", async () =>
   assert.equal(member.peek("/1/_etcd/mod/lock/l")?.nodes?.length, 0);
 });
 
-test("a lock whose last renewal failed is not told as held", async () => {
+test("a lock whose last renewal failed is not reported as held", async () => {
   const { ask, member } = serveDialect("0.3");
   const propose = member.propose.bind(member);
   member.propose = (request) => (request.method === "PUT" ? Promise.reject(etcdError("timeout")) : propose(request));

@@ -30,7 +30,7 @@ const dialect = "0.3";
 export interface AcquireFields {
   readonly value: string;
   readonly ttl: string;
-  /** Seconds to wait, 0 for none; empty: as long as it takes. */
+  /** Seconds to wait; 0 does not wait, and empty waits indefinitely. */
   readonly timeout: string;
   /** Aborted when the client has gone. */
   readonly signal: ClientSignal;

@@ -18,7 +18,7 @@ export interface ModulesOptions {
   readonly guard: V2AuthGuard;
   /** 0.2 had the dashboard alone, without the redirect to it but with two pages by name. */
   readonly generation: "0.2" | "0.3";
-  /** Registers what to do when clients that were admitted without a login need one. */
+  /** Registers a callback for when clients that were admitted anonymously must log in. */
   readonly onLoginRequired?: (run: () => void) => void;
 }
 

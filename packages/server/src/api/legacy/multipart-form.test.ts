@@ -28,7 +28,7 @@ test("fields of a multipart body are found, files are not", () => {
   assert.deepEqual(Object.fromEntries(values), { a: "query", v: "one\r\ntwo" });
 });
 
-test("a multipart body without names takes no longer than any other", () => {
+test("a multipart body without field names is not slow to parse", () => {
   const start = performance.now();
   assert.equal(anyFormValues(request([`${"content-disposition: form-data;".repeat(8_000)}\r\n\r\nx`])).size, 1);
   assert.ok(performance.now() - start < 2_000);

@@ -1,4 +1,4 @@
-/** The client port of a machine of 0.4 that stands by: it sends everybody to the leader. */
+/** The client port of a 0.4 standby machine, which redirects every request to the leader. */
 import type { HttpHandler } from "../../ports/index.ts";
 import { corsForms, failureBody, withCors } from "../http/index.ts";
 import { redirectTo } from "./legacy-responses.ts";

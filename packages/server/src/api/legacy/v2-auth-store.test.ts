@@ -51,7 +51,7 @@ test("roles are made, changed and removed, and every mistake is named", async ()
   ]);
 });
 
-test("users are made, changed and removed, and passwords are never told", async () => {
+test("users are created, updated and deleted, and passwords are never returned", async () => {
   await run(serveDialect("3.4"), [
     ["PUT /v2/auth/users/u", { user: "u", password: "pw" }, 201, '{"user":"u","roles":null}'],
     [
@@ -79,7 +79,7 @@ test("users are made, changed and removed, and passwords are never told", async 
   ]);
 });
 
-test("checking cannot be turned on without root, and then makes a guest who may do everything", async () => {
+test("enabling auth requires root, and creates a guest role with full access", async () => {
   const served = serveDialect("3.4");
   await run(served, [
     ["DELETE /v2/auth/enable", undefined, 409, '{"message":"auth: already disabled"}'],
@@ -92,7 +92,7 @@ test("checking cannot be turned on without root, and then makes a guest who may 
   assert.equal((await served.ask("PUT /v2/keys/a", { form: "value=x" })).status, 201);
 });
 
-test("a change that the log did not take is an internal error, whatever was asked", async () => {
+test("a failed proposal is an internal error for every operation", async () => {
   const served = serveDialect("3.4");
   served.member.propose = () => Promise.reject(etcdError("timeout"));
   const error = '{"message":"Internal Server Error"}';
@@ -103,7 +103,7 @@ test("a change that the log did not take is an internal error, whatever was aske
   ]);
 });
 
-test("a role that is taken from a user while a new password is hashed does not come back", async () => {
+test("a role that is revoked while the user's new password is hashed stays revoked", async () => {
   const { member } = serveDialect("3.4");
   let hashed: (() => void) | undefined;
   let waits = false;

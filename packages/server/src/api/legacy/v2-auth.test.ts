@@ -68,7 +68,7 @@ const rights = [
 ];
 
 for (const { line, allowed } of rights) {
-  test(`${line} is for ${allowed.length === everybody.length ? "everybody" : allowed.join(" and ")}`, async () => {
+  test(`${line} is allowed for ${allowed.length === everybody.length ? "everybody" : allowed.join(" and ")}`, async () => {
     for (const who of everybody) {
       const { status } = await withAuth("3.4").ask(line, { headers: askers[who] ?? {}, form: "value=x" });
       assert.equal(status !== 401, allowed.includes(who), `${who}: ${status}`);
@@ -105,7 +105,7 @@ test("the peer port of 0.4 lets root alone change machines and configuration", a
   assert.equal((await askHandler(peer, "PUT /v2/admin/config", { json: {}, headers: asRoot ?? {} })).status, 200);
 });
 
-test("a password that was right is wrong once it is changed", async () => {
+test("a previously accepted password is rejected after it is changed", async () => {
   const { ask } = withAuth("3.4");
   const read = (): Promise<number> =>
     ask("GET /v2/keys/priv/a", { headers: askers.u ?? {} }).then(({ status }) => status);
@@ -129,7 +129,7 @@ test("a guest with exactly one key has nothing below it", async () => {
 });
 
 for (const line of ["GET /v2/keys/pub/k?wait=true&waitIndex=1", "POST /v1/watch/pub/k?index=1"])
-  test(`${line} of 0.2 shows a guest no key that only begins with the same text`, async () => {
+  test(`${line} of 0.2 does not show a guest keys that merely share a prefix`, async () => {
     const { ask, member } = withAuth("0.2");
     const guest = JSON.stringify({ role: "guest", permissions: { kv: { read: ["/pub/k"], write: [] } } });
     member.store.apply(Request.create({ method: "PUT", path: "/2/roles/guest", val: guest }));

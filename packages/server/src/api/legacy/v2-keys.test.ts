@@ -32,7 +32,7 @@ test("a watch sends its headers at once, one event, and ends", async () => {
 });
 
 for (const dialect of ["0.4", "2.3", "3.4"] as const) {
-  test(`a read through the log answers at once in ${dialect}, asked to wait or not`, async () => {
+  test(`a quorum read in ${dialect} responds at once, with or without wait`, async () => {
     const { ask } = serveDialect(dialect);
     await ask("PUT /v2/keys/a", { form: "value=x" });
     const response = await ask("GET /v2/keys/a?wait=true&quorum=true&waitIndex=999");
@@ -62,7 +62,7 @@ for (const dialect of ["0.2", "0.3", "0.4", "2.3", "3.4"] as const) {
   });
 }
 
-test("what the member cannot do now is an internal error that moves nothing", async () => {
+test("a request that the member cannot serve now is an internal error and changes nothing", async () => {
   const { ask, member } = serveDialect("3.4");
   member.propose = () => Promise.reject(etcdError("timeout"));
   const response = await ask("PUT /v2/keys/a", { form: "value=x" });
@@ -72,7 +72,7 @@ test("what the member cannot do now is an internal error that moves nothing", as
   assert.equal(await textOf(response), expected);
 });
 
-test("a bug in the member is not taken for an answer", async () => {
+test("a bug in the member is not converted into a response", async () => {
   const { ask, member } = serveDialect("3.4");
   member.propose = () => Promise.reject(new TypeError("bug"));
   await assert.rejects(ask("PUT /v2/keys/a", { form: "value=x" }), TypeError);

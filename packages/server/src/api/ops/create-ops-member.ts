@@ -60,7 +60,7 @@ const stateNames = {
   [Role.preCandidate]: "StatePreCandidate",
 } as const;
 
-/** As the consensus core of etcd shows itself, but for the progress of the others. */
+/** Returns the status in the format of etcd's Raft library, without the followers' progress. */
 function raftStatus(member: Member): Readonly<Record<string, unknown>> {
   const { id, term, vote, commit, applied, leader, role, transferee } = member.raftStatus();
   const [self, voted, lead, leadtransferee] = [id, vote, leader, transferee].map((one) => one.toString(16));

@@ -10,12 +10,12 @@ import { createProfiles } from "./profiles.ts";
 export interface OpsOptions {
   readonly member: OpsMember;
   readonly serverVersion: string;
-  /** The release whose pages and forms to give. */
+  /** The release whose pages and formats to emulate. */
   readonly compat: "3.4" | "3.7";
   readonly metrics: Metrics;
   readonly metricsText: MetricsText;
   readonly log: Logger;
-  /** Takes the profiles of `/debug/pprof/`; absent: there are none. */
+  /** Collects the profiles of `/debug/pprof/`; absent if profiling is off. */
   readonly profiler?: Profiler | undefined;
   /** False if the JSON gateway is disabled, so that its paths get the server's 404. */
   readonly hasGateway?: boolean;

@@ -11,7 +11,7 @@ export interface MetricsText {
   readonly gzip?: (text: string) => Promise<Uint8Array>;
 }
 
-/** Serves `/version`. What is stored has the form of the cluster's version; 3.4 did not report it. */
+/** Serves `/version`. The storage version equals the cluster version; 3.4 did not report it. */
 export function createVersion(options: { member: OpsMember; serverVersion: string; compat: "3.4" | "3.7" }): HttpRoute {
   const { member, serverVersion, compat } = options;
   return (request) => {

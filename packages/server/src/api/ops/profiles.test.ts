@@ -14,7 +14,7 @@ function fixture(take: Profiler["take"] = () => Promise.resolve("{}")) {
   };
 }
 
-test("a profile is taken for as long as asked, with a file name that tools know", async () => {
+test("a profile runs for the requested time, and has a file name that tools recognize", async () => {
   const taken: string[] = [];
   const get = fixture((kind, { seconds }) => {
     taken.push(`${kind} ${seconds}`);
@@ -45,7 +45,7 @@ test("while a profile is taken, others are refused", async () => {
   assert.equal(response?.status, 503);
 });
 
-test("the index lists what there is, other paths are left to others", async () => {
+test("the index lists the available profiles, and other paths are not handled", async () => {
   const get = fixture();
   assert.match(String((await get("/debug/pprof/"))?.body), /\/debug\/pprof\/heap\?seconds=10/);
   assert.equal((await get("/debug/pprof/cmdline"))?.body, "etcd\0--name\0a");

@@ -11,7 +11,7 @@ const secondsMax = 300;
 interface Profile {
   readonly kind: ProfileKind;
   readonly extension: string;
-  /** How long it takes when the request does not say it. */
+  /** The profile's duration if the request does not specify one. */
   readonly seconds: number;
   readonly about: string;
 }

@@ -1,4 +1,4 @@
-/** Constant gauges that say what runs here; dashboards join on their labels. */
+/** Constant gauges that identify the running version. Dashboards join on their labels. */
 import type { Metrics } from "../../ports/index.ts";
 
 /** The release, the runtime and the member, and the features that are named in `--feature-gates`. */

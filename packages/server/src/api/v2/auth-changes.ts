@@ -31,7 +31,7 @@ export function changedUser(old: V2User, change: V2User, password: string): V2Us
   return { user: old.user, password: password || old.password, roles: sorted, grant: null, revoke: null };
 }
 
-/** Returns the role with what a request grants and revokes; what is not there is revoked without an error. */
+/** Returns the role with a request's grants and revocations applied. Revoking a missing permission is not an error. */
 export function changedRole(old: V2Role, { grant, revoke }: V2Role): V2Role | AuthProblem {
   const read = granted(old.permissions.read, grant.read, "read");
   if (isAuthProblem(read)) return read;

@@ -105,7 +105,7 @@ function allows(role: V2Role | undefined, { path, recursive, writes }: KeyAccess
   if (role === undefined) return false;
   if (role.role === rootRole.role) return true;
   const patterns = (writes ? role.permissions.write : role.permissions.read) ?? [];
-  // One with `*` fits every path that it begins, one without itself alone and nothing below.
+  // A pattern with `*` matches every path with that prefix. One without matches only that exact path.
   return patterns.some((pattern) =>
     pattern.endsWith("*") ? path.startsWith(pattern.slice(0, -1)) : !recursive && pattern === path,
   );

@@ -82,7 +82,7 @@ export class V2AuthStore {
 
   async updateUser(change: V2User): Promise<AuthOutcome<V2User>> {
     if (this.user(change.user) === undefined) return noSuchUser(change.user);
-    // Hashed before anything is read: what changes meanwhile must not be written over.
+    // Hash before reading the record, so that a concurrent change is not overwritten.
     const password = change.password === "" ? "" : await this.#passwords.hash(change.password);
     return this.#rewrite(userPath(change.user), () => {
       const old = this.user(change.user);
@@ -153,7 +153,7 @@ export class V2AuthStore {
     return names.sort();
   }
 
-  /** Writes what `change` makes of the present record; anew when another change came between. */
+  /** Writes the result of `change` on the current record, and retries after a concurrent change. */
   async #rewrite<T extends object>(path: string, change: () => Changed<T> | AuthProblem): Promise<AuthOutcome<T>> {
     let failure = await this.#prepare();
     for (let attempt = 0; attempt < attemptsMax && (failure === undefined || failure.code === 101); attempt++) {

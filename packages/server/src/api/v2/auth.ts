@@ -27,7 +27,7 @@ interface Call extends V2AuthParts {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** Serves auth; `rest` is what follows `/v2/auth`, decoded. Undefined for a path nobody serves. */
+/** Serves the auth API; `rest` is the decoded path after `/v2/auth`. Returns undefined for an unknown path. */
 export function createAuth(
   parts: V2AuthParts,
 ): (request: HttpRequest, rest: string) => Promise<HttpResponse> | HttpResponse | undefined {

@@ -49,7 +49,7 @@ const methods = ["HEAD", "GET", "PUT", "POST", "DELETE"];
 /** Keys of clients are reported without the namespace they are kept in. */
 export const clientForm: NodeForm = { keyStart: namespaces.keys.length, rootKey: "", emptyValues: true };
 
-/** Serves the keys; `path` is what follows `/v2/keys`, decoded. What needs neither log nor password is served at once. */
+/** Serves the keys API; `path` is the decoded path after `/v2/keys`. A request that needs no proposal or password check is served synchronously. */
 export function createKeys(
   parts: KeysParts,
 ): (request: HttpRequest, path: string) => HttpResponse | Promise<HttpResponse> {

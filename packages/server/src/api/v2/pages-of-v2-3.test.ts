@@ -10,7 +10,7 @@ const pages = [
 ] as const;
 
 for (const [status, body, expected] of pages)
-  test(`2.3 tells ${body.trim()} in its own form`, async () => {
+  test(`2.3 reports ${body.trim()} in its own format`, async () => {
     const handler = asPagesOf23(() => ({ status, headers: {}, body }));
     const response = await handler({ path: "/health" } as HttpRequest);
     assert.deepEqual([response.status, response.body], [status, expected]);

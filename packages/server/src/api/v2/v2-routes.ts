@@ -45,7 +45,7 @@ export interface V2RoutesOptions {
   readonly meter?: RequestMeter | undefined;
 }
 
-/** Returns the route of everything below `/v2`; it leaves what it does not know to others. */
+/** Returns the route for everything below `/v2`. Unknown paths fall through to other routes. */
 export function createV2Routes({ member, dialect: name, auth, meter }: V2RoutesOptions): HttpRoute {
   const dialect = v2Dialects[name];
   const keys = createKeys({ member, dialect, guard: auth.guard, meter });

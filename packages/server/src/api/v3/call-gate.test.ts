@@ -74,7 +74,7 @@ function fixture() {
 const rangeOf = (serializable: boolean) =>
   RangeRequest.encode(RangeRequest.create({ key: Uint8Array.of(1), serializable }));
 
-test("a learner answers serializable ranges, Status and Snapshot, and refuses everything else", () => {
+test("a learner serves serializable ranges, Status and Snapshot, and rejects everything else", () => {
   const { member, ask, open } = fixture();
   member.isLearner = true;
   const refused = "etcdserver: rpc not supported for learner";
@@ -116,7 +116,7 @@ test("a call that needs a leader is judged after the election in progress", () =
   assert.equal(askWhileElecting(0n), "etcdserver: no leader");
 });
 
-test("streams that need a leader end when it is missing, the others go on", () => {
+test("streams that require a leader end when there is none, and others continue", () => {
   const { open, missing, gate } = fixture();
   const needing = open(Watch.Watch.path, required);
   const patient = open(Watch.Watch.path);
@@ -126,7 +126,7 @@ test("streams that need a leader end when it is missing, the others go on", () =
   assert.equal(gate.trackedCount, 1);
 });
 
-test("a stream that is over is forgotten, whoever ended it", () => {
+test("a stream is no longer tracked after either side ends it", () => {
   const { open, missing, gate } = fixture();
   const cancelled = open(Watch.Watch.path, required);
   const ended = open(Watch.Watch.path, required);
@@ -139,7 +139,7 @@ test("a stream that is over is forgotten, whoever ended it", () => {
   assert.deepEqual(ended.seen, ["handled", "ended"]);
 });
 
-test("a member that stops ends the streams that would last, and lets the others come to their end", () => {
+test("a stopping member ends long-lived streams, and lets the others finish", () => {
   const { open, gate } = fixture();
   const lasting = [Watch.Watch, Lease.LeaseKeepAlive].map(({ path }) => open(path));
   const finite = [Maintenance.Snapshot, KV.RangeStream].map(({ path }) => open(path));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimpleCallerTokens } from "./caller-tokens.ts";
 
-/** A member at index 10 that knows the token `abcdefghijklmnop.7` of `u`, and what catches it up. */
+/** A member at index 10 that knows the token `abcdefghijklmnop.7` of user `u`, and a function that makes it catch up. */
 function fixture({ hasEtcd34 = false } = {}) {
   const known = new Map([["abcdefghijklmnop.7", "u"]]);
   const reads: (() => void)[] = [];
@@ -31,7 +31,7 @@ test("a token of an entry that this member has not applied yet is judged when it
   assert.deepEqual(tokens.requesterOf("bbbbbbbbbbbbbbbb.10"), { username: "v", authRevision: 3 });
 });
 
-test("an index that is far ahead makes nobody wait for it", async () => {
+test("a token with an index far in the future causes no wait", async () => {
   const { reads, tokens } = fixture();
   const learning = tokens.learn("bbbbbbbbbbbbbbbb.999999999999999");
   reads[0]!();
@@ -39,7 +39,7 @@ test("an index that is far ahead makes nobody wait for it", async () => {
   assert.equal(tokens.requesterOf("bbbbbbbbbbbbbbbb.999999999999999"), undefined);
 });
 
-test("tokens carry the index that members of etcd 3.4 know them by, where there are some", async () => {
+test("tokens carry the index that etcd 3.4 expects if the cluster has such members", async () => {
   assert.equal(await fixture().tokens.issue("u", "abcdefghijklmnop.7"), "abcdefghijklmnop.7");
   const { tokens } = fixture({ hasEtcd34: true });
   assert.equal(await tokens.issue("u", "abcdefghijklmnop.7"), "abcdefghijklmnop.8");

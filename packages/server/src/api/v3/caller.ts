@@ -10,7 +10,7 @@ export interface CallObserver {
 
 /** The connection of a call, and how an in-process call came about. */
 export interface CallPeer extends PeerInfo {
-  /** Set for a call of the JSON gateway. There a certificate is no login, so it is given here and not in `tls`. */
+  /** Set for a call from the JSON gateway. A certificate does not authenticate there, so it is passed here and not in `tls`. */
   readonly gateway?: {
     readonly commonName: string;
     /** Returns whether the client has closed at least its half of the connection, which by itself does not cancel the call. */

@@ -6,7 +6,7 @@ import { KvsBuffer, KvsMemory } from "./kvs-buffer.ts";
 
 const mebibyte = 1024 * 1024;
 
-test("a buffer holds the kvs field, wherever its chunks end, and gives all memory back", () => {
+test("a buffer encodes the kvs field across any chunk boundaries, and releases all its memory", () => {
   const memory = new KvsMemory();
   const { freeBytes } = memory;
   const size = fc.oneof(fc.nat(300), fc.integer({ min: 131_060, max: 131_075 }), fc.nat(400_000));

@@ -49,7 +49,7 @@ test("while writes arrive, a list is throttled and a snapshot is not, but it tak
   assert.equal(slicesIn("snapshots"), 1_000);
 });
 
-test("a read that is ended gives back what it holds once, from inside a slice too, and does nothing more", () => {
+test("an aborted read releases its resources once, even from inside a slice, and then does nothing", () => {
   const { reads, seen, start, pass } = fixture();
   let end = () => {};
   function* read(): LongRead {
@@ -79,7 +79,7 @@ function* holdingPlace(reads: LongReads): LongRead {
   yield { onWritable() {} };
 }
 
-test("a read that waits for room goes on when there is some, and ignores word of it at other times", () => {
+test("a read blocked by backpressure resumes on drain, and ignores drain events at other times", () => {
   const { seen, start, pass } = fixture();
   let tell = () => {};
   const answer = {

@@ -23,7 +23,7 @@ const slice = { bytesMax: 256 * 1024, keysMax: 512 } as const;
 const piece = { bytesMax: 128 * 1024, keysMax: 512 } as const;
 /** Budget of the records that go to an I/O thread at one time. */
 const batch = { bytesMax: 4 * 1024 * 1024, keysMax: 1024 } as const;
-/** A range of more than one batch begins with this many records, whose size shows whether a thread can hold all. */
+/** A range of more than one batch first samples this many records, to estimate whether an I/O thread can buffer all of them. */
 const sampleKeys = 32;
 /** A single key-value up to this size is sent at once, without waiting for its connection's turn. */
 const unqueuedBytesMax = 16 * 1024;
@@ -97,7 +97,7 @@ function readInterval(from: RangeCall, request: RangeRequest): void {
 interface OpenRange {
   cursor: RangeCursor;
   kvs: KvsBuffer;
-  /** Set if an I/O thread is to collect the key-values instead: the first of them. */
+  /** The first located records, set if an I/O thread is to collect the key-values instead. */
   located?: LocatedRecord[];
 }
 

@@ -34,7 +34,7 @@ function fixture() {
   return { seen, flow, stream, settled };
 }
 
-test("a caller that half-closes behind its request is answered before the call ends", async () => {
+test("a caller that half-closes after its request gets the response before the call ends", async () => {
   const { seen, stream, settled } = fixture();
   stream.onRequest({ id: 1n });
   stream.onHalfClose();
@@ -42,7 +42,7 @@ test("a caller that half-closes behind its request is answered before the call e
   assert.deepEqual(seen, ["1 for 60 s", "ended"]);
 });
 
-test("answers keep the order of the requests, whichever renewal is done first", async () => {
+test("responses keep the order of the requests, whichever renewal finishes first", async () => {
   const { seen, stream, settled } = fixture();
   stream.onRequest({ id: 1n });
   stream.onRequest({ id: 2n });
@@ -63,7 +63,7 @@ test("a renewal that fails ends the call with its error, and nothing comes after
   assert.match(seen[0]!, /no leader/);
 });
 
-test("a caller that is gone is answered nothing", async () => {
+test("a disconnected caller gets no response", async () => {
   const { seen, stream, settled } = fixture();
   stream.onRequest({ id: 1n });
   stream.onCancel();
@@ -71,7 +71,7 @@ test("a caller that is gone is answered nothing", async () => {
   assert.deepEqual(seen, []);
 });
 
-test("a caller is held back while too many of its renewals wait, or too many answers", async () => {
+test("backpressure applies while too many renewals or responses are pending", async () => {
   const { flow, stream, settled } = fixture();
   for (let id = 1; id < renewalsMax; id++) stream.onRequest({ id: BigInt(id) });
   assert.equal(flow.paused, false);

@@ -6,7 +6,7 @@ import { ApiMember } from "./testing/api-member.ts";
 const { KV } = services;
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-test("a member of 3.4 answers in the order of the keys when it does not know the order asked for, later ones refuse", async () => {
+test("a 3.4 member sorts by key for an unknown sort option, and later releases reject it", async () => {
   const everything = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
   const requestRange = RangeRequest.create({ ...everything, sortOrder: 9 as SortOrder, sortTarget: SortTarget.VALUE });
   for (const version of ["3.4.23", "3.7.1"]) {

@@ -21,7 +21,7 @@ import { streaming } from "./stream.ts";
 import type { Handlers, V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** Clients resume after this code, and then learn from the new watch what is compacted. */
+/** Clients resume after this code, and the new watch then reports the compacted revision. */
 const compactedMeanwhile = { code: grpcCodes.unavailable, message: "mvcc: revision was compacted during its delivery" };
 
 /** Returns the handlers of the Watch service. */

@@ -11,7 +11,7 @@ function viewOf(member: Partial<Record<keyof Member, unknown>>) {
   return createOpsMember(member as unknown as Member, { vars: processVars, setLogLevel: () => {} });
 }
 
-test("a serializable read reads: a store that cannot be read is told", async () => {
+test("a serializable health read accesses the store, and reports a read failure", async () => {
   const store = {
     keyAt: () => undefined,
     range: () => {

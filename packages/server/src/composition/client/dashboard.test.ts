@@ -93,7 +93,7 @@ test("a search continues where its previous step ended", async (t) => {
   assert.deepEqual([[...first.keys, ...second.keys], second.next], [keys, null]);
 });
 
-test("what cannot be answered says why", async (t) => {
+test("a request that cannot be served returns the reason", async (t) => {
   const { ask } = await serve(t);
   for (const [path, status] of [
     ["children?limit=0", 400],
@@ -138,7 +138,7 @@ test("a member that stops ends the streams of its pages", async () => {
   await stopped;
 });
 
-test("a read-only dashboard refuses changes of its page, by whatever address, and nobody else's", async (t) => {
+test("a read-only dashboard rejects writes from its own page at any address, but not from other clients", async (t) => {
   const { ask } = await serve(t, { "dashboard-read-only": true });
   assert.equal((await put(ask, "a")).status, 403);
   const direct = (headers: Readonly<Record<string, string>>) =>
@@ -162,7 +162,7 @@ test("browsing keys counts toward rate limits, also without users", async (t) =>
   for (const path of ["children", "search"]) assert.equal((await ask(`/dashboard/api/${path}`)).status, 429);
 });
 
-test("with users, everybody logs in, and sees the keys that they may read", async (t) => {
+test("with auth enabled, users must log in, and see only the keys that they may read", async (t) => {
   const { ask } = await serve(t, { "bcrypt-cost": "4" });
   const v3 = (path: string, body: object, headers = pageHeaders) => ask(`/dashboard/api/v3/${path}`, body, headers);
   for (const key of ["mine/1", "theirs/1"]) await put(ask, key);
@@ -228,7 +228,7 @@ async function serveTenants(t: TestContext) {
   return { root: await logIn("root"), alice: await logIn("alice") };
 }
 
-test("a tenant sees neither the requests nor the locks of other clients, and nobody the size of a password", async (t) => {
+test("a tenant sees neither the requests nor the locks of other clients, and no one sees a password's length", async (t) => {
   const { root, alice } = await serveTenants(t);
   await root("v3/lease/grant", { ID: 7, TTL: 60 });
   await root("v3/kv/put", { key: btoa("t/b/lock/7"), lease: 7 });

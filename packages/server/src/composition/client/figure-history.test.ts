@@ -18,7 +18,7 @@ function start() {
   const labels = { type: "Put", success: "true" };
   const name = "etcd_server_request_duration_seconds";
   const puts = metrics.histogram({ name, help: "", labels, buckets: [1], isFine: true });
-  /** Lets seconds pass, in each of which so many puts take 2 ms. */
+  /** Advances the clock, with `putsPerSecond` puts of 2 ms in each second. */
   const run = (seconds: number, putsPerSecond: number) => {
     for (let second = 0; second < seconds; second++) {
       for (let i = 0; i < putsPerSecond; i++) puts.observe(0.002);
@@ -62,7 +62,7 @@ test("a page that asks on gets every second once", () => {
   assert.ok(seen.length >= 12);
 });
 
-test("no more than an hour is kept, and what was is forgotten from its beginning", () => {
+test("at most an hour of samples is kept, and the oldest are dropped first", () => {
   const { clock, history, run } = start();
   run(4_000, 0);
   const all = history.since(undefined);

@@ -66,7 +66,7 @@ export interface ListedTimeline {
   readonly isDefault: boolean;
   readonly standing: TimelineStanding;
   readonly completeAtMs: number;
-  /** Why it began, and the ID of its newest key, if its heartbeats say so. */
+  /** Why the timeline began, and the ID of its newest encryption key, if its heartbeats record them. */
   readonly reason: string | undefined;
   readonly keyId: string | undefined;
   readonly ranges: readonly RestorableRange[];

@@ -13,7 +13,7 @@ const header = { clusterId: 1n, memberId: 1n, revision: 42, raftTerm: 1 };
 
 let listener: WireListener;
 let server: GrpcServer;
-/** The fixture place: how its next calls fail, and what it was told. */
+/** State of the fake server: how its next calls fail, and what it has received. */
 let failure: GrpcStatus | undefined;
 const said: string[] = [];
 const watches: StreamCall[] = [];
@@ -93,7 +93,7 @@ test("a user logs in once a connection, and the token goes with every call", asy
   keys.close();
 });
 
-test("an endpoint where nobody listens is unavailable, and the next try goes to the next one", async () => {
+test("an endpoint that refuses connections is unavailable, and the retry uses the next one", async () => {
   const keys = keysOver([1, listener.port]);
   await assert.rejects(keys.get("/a"), ServiceUnavailableError);
   assert.equal(await keys.get("/a"), "to");
@@ -132,7 +132,7 @@ test("a watch that the server ends is unavailable", async () => {
   keys.close();
 });
 
-test("an answer that is none is a refusal, not the end of the process", async (t) => {
+test("a malformed response is an error, not a crash", async (t) => {
   const odd = new GrpcServer({ clock });
   odd.unary(Range.path, (call) => call.reply(Uint8Array.of(0xff, 0xff)));
   odd.stream(services.Watch.Watch.path, (call) => {

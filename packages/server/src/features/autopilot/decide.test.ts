@@ -32,7 +32,7 @@ function decided(...args: Parameters<typeof clusterOf>): string {
   return action === undefined ? "nothing" : `${action.type} ${"id" in action ? action.id : ""}`.trim();
 }
 
-test("a cluster that asked for nothing is left alone, whatever its state", () => {
+test("no action is taken in a cluster that has enabled none, in any state", () => {
   const members = [
     { fsyncMs: 500 },
     { fasterDiskMs: 1e9 },

@@ -17,7 +17,7 @@ export interface MemberHealth {
   readonly healthyMs: number | undefined;
   /** How long it has been running and connected to the leader, also before this term. */
   readonly connectedMs: number;
-  /** How long there has been no sign of it; 0 if there is one now. */
+  /** How long the member has been unreachable; 0 if it is reachable. */
   readonly unreachableMs: number;
   readonly priority: number;
   readonly wantsPromotion: boolean;

@@ -30,7 +30,7 @@ export class ArchiveProgress {
     return this.restorable === undefined || this.restorable.index < (this.tail?.index ?? 0);
   }
 
-  /** Why the end of the timeline cannot be restored, as far as listings show. */
+  /** Why the end of the timeline cannot be restored, judged from its listings. */
   get problem(): string | undefined {
     if (this.restorable === undefined) return "the timeline has no complete snapshot yet";
     return this.isBroken

@@ -4,7 +4,7 @@
  */
 import type { Random } from "../../ports/index.ts";
 
-/** Where a member takes clients. */
+/** The address at which a member accepts clients. */
 export interface ClientEndpoint {
   readonly host: string;
   readonly port: number;
@@ -14,7 +14,7 @@ export interface ClientEndpoint {
   readonly weight: number;
 }
 
-/** One in so many connections goes to endpoints of weight 0 while others have a weight. */
+/** One in this many connections goes to endpoints of weight 0, if others have a weight. */
 const unweightedShare = 100;
 
 /** Chooses endpoints and remembers which ones did not respond. */

@@ -1,6 +1,6 @@
 /**
- * The v3 key space of a cluster over gRPC: one connection at a time, to the first endpoint that takes it; after a failure the next
- * endpoint is tried. With a user, every connection begins with a login, whose token goes with each call.
+ * A gRPC client for the v3 key space of a cluster. It uses one connection at a time, and tries the next endpoint after
+ * a failure. With a user, every connection starts with a login, whose token is sent with each call.
  */
 import { etcdserverpb, services } from "@etcd-ts/proto";
 import { type ByteStream, GrpcClient, GrpcCode, Metadata } from "@etcd-ts/wire";
@@ -20,7 +20,7 @@ export interface Endpoint {
 export interface GrpcKeysOptions {
   readonly endpoints: readonly Endpoint[];
   readonly requestTimeoutMs: number;
-  /** Pause between two pings, at least ten seconds, as gRPC has it; 0: none. */
+  /** The keep-alive ping interval, at least ten seconds as in gRPC; 0 disables pings. */
   readonly keepAliveMs: number;
   readonly keepAliveTimeoutMs: number;
   /** Name for the login; empty: no login. */
@@ -126,7 +126,7 @@ export class GrpcKeys implements V3Keys {
     });
   }
 
-  /** After a failure of any kind the next try goes over a new connection, which may lead to a healthier member. */
+  /** After any failure, the next attempt uses a new connection, which may reach a healthier member. */
   #failure(code: number, message: string): Error {
     this.close();
     return passing.has(code) ? new ServiceUnavailableError(message) : new Error(message);

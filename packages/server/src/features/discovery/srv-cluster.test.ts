@@ -39,7 +39,7 @@ test("the record that resolves to an advertised address is this member, the othe
   );
 });
 
-test("records of the secured service come first and give https addresses", async () => {
+test("records of the TLS service come first and give https URLs", async () => {
   const dns = dnsOf({ "_etcd-server-ssl._tcp.example.com": three.slice(1) });
   assert.equal(
     await ask(dns, { advertise: "https://m1.example.com:2380" }),

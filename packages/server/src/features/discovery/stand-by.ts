@@ -21,7 +21,7 @@ export interface StandbyInfo {
   readonly SyncInterval: number;
 }
 
-/** Collaborators of a machine that stands by, and what it knows at first. */
+/** The dependencies of a standby machine, and its initial state. */
 export interface StandByParts {
   readonly client: PeerClient;
   readonly clock: Clock;

@@ -1,4 +1,4 @@
-/** Merges what several endpoints say about their cluster into the one view that the checks read. */
+/** Merges the reports of several endpoints into the single view of the cluster that the checks read. */
 import { doctorpb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { reporting } from "./finding.ts";
@@ -59,7 +59,7 @@ function byKnowledge(left: Examined, right: Examined): number {
   return commits(right) - commits(left) || reporting(right.members).length - reporting(left.members).length;
 }
 
-/** Adds what a member said at its own endpoint: that it runs, and which peers did not respond to it. */
+/** Adds a member's report from its own endpoint: that it is running, and which peers did not respond to it. */
 function withOwnWord(member: Member, results: readonly EndpointResult[]): Member {
   const seen = results.find(({ memberId }) => memberId === member.id)?.examination?.members ?? [];
   const own = seen.find(({ id }) => id === member.id)?.report;

@@ -26,7 +26,7 @@ const link = (id: number, rest: Partial<doctorpb.PeerLink>) => ({
   links: [doctorpb.PeerLink.create({ id: BigInt(id), isConnected: true, ...rest })],
 });
 
-test("a cluster survives any failures that it is said to tolerate, and is ok only if every member is sound", () => {
+test("a cluster survives the failures that it is reported to tolerate, and is ok only if every member is healthy", () => {
   const states = fc.array(fc.constantFrom("sound", "sound", "down", "lagging", "learner"), {
     minLength: 1,
     maxLength: 7,
@@ -91,7 +91,7 @@ test("a backup that is behind or has no snapshot is reported, although it has no
   assert.equal(messageOf({ newestRestorable: point, lagMs: 120_000 }, 300_000), undefined);
 });
 
-test("a URL that a member has chosen stays one word in a command", () => {
+test("a URL supplied by a member is quoted as one word in a suggested command", () => {
   const down = member(3, {}, { report: undefined, error: "refused", clientUrls: ["http://a/$(id)'"] });
   const [command] = examine(member(1), member(2), down).findings[0]!.commands;
   assert.equal(command, `etcdctl --endpoints 'http://a/$(id)'\\''' endpoint status`);

@@ -62,7 +62,7 @@ export class JournalLeader implements LeaderView {
     this.#update();
   }
 
-  /** Forgets the leader until `caughtUp`, and gives up the current term if this server holds it. */
+  /** Clears the leader until `caughtUp`, and gives up the current term if this server holds it. */
   lose(): void {
     this.#isCurrent = false;
     this.#spentTerm = this.#latest.term;

@@ -62,7 +62,7 @@ test("a connection with a hundred scans gets no more time than one with a single
   assert.ok(Math.abs(workedMs.get("many")! - workedMs.get("one")!) <= 2, String([...workedMs]));
 });
 
-test("a newcomer gets half of the time beside fifty connections that have been scanning", () => {
+test("a new connection gets half of the time against fifty connections that have been scanning", () => {
   const { scan, runFor, workedMs } = fixture();
   for (let i = 0; i < 50; i++) scan(`noisy${i}`);
   runFor(5000);
@@ -86,7 +86,7 @@ test("sustained scans get a quarter of the time while writes arrive, and all of 
   assert.equal(workedMs.get("noisy"), 1000);
 });
 
-test("slow slices get no more than that quarter", () => {
+test("slow slices get no more than a quarter of the time", () => {
   const { world, scan, runFor, workedMs } = fixture();
   Object.assign(world, { isWriting: true, sliceMs: 8 });
   scan("noisy");

@@ -165,7 +165,7 @@ export class FairScheduler {
     this.#creditMs -= tookMs;
     if (writeCount() !== this.#writeCount) this.#wroteAtMs = startedMs;
     this.#writeCount = writeCount();
-    // Time that nobody else wanted leaves no debt, and one slow slice (a page fault, a collection) leaves a small one.
+    // Time used while no other work was waiting is not charged, and one slow slice (a page fault, a garbage collection) is charged only in part.
     this.#creditMs = Math.max(this.#creditMs, startedMs - this.#wroteAtMs < writeMemoryMs ? -debtMsMax : 0);
     const pauseMs = -this.#creditMs / scanShare - tookMs;
     if (pauseMs > 0) this.#pause(pauseMs);

@@ -18,7 +18,7 @@ import {
   whyNotDefault,
 } from "../backup/archive/index.ts";
 
-/** A time of the primary that is further ahead than this is taken for a wrong clock. */
+/** A primary's timestamp that is further ahead than this is treated as a wrong clock. */
 export const clockSkewMsMax = 5_000;
 
 /** How often a timeline is listed in full while its heartbeats are absent or overdue. */

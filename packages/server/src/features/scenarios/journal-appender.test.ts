@@ -57,7 +57,7 @@ for (const wasStored of [false, true]) {
   });
 }
 
-test("clients that give up during an outage are not written for, whether in flight or queued", async (t) => {
+test("writes of clients that cancel during an outage are dropped, whether in flight or queued", async (t) => {
   const { member, pass, recover, appliedCount } = await fixture(t);
   const inFlight = trackedPut(member);
   const awaited = trackedPut(member);

@@ -7,7 +7,7 @@ import { type Message, MessageType } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
 import { AppendDecoder, AppendEncoder, EntriesEncoder, MessageDecoder, MessageEncoder } from "../index.ts";
 
-/** Of so many pieces one comes in two parts. */
+/** One in this many pieces is split into two parts. */
 const wholePieces = 8;
 
 /** All links from one run of a member. */

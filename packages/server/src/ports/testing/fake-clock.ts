@@ -24,7 +24,7 @@ const timersMax = 10_000_000;
 
 /** A `Clock` whose time stands still until the test moves it. */
 export class FakeClock implements Clock {
-  /** The result of `isBusy`: nothing takes time here, so the test says it. */
+  /** The result of `isBusy`. Nothing takes real time here, so the test sets it. */
   seemsBusy = false;
   #nowMs = 0;
   #wallOffsetMs: number;

@@ -20,7 +20,7 @@ async function durableFile(disk: FakeDisk): Promise<void> {
   disk.place("d/f", bytes("old "));
 }
 
-test("a power cut forgets what was not synced", async () => {
+test("a power cut loses unsynced data", async () => {
   const disk = new FakeDisk({ random: new SeededRandom(1) });
   await durableFile(disk);
   const file = await disk.open("d/f", "write");
@@ -29,7 +29,7 @@ test("a power cut forgets what was not synced", async () => {
   assert.equal(text(disk.cutPower({ survival: "none" }).contents("d/f")), "old ");
 });
 
-test("a power cut keeps what was synced, whatever else it does", async () => {
+test("a power cut always keeps synced data", async () => {
   const disk = new FakeDisk({ random: new SeededRandom(1) });
   await durableFile(disk);
   const file = await disk.open("d/f", "write");
@@ -103,7 +103,7 @@ test("a full disk refuses to grow files", async () => {
   await assert.rejects(file.preallocate(5), { code: "ENOSPC" });
 });
 
-test("operations take as long as the delay hook says, and never end once the power is off", async () => {
+test("operations take the time that the delay hook returns, and never complete once the power is off", async () => {
   const clock = new FakeClock();
   const delayMs = (operation: { kind: string }) => (operation.kind === "datasync" ? 5 : 0);
   const disk = new FakeDisk({ random: new SeededRandom(1), clock, delayMs });

@@ -24,11 +24,11 @@ import { FakeDirectory, type FakeNode } from "./fake-directory.ts";
 import { FakeFile, type Survival, survivals } from "./fake-file.ts";
 import { FakeOpenFile } from "./fake-open-file.ts";
 
-/** How a fake disk behaves; without hooks nothing fails and nothing takes time. */
+/** Options of a fake disk. Without hooks, operations never fail and take no time. */
 export interface FakeDiskOptions {
   readonly random: Random;
   readonly clock?: Clock;
-  /** How long an operation takes; only with a clock. */
+  /** Returns the duration of an operation. It requires a clock. */
   readonly delayMs?: (operation: DiskOperation) => number;
   readonly fault?: (operation: DiskOperation) => DiskFault | undefined;
   /** Sum of all file lengths beyond which growing fails with ENOSPC. */

@@ -1,8 +1,8 @@
 /**
- * One file of the fake disk: what the system shows (`current`), what a power cut leaves for certain (`durable`), and
- * the changes between them, in order. A power cut keeps a choice of those changes sector by sector: every sector shows
- * some moment between the last sync and the cut, each its own, and so does the length. Within a sector nothing is torn:
- * that is what disks promise, and what etcd's log format relies on.
+ * One file of the fake disk: its visible content (`current`), the content that is certain to survive a power cut
+ * (`durable`), and the ordered changes between them. After a power cut, each sector, and the length, independently
+ * shows some state between the last sync and the cut. A sector is never torn: disks guarantee that, and etcd's WAL
+ * format relies on it.
  */
 
 import { pageBytes, SparseBytes } from "../../lib/sparse-bytes.ts";
@@ -11,7 +11,7 @@ import type { Random } from "../index.ts";
 /** Bytes that a disk writes all of or nothing of. */
 export const sectorBytes = 512;
 
-/** How much of what was not synced a power cut leaves: nothing, all, the first changes, or a mix of sectors. */
+/** Which unsynced changes survive a power cut: none, all, the earliest ones, or a mix of sectors. */
 export const survivals = ["none", "all", "prefix", "mixed"] as const;
 export type Survival = (typeof survivals)[number];
 
@@ -69,7 +69,7 @@ export class FakeFile {
     for (const change of this.#unsynced.splice(0, count)) apply(change, this.#durable);
   }
 
-  /** Fails a sync as Linux does: the system forgets that these changes were never written, and goes on showing them. */
+  /** Fails a sync as Linux does: the changes are marked clean without being written, and stay visible. */
   forgetUnsynced(): void {
     this.#unsynced = [];
   }

@@ -9,7 +9,7 @@ import { type DiskDone, DiskError, type DiskFile } from "../index.ts";
 import { type DiskFault, type DiskOperation, PowerCutError } from "./disk-operation.ts";
 import type { FakeFile } from "./fake-file.ts";
 
-/** Parts of a fake disk that its open files use; `FakeDisk` says what each does. */
+/** The parts of a fake disk that its open files use. `FakeDisk` documents each. */
 export interface OpenFileDisk {
   readonly isOff: boolean;
   run<T>(operation: DiskOperation, act: (fault: DiskFault | undefined) => T): Promise<T>;

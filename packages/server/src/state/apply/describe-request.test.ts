@@ -10,7 +10,7 @@ test("a put shows its key and the size of its value", () => {
   assert.equal(describeRequest("put", PutRequest.encode(secretPut)), 'key:"a\\"\\012" value_size:6 lease:7 ');
 });
 
-test("an entry shows the id its proposer knows it by, and the request inside", () => {
+test("an entry's description shows its request ID and its request", () => {
   const raw = DeleteRangeRequest.encode(DeleteRangeRequest.create({ key: bytes("a"), rangeEnd: bytes("b") }));
   const data = wrapInternalRequest({ headerId: 9n, field: "deleteRange", raw });
   assert.equal(describeEntry(data), 'header:<ID:9 > delete_range:<key:"a" range_end:"b" >');

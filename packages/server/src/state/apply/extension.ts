@@ -64,7 +64,7 @@ export interface Fence<State> {
 export interface ExtensionExport {
   /** Whether the WAL may hold writes that this state rejects, and that Go etcd would apply. */
   readonly rejectsWrites?: boolean;
-  /** Tells the operator what is lost. */
+  /** A warning for the operator about what is lost. */
   readonly warning?: string | undefined;
 }
 

@@ -29,7 +29,7 @@ test("a request of v2 inside one of v3 is the same request", () => {
   assert.deepEqual(readLogRequest(wrapped), { field: "v2", id: 5n, request });
 });
 
-test("what is neither is refused", () => {
+test("data that is neither a v2 nor a v3 request is rejected", () => {
   for (const bytes of [[0xff], [0x08], [0x08, 0x80], [0x08, 1, 0x12, 3, 0x50], [0x0f]])
     assert.throws(() => readLogRequest(Uint8Array.from(bytes)), DecodeError);
 });

@@ -89,7 +89,7 @@ export class AuthStore {
     return this.#roles.names();
   }
 
-  /** Returns what a user may do; undefined for an unknown one. */
+  /** Returns a user's permissions, or undefined for an unknown user. */
   permissionsOf(name: string): UserPermissions | undefined {
     const known = this.#permissions.get(name);
     if (known !== undefined) return known;
@@ -116,7 +116,7 @@ export class AuthStore {
     this.#changed();
   }
 
-  /** Adds a user with the hash of their password; without one nobody can log in as them, but a certificate can name them. */
+  /** Adds a user with a password hash. A user without one cannot log in, but can authenticate with a certificate. */
   addUser(name: string, { password, noPassword }: { password: StoredPassword; noPassword: boolean }): AuthRefusal {
     if (name === "") return "userEmpty";
     if (this.#users.get(name) !== undefined) return "userAlreadyExist";
@@ -179,7 +179,7 @@ export class AuthStore {
     return this.#changed();
   }
 
-  /** Deletes a role and takes it from everybody who has it. */
+  /** Deletes a role and revokes it from every user. */
   deleteRole(name: string): AuthRefusal {
     if (this.#isEnabled && name === rootName) return "invalidAuthMgmt";
     if (this.#roles.get(name) === undefined) return "roleNotFound";
@@ -195,7 +195,7 @@ export class AuthStore {
     const role = this.#roles.get(name);
     if (role === undefined) return "roleNotFound";
     const { permType } = permission;
-    // What was decoded lies in the memory of its whole entry.
+    // Copy, because the decoded key is a view that would keep the whole entry in memory.
     const key = permission.key.slice();
     const rangeEnd = permission.rangeEnd.slice();
     const keyPermission = [...role.keyPermission];

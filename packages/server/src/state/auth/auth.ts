@@ -10,7 +10,7 @@ export interface Auth {
   /** Users and roles: replicated and stored. */
   readonly store: AuthStore;
   readonly authorizer: Authorizer;
-  /** Of those who logged in; no store holds them. */
+  /** The tokens of logged-in users, which are kept only in memory. */
   readonly tokens: SimpleTokens;
   readonly clearPasswords: ClearPasswords;
 }
@@ -21,7 +21,7 @@ export interface AuthParts {
   readonly leases: LeasedKeys;
   readonly clock: Clock;
   readonly log: Logger;
-  /** For members before 3.5, which leave hashing to the others; absent: users whom those add cannot log in here. */
+  /** Hashes passwords from members before 3.5, which replicate them in plaintext. If absent, users added by those members cannot log in here. */
   readonly passwords?: Pick<Passwords, "hash"> | undefined;
   /** 0 stands for etcd's five minutes. */
   readonly tokenTtlSeconds: number;
@@ -45,6 +45,6 @@ export function openAuth({ backend, leases, clock, log, passwords, tokenTtlSecon
 /** Reads users and roles anew: a snapshot has replaced the backend's content. */
 export function reloadAuth({ store, tokens }: Auth): void {
   store.reload();
-  // Whom they belong to may have been sent away since.
+  // The new state may have deleted their users or changed their passwords.
   tokens.clear();
 }

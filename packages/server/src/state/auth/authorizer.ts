@@ -13,10 +13,10 @@ import { keyBytes } from "../../lib/key-string.ts";
 import type { AuthRefusal, AuthStore } from "./auth-store.ts";
 import type { Access } from "./user-permissions.ts";
 
-/** In whose name a request is made, and the auth revision they were known at. */
+/** The user on whose behalf a request is made, and the auth revision at which they were authenticated. */
 export interface Requester {
   readonly username: string;
-  /** 0 stands for nobody at all. */
+  /** 0 means that the request is unauthenticated. */
   readonly authRevision: number;
 }
 
@@ -29,7 +29,7 @@ export interface NamedKeys {
   readonly rangeEnd: Uint8Array;
 }
 
-/** Which keys hang on a lease, as `keyString`s, and bounds that enclose them; undefined if there are none. */
+/** The keys attached to a lease, as `keyString`s, and bounds that enclose them; undefined if there are none. */
 export interface LeasedKeys {
   held(id: bigint): { readonly keys: Iterable<string>; readonly first: string; readonly last: string } | undefined;
 }
@@ -65,7 +65,7 @@ export class Authorizer {
   refusalOfPut(by: Requester, { key, lease, prevKv }: PutRequest): AuthRefusal {
     if (!this.#store.isEnabled) return undefined;
     const keys = { key, rangeEnd: EMPTY_BYTES };
-    // Who may not revoke a lease may not hang keys on it either: they would go with it.
+    // Attaching a key to a lease requires the same permission as revoking that lease.
     const refusal = this.#access("write", by, keys) ?? (lease === 0n ? undefined : this.refusalOfLeaseUse(by, lease));
     return refusal ?? (prevKv ? this.#access("read", by, keys) : undefined);
   }
@@ -75,7 +75,7 @@ export class Authorizer {
     return refusal ?? (request.prevKv ? this.#access("read", by, request) : undefined);
   }
 
-  /** A transaction needs what all it names needs, in either branch; an empty one needs nothing. */
+  /** A transaction needs the permissions of all its compares and of both branches. An empty one needs none. */
   refusalOfTxn(by: Requester, { compare, success, failure }: TxnRequest): AuthRefusal {
     if (!this.#store.isEnabled) return undefined;
     for (const one of compare) {
@@ -89,7 +89,7 @@ export class Authorizer {
     return undefined;
   }
 
-  /** Revoking or renewing a lease, and hanging keys on it: who does that may write every key that hangs there. */
+  /** Revoking or renewing a lease, or attaching a key to it, requires write permission on every attached key. */
   refusalOfLeaseUse(by: Requester, id: bigint): AuthRefusal {
     return this.#leased("write", by, id);
   }

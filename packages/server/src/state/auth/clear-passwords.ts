@@ -25,7 +25,7 @@ export class ClearPasswords {
     parts.backend.beforeCommit(() => this.settled()?.then(() => {}) ?? true);
   }
 
-  /** Hashes a user's password; returns what stands in its place until then, and fits no password. */
+  /** Starts hashing a user's password. Returns a placeholder to store until then, which matches no password. */
   take(name: string, password: string): Uint8Array {
     const place = new Uint8Array(0);
     const hashing = this.#hash(name, { password, place }).finally(() => this.#pending.delete(hashing));

@@ -13,7 +13,7 @@ export interface SimpleTokensOptions {
   readonly countMax?: number;
 }
 
-/** Begins the digest that is stored in place of a token's random part. A client's token never begins with it. */
+/** The prefix of the digest that is stored in place of a token's random part. A client's token never starts with it. */
 export const digestPrefix = "sha256:";
 
 /** Replaces the random part of tokens in a log that others can read. */
@@ -25,7 +25,7 @@ export interface TokenDigests {
 }
 
 const countMaxDefault = 1_000_000;
-/** Expired tokens dropped with each new one: more than come, and no work that anybody would notice. */
+/** Maximum number of expired tokens dropped per new token: enough to keep up, and too few to cause a pause. */
 const dropsMax = 100;
 
 /** All tokens that a user got since they were last sent away. */
@@ -37,7 +37,7 @@ interface Holder {
 interface Token {
   readonly holder: Holder;
   usedMs: number;
-  /** When it came to its place in the order; those behind it came later. */
+  /** When the token was last moved to the end of the eviction order. */
   placedMs: number;
 }
 
@@ -84,7 +84,7 @@ export class SimpleTokens {
     }
   }
 
-  /** Returns whose token this is, which then lives on for its whole time; undefined for an unknown one. */
+  /** Returns the token's user and restarts its TTL; undefined for an unknown token. */
   use(token: string): string | undefined {
     const found = this.#tokens.get(token);
     if (found === undefined || found.holder.isGone) return undefined;

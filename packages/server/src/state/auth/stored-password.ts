@@ -1,7 +1,7 @@
 /** The hash of a password as requests carry it since 3.5: in base64. */
 import { EMPTY_BYTES } from "@etcd-ts/proto";
 
-/** Returns the hash to store; undefined for what is no base64. Nobody can log in with an empty one. */
+/** Decodes the hash to store; undefined if it is not base64. An empty hash matches no password. */
 export function storedPassword(hashedPassword: string): Uint8Array | undefined {
   if (hashedPassword === "") return EMPTY_BYTES;
   // Go's decoder leaves line breaks out, and wants the padding.

@@ -15,9 +15,9 @@ export interface DueCheckpoint {
   readonly remainingTtl: number;
 }
 
-/** An expired lease whose revocation did not come through the log is offered again after this long. */
+/** An expired lease whose revocation has not been applied is reported again after this long. */
 const offerAgainMs = 3000;
-/** Most leases looked at in one call: bounds the time it takes, not what is revoked in the end. */
+/** Maximum number of leases examined in one call. It limits the call's duration, not how many are eventually revoked. */
 const visitsMax = 20_000;
 
 /** Expiry and checkpoint queues of one leader. */
@@ -91,7 +91,7 @@ export class ExpiryQueue {
     return due;
   }
 
-  /** Forgets every lease, for the member leads no more. */
+  /** Removes every lease from the queue, because the member is no longer the leader. */
   clear(): void {
     this.#expiries.clear();
     this.#checkpoints.clear();

@@ -16,7 +16,7 @@ test("a lease key is the id in 8 bytes, big endian", () => {
   assert.deepEqual([...leaseKey(-1n)], [255, 255, 255, 255, 255, 255, 255, 255]);
 });
 
-test("decodeLeaseRecord() gives back what was encoded", () => {
+test("decodeLeaseRecord() inverts the encoding", () => {
   const record = fc.record({
     id: fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
     ttl: fc.nat(9_000_000_000),
@@ -25,7 +25,7 @@ test("decodeLeaseRecord() gives back what was encoded", () => {
   fc.assert(fc.property(record, (each) => assert.deepEqual(decodeLeaseRecord(encodeLeaseRecord(each)), { ...each })));
 });
 
-test("decodeLeaseRecord() refuses what is cut off or of another type", () => {
+test("decodeLeaseRecord() rejects truncated data and wrong field types", () => {
   for (const bytes of [[8], [8, 128], [10, 1, 65]]) {
     assert.throws(() => decodeLeaseRecord(Uint8Array.from(bytes)), DecodeError);
   }

@@ -215,7 +215,7 @@ export class Lessor {
     return all.map((lease) => lease.id);
   }
 
-  /** Notes what is left of a lease, for the next leader; 0 restores the full TTL. Returns false when there is no such lease. */
+  /** Records a lease's remaining TTL for the next leader; 0 restores the full TTL. Returns false for an unknown lease. */
   checkpoint(id: bigint, remainingTtl: number): boolean {
     const lease = this.#leases.get(id);
     if (lease === undefined) return false;
@@ -226,7 +226,7 @@ export class Lessor {
     return true;
   }
 
-  /** Returns what is left of a lease; `undefined` for an unknown or, on the leader, expired one. */
+  /** Returns a lease's remaining TTL; `undefined` if it is unknown or, on the leader, expired. */
   timeToLive(id: bigint, options: { keys?: boolean } = {}): LeaseTimeToLive | undefined {
     const lease = this.#leases.get(id);
     if (lease === undefined) return undefined;

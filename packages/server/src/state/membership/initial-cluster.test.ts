@@ -14,7 +14,7 @@ function parsed(text: string) {
   return cluster.value;
 }
 
-test("a name may come more than once and empty parts are skipped", () => {
+test("a name may repeat, and empty parts are skipped", () => {
   assert.equal(
     formatInitialCluster(parsed("b=http://b:1,,a=http://z:1,a=http://y:1,")),
     "a=http://y:1,a=http://z:1,b=http://b:1",
@@ -71,7 +71,7 @@ const bootstraps: readonly (readonly [string, string, ReturnType<typeof local>, 
   ],
 ];
 for (const [name, text, member, error] of bootstraps)
-  test(`founding: ${name}`, () => assert.equal(checkBootstrap(parsed(text), member), error));
+  test(`bootstrap: ${name}`, () => assert.equal(checkBootstrap(parsed(text), member), error));
 
 test("joining does not compare addresses, the cluster's members do that", () => {
   assert.equal(checkJoin(parsed("a=http://a:1,b=http://b:1"), local("b", "http://other:1")), undefined);

@@ -1,7 +1,7 @@
 /**
- * `--initial-cluster`: who founds the cluster. Read only by a member that starts for the first time; later starts know
- * the members from their data. Refusals are etcd's. Addresses are compared as written; who can resolve names compares them
- * first (resolved-urls.ts) and says here how that went.
+ * Parses `--initial-cluster`, the members that bootstrap the cluster. Only a member's first start reads it; later
+ * starts load the members from their data. The error texts are etcd's. URLs are compared as written, unless the caller
+ * has resolved them first (resolved-urls.ts) and passes the result.
  */
 import { computeClusterId, computeMemberId, formatId } from "./ids.ts";
 import type { ReadonlyMember } from "./member-json.ts";

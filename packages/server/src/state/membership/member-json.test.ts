@@ -13,7 +13,7 @@ const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
 const bytes = (value: string) => new TextEncoder().encode(value);
 const voter = { id: 0x8e9e05c52164694dn, name: "", peerUrls: ["http://a:1"], clientUrls: [], isLearner: false };
 
-test("the text is what Go writes: fields in order, empty ones left out, ids in full", () => {
+test("the JSON matches Go's: fields in order, empty ones omitted, and IDs at full precision", () => {
   assert.equal(text(encodeMember(voter)), '{"id":10276657743932975437,"peerURLs":["http://a:1"]}');
   const full = { ...voter, name: "m1", clientUrls: ["http://c:1", "http://d:1"], isLearner: true };
   assert.equal(
@@ -22,11 +22,11 @@ test("the text is what Go writes: fields in order, empty ones left out, ids in f
   );
 });
 
-test("what Go escapes is escaped", () => {
+test("the same characters are escaped as in Go", () => {
   assert.ok(text(encodeMember({ ...voter, name: '<&>\u2028"' })).includes('"name":"\\u003c\\u0026\\u003e\\u2028\\""'));
 });
 
-test("null lists, missing fields and an id of 0 are what Go leaves behind", () => {
+test("null lists, missing fields and an ID of 0 are accepted, because Go writes them", () => {
   const context = decodeConfigChangeContext(bytes('{"id":0,"peerURLs":null,"isPromote":true}'), 7n);
   assert.deepEqual(context, {
     ok: true,
@@ -38,7 +38,7 @@ test("null lists, missing fields and an id of 0 are what Go leaves behind", () =
   });
 });
 
-test("the founder of a cluster as before 2.0 says so, any other reads as it always did", () => {
+test("the member that bootstraps a pre-2.0 cluster is marked, and the JSON of other members is unchanged", () => {
   for (const legacy of [true, false]) {
     const context = decodeConfigChangeContext(encodeBootstrapMember(voter, { legacy }), voter.id);
     assert.deepEqual(context, { ok: true, value: { member: voter, isPromote: false, legacy } });
@@ -46,7 +46,7 @@ test("the founder of a cluster as before 2.0 says so, any other reads as it alwa
   assert.deepEqual(encodeBootstrapMember(voter, { legacy: false }), encodeMember(voter));
 });
 
-test("damaged values are told, not thrown", () => {
+test("corrupt values are reported, not thrown", () => {
   const reason = (value: string) => {
     const member = decodeMember(bytes(value), 1n);
     assert.ok(!member.ok);

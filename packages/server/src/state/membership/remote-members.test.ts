@@ -25,7 +25,7 @@ test("a member that joins finds itself by its peer addresses", () => {
   assert.deepEqual(found, { ok: true, value: members[1] });
 });
 
-test("a member whose idea of the cluster is another one does not join", () => {
+test("a member whose initial cluster differs from the actual one does not join", () => {
   const few = findSelf(members, { cluster: cluster("m1=http://a:1"), name: "m1" });
   assert.deepEqual(few, { ok: false, error: "error validating peerURLs: member count is unequal" });
   const other = findSelf(members, { cluster: cluster("m1=http://a:1,new=http://c:1"), name: "new" });
@@ -33,7 +33,7 @@ test("a member whose idea of the cluster is another one does not join", () => {
   assert.deepEqual(other, { ok: false, error });
 });
 
-test("a member that joins finds itself by what its addresses mean, and by each address once", () => {
+test("a joining member identifies itself by its resolved URLs, matching each URL once", () => {
   const byText = new Map(["a:1", "alias:1", "b:1", "b:3"].map((one) => [`http://${one}`, `http://${one}`]));
   const own = cluster("m1=http://alias:1,new=http://b:3,new=http://b:1");
   const findWith = (resolved: ResolvedUrls) => findSelf(members, { cluster: own, name: "new", resolved });

@@ -1,9 +1,9 @@
 /**
- * Whether two lists of addresses mean the same sockets: as written, or else once their hosts are resolved, as etcd compares what a
- * member advertises with what `--initial-cluster` says of it, and that with what a running cluster says. `localhost` and
- * socket files stand for themselves; an IPv6 address may be written in several ways.
+ * Checks whether two URL lists refer to the same sockets, as written or else after resolving their hosts. etcd compares
+ * a member's advertised URLs with `--initial-cluster` in this way, and that flag with a running cluster. `localhost`
+ * and socket files are not resolved, and IPv6 addresses are normalized.
  *
- * All hosts are looked up at once, each again every second until it is known or `timeoutMs` is over.
+ * All hosts are looked up concurrently, and each is retried every second until it resolves or `timeoutMs` has passed.
  */
 import { waitMs } from "../../lib/wait.ts";
 import type { Clock, DnsResolver } from "../../ports/index.ts";
@@ -21,7 +21,7 @@ export interface ResolvingPorts {
 
 /** Peer addresses after their host names were resolved. */
 export interface ResolvedUrls {
-  /** By the address as written; one that nobody could resolve stands for itself. */
+  /** Resolved URLs, keyed by the URL as written. An unresolvable one maps to itself. */
   readonly byText: ReadonlyMap<string, string>;
   /** The last look-up that failed for good. */
   readonly failure: string | undefined;

@@ -66,12 +66,12 @@ test("only IP addresses, localhost and sockets can be bound to, only hosts can b
   assert.equal(checkHostUrls([accepted("http://:1")]), "unexpected empty host (http://:1)");
 });
 
-test("IP addresses are told from names", () => {
+test("IP addresses are distinguished from host names", () => {
   for (const ip of ["1.2.3.4", "0.0.0.0", "::", "::1", "fe80::1", "::ffff:1.2.3.4"]) assert.ok(isIp(ip), ip);
   for (const no of ["", "a", "1.2.3", "1.2.3.256", "01.2.3.4", "fe80::1%eth0", ":::", "1:2"]) assert.ok(!isIp(no), no);
 });
 
-test("any text gives an answer, and what is accepted reads back as itself", () => {
+test("parsing never throws, and an accepted URL round-trips", () => {
   fc.assert(
     fc.property(
       fc.oneof(

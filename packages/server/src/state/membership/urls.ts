@@ -14,7 +14,7 @@ export interface MemberUrl {
   readonly address: string;
   /** Without brackets; empty in `http://:2379`. */
   readonly host: string;
-  /** As written: etcd takes service names too. */
+  /** The port as written, because etcd also accepts service names. */
   readonly port: string;
   /** The socket file of unix and unixs. */
   readonly path: string;
@@ -22,7 +22,7 @@ export interface MemberUrl {
   readonly query: ReadonlyMap<string, string>;
 }
 
-/** A value, or the one line that says why there is none. */
+/** A parsed value, or a one-line error message. */
 export type Parsed<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: string };
 
 const refuse = (error: string) => ({ ok: false, error }) as const;
@@ -40,7 +40,7 @@ export function parseUrls(texts: readonly string[]): Parsed<MemberUrl[]> {
   return { ok: true, value: urls.sort((left, right) => compareText(left.text, right.text)) };
 }
 
-/** One address; the text is expected without blanks around it. */
+/** Parses one URL, which must have no surrounding whitespace. */
 export function parseUrl(text: string): Parsed<MemberUrl> {
   const malformed = goParseError(text);
   if (malformed !== undefined) return refuse(`parse ${quote(text)}: ${malformed}`);
@@ -103,7 +103,7 @@ function isScheme(text: string): text is UrlScheme {
   return text === "http" || text === "https" || text === "unix" || text === "unixs";
 }
 
-/** Returns the error of Go's own parser, which comes before etcd looks at the parts; undefined when there is none. */
+/** Returns the error of Go's URL parser, which takes precedence over etcd's own checks; undefined if there is none. */
 function goParseError(text: string): string | undefined {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what it looks for
   if (/[\x00-\x1f\x7f]/.test(text)) return "net/url: invalid control character in URL";

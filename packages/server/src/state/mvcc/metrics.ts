@@ -16,7 +16,7 @@ export interface StoreMetrics {
   readonly hashRevSeconds: Histogram;
   readonly hashSeconds: Histogram;
   readonly rangeSeconds: Histogram;
-  /** Of ranges that cannot be served, because their revision is compacted or to come. */
+  /** The duration of ranges that fail because their revision is compacted or in the future. */
   readonly failedRangeSeconds: Histogram;
 }
 

@@ -21,7 +21,7 @@ export class OperationTally {
     this.#ranges++;
   }
 
-  /** Counts a put, whose key and value have so many bytes together. */
+  /** Counts a put whose key and value total `sizeBytes`. */
   put(sizeBytes: number): void {
     this.#puts++;
     this.#putBytes += sizeBytes;

@@ -104,7 +104,7 @@ export class MvccStore {
   /** Notified of every change of a key, but not of `reload`. Quotas set it while there are any. */
   onResize: ResizeListener | undefined = undefined;
 
-  /** Reads what the backend holds and returns the store when it is complete; a compaction that was cut short goes on. */
+  /** Loads the store from the backend, and resumes an interrupted compaction. */
   static open(parts: StoreParts, options: StoreOptions = {}): MvccStore {
     return new MvccStore(parts, options);
   }
@@ -176,7 +176,7 @@ export class MvccStore {
     return this.#suspension !== undefined;
   }
 
-  /** Reads what writes change in place, such as a lease's keys: now, or as the suspended write ends and before the next begins. */
+  /** Reads state that writes change in place, such as a lease's keys. It runs now or, during a sliced write, between that write and the next. */
   betweenWrites<Result>(read: () => Result): Promise<Result> {
     const suspension = this.#suspension;
     if (suspension === undefined) return Promise.resolve(read());
@@ -411,8 +411,8 @@ export class MvccStore {
   }
 
   /**
-   * Forgets what no read at or above the revision needs. Takes effect at once; the space comes back in the background, and
-   * `done` resolves when that is durable.
+   * Discards the history that no read at or above the revision needs. It takes effect at once. The space is reclaimed
+   * in the background, and `done` resolves when that is durable.
    */
   compact(revision: number): { readonly done: Promise<void> } | Failure {
     return this.checkCompact(revision) ?? { done: this.#compactor.compact(revision) };
@@ -453,7 +453,7 @@ export class MvccStore {
     const index = this.#index;
     const parts = { backend, clock, index, pins: this.#pins, metrics: this.#metrics };
     const outcome = await hashKv(parts, { revision, current: this.#revision, compacted: this.compactRevision });
-    // When a snapshot has replaced the content meanwhile, the hash is of neither the old nor the new one.
+    // If a snapshot replaced the content during the hash, the result describes neither state, so hash again.
     return index === this.#index ? outcome : this.#hashKv(revision);
   }
 

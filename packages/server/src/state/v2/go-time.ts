@@ -20,7 +20,7 @@ export function formatTime(ns: bigint): string {
   return `${whole}.${String(rest).padStart(9, "0").replace(/0+$/, "")}Z`;
 }
 
-/** Reads what Go wrote, in any zone; undefined when it is no time. */
+/** Parses a time in Go's format, in any time zone; undefined if it is invalid. */
 export function parseTime(text: string): bigint | undefined {
   const parts = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)$/.exec(text);
   if (parts === null) return undefined;

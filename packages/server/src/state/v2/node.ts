@@ -88,7 +88,7 @@ export function viewUnder(node: TreeNode, { key, nowNs }: { key: string; nowNs: 
   };
 }
 
-/** Returns the node with its visible children, and theirs when recursive, as a read gives it. No tree is too deep for it. */
+/** Returns the node with its visible children, and their descendants if recursive. It uses no recursion, so any depth works. */
 export function viewWithChildren(node: TreeNode, options: ViewOptions): NodeView {
   const alone = viewAlone(node, options.nowNs);
   if (node.children === undefined) return alone;

@@ -3,7 +3,7 @@
  * anything else. A name that begins with `_` is hidden, and so is everything below it.
  */
 
-/** Where the keys of clients live; members, and users and roles, have trees of their own beside it. */
+/** The root directories for members, for client keys, and for users and roles. */
 export const namespaces = { members: "/0", keys: "/1", auth: "/2" } as const;
 
 /** Returns the path in its one normal form: a leading slash, and what Go's `path.Clean` makes of the rest. */
@@ -44,7 +44,7 @@ export function isHiddenName(name: string): boolean {
   return name.startsWith("_");
 }
 
-/** Returns whether `key` is hidden from someone who watches `watched`: a hidden name below it, not the watched path itself. */
+/** Returns whether `key` is hidden from a watcher of `watched`. Only hidden names below the watched path count. */
 export function isHiddenBelow(watched: string, key: string): boolean {
   if (watched.length > key.length) return false;
   return `/${key.slice(watched.length)}`.replaceAll("//", "/").includes("/_");
@@ -61,7 +61,7 @@ export function compareKeys(left: string, right: string): number {
   return left.length - right.length;
 }
 
-/** Surrogates stand for characters above all others, but their own codes lie below U+E000. */
+/** Ranks UTF-16 code units in code point order: surrogates encode the highest characters, but their own codes are below U+E000. */
 function codeUnitRank(unit: number): number {
   if (unit < 0xd800) return unit;
   return unit < 0xe000 ? unit + 0x2000 : unit - 0x800;

@@ -38,7 +38,7 @@ const request = fc.record({
   refresh: maybe,
 });
 
-test("what is called read alike is read from the log as it was", () => {
+test("a request that is classified as unchanged by encoding is decoded from the log unchanged", () => {
   fc.assert(
     fc.property(request, (fields) => {
       const one = Request.create(fields);
@@ -48,7 +48,7 @@ test("what is called read alike is read from the log as it was", () => {
   );
 });
 
-test("requests as clients send them are read alike, texts that are no Unicode are not", () => {
+test("ordinary client requests survive encoding unchanged, but invalid Unicode does not", () => {
   assert.ok(
     isReadAlike(Request.create({ method: "PUT", path: "/1/é😀", val: "x".repeat(300), expiration: 2n ** 62n })),
   );

@@ -1,4 +1,4 @@
-/** Whether a request that went into the log can be applied as it is: whether what others read there is the same in every field. */
+/** Checks whether a proposed request can be applied without decoding it, which requires that other members decode identical fields from the log. */
 import type { Request } from "@etcd-ts/proto";
 
 const loneSurrogate = /[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/;

@@ -10,7 +10,7 @@ import { compareKeys, nameOf } from "./paths.ts";
 import type { V2Stats } from "./stats.ts";
 import type { NodeTexts } from "./v2-records.ts";
 
-/** A node as it is written; what it holds is read when it is its turn. */
+/** A node to be written to the snapshot. Its children are read lazily. */
 export interface SnapshotNode extends NodeTexts {
   /** The nodes in a directory, undefined for a file. */
   readonly children: Iterator<SnapshotNode> | undefined;
@@ -35,7 +35,7 @@ export interface SnapshotSource {
 export const breath: Uint8Array = new Uint8Array(0);
 
 const storeVersion = 2;
-/** Characters of a piece, give or take one node or event. */
+/** The approximate size of a piece in characters, to within one node or event. */
 const pieceChars = 128 * 1024;
 /** Nodes or events between two pieces: well below a millisecond, unless they are large. */
 const partsMax = 100;

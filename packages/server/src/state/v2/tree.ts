@@ -67,7 +67,7 @@ type NewNode = Omit<StoredNode, "id" | "modifiedIndex">;
 /** How a node is made. */
 interface Making {
   readonly action: V2Action;
-  /** The file or directory whose place it takes. */
+  /** The file or directory that it replaces. */
   readonly previous: TreeNode | undefined;
   /** The path as it was requested. */
   readonly key: string;
@@ -77,7 +77,7 @@ interface Making {
 
 const nothing: readonly TreeNode[] = [];
 const readOnlyPaths: ReadonlySet<string> = new Set(["/", namespaces.members, namespaces.keys]);
-/** Expirations before the year 2000 stand for none: an empty time of an old log may come as one. */
+/** Expirations before the year 2000 mean no expiration, because old logs may encode an empty time in that way. */
 const expirationMin = 946_684_800_000_000_000n;
 const rootId = 1;
 
@@ -211,7 +211,7 @@ export class V2Tree {
     return this.#remove(node, { action: v2Actions.expire, nowNs });
   }
 
-  /** Puts the tree in the state of stored nodes, in the order of their ids: every directory comes before what it holds. */
+  /** Loads the tree from stored nodes in ID order, in which every directory precedes its children. */
   load(nodes: Iterable<StoredNode>, index: number): void {
     const byPath = new Map<string, TreeNode>();
     this.#byId = new Chain();
@@ -247,7 +247,7 @@ export class V2Tree {
       const parent = previous?.parent ?? this.#makeDirectories(parentPath(path));
       node = this.#attach({ path, value: dir ? "" : value, dir, expiration, createdIndex }, parent, place);
     } else {
-      // A file takes the place of a file: to others it is a new node, but no directory has to know.
+      // A file replaces a file in place: clients see a new node, but its directory need not change.
       setValue(node, value);
       node.createdIndex = createdIndex;
       node.modifiedIndex = createdIndex;
@@ -272,7 +272,7 @@ export class V2Tree {
     return node;
   }
 
-  /** With a `place` the node has that of another: the store then writes over it. */
+  /** Attaches a new node. With `place`, it reuses the position of another node, whose stored record is then overwritten. */
   #attach(init: NewNode, parent: TreeNode, place?: Pick<TreeNode, "id" | "older">): TreeNode {
     assert(parent.children !== undefined, "v2: the parent of a new node is a directory");
     const node = createNode({ ...init, id: place?.id ?? this.#byId.newest!.id + 1 }, parent);

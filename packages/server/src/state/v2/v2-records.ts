@@ -92,7 +92,7 @@ export function decodeNode(key: Uint8Array, bytes: Uint8Array, directories: Map<
   return { id, path, createdIndex, modifiedIndex, expiration: BigInt(expires), dir, value };
 }
 
-/** How `nodeRecord` writes a node; what the texts of name and value hold is not looked at. */
+/** Matches the format of `nodeRecord`, without validating the strings of name and value. */
 const nodeForm = /^\[\d+,("(?:[^"\\]|\\.)*"),(\d+),(\d+),"(-?\d*)",(true|false),(".*")\]$/s;
 
 /** A node for direct JSON output: name and value as JSON, with their quotes, which costs a fraction of reading them. */
@@ -139,7 +139,7 @@ const eventStart = '{"action":"';
 const indexField = '"modifiedIndex":';
 const indexDigitsMax = 16;
 
-/** Returns an event as it is stored, which is how etcd's snapshots have it, and its index; what else it holds is not looked at. */
+/** Returns a stored event's text, which is in the format of etcd's snapshots, and its index. Other fields are not validated. */
 export function eventText(key: Uint8Array, bytes: Uint8Array): { readonly text: string; readonly index: number } {
   const text = decoder.decode(bytes);
   // Quotes within keys and values are escaped, so the first field by this name is that of the event's node.

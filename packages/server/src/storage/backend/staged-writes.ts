@@ -92,7 +92,7 @@ export class StagedWrites {
 class Block {
   count = 0;
   readonly #bytes = new Uint8Array(blockBytes);
-  /** Where each key and each value begins, and where the last one ends. */
+  /** The start offset of each key and each value, followed by the end of the last one. */
   readonly #offsets = new Uint32Array(2 * blockEntries + 1);
 
   constructor(key: Uint8Array, value: Uint8Array) {

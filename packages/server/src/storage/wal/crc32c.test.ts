@@ -27,7 +27,7 @@ for (const [name, bytes, expected] of vectors) {
   });
 }
 
-test("updateCrc32c() of any part of any bytes, continued from any checksum, is what the definition says", () => {
+test("updateCrc32c() matches the definition for any byte range and any initial checksum", () => {
   fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 600 }),

@@ -37,7 +37,7 @@ test("a log of etcd 3.4 is read from its beginning", async () => {
   assert.equal(first.nodeId, nodeId);
 });
 
-test("a log of etcd 3.4 tells its snapshots, and is read from the newest one on", async () => {
+test("a WAL of etcd 3.4 lists its snapshots, and is read from the newest one", async () => {
   const fakes = recordedFakes();
   const known = await Wal.validSnapshots(fakes, { dir: walDir });
   assert.deepEqual(
@@ -54,7 +54,7 @@ test("a log of etcd 3.4 tells its snapshots, and is read from the newest one on"
   assert.deepEqual([entries[0]?.index, entries.length], [23, 15]);
 });
 
-test("encoding what was read of a log of etcd 3.4 gives its bytes again", async () => {
+test("re-encoding a WAL of etcd 3.4 reproduces its bytes", async () => {
   const fakes = recordedFakes();
   const encoder = new RecordEncoder(0);
   encoder.chainedCrc();

@@ -22,7 +22,7 @@ async function traceOf({ disk }: WalFakes, act: () => Promise<unknown>): Promise
   return disk.trace().slice(before);
 }
 
-test("create() builds the log beside its place, and syncs all of it before and after the rename", async () => {
+test("create() builds the log in a temporary directory, and syncs it before and after the rename", async () => {
   const fakes = walFakes();
   assertTrace("create", await traceOf(fakes, () => createWal(fakes, tuning)));
 });
@@ -58,7 +58,7 @@ test("a snapshot is saved to its file, then recorded, then old segments go", asy
   assertTrace("snapshot-and-release", await traceOf(fakes, act));
 });
 
-test("opening a segment that is whole writes nothing, and syncs what a crash may have left in the cache", async () => {
+test("opening an intact segment writes nothing, and syncs data that a crash may have left in the page cache", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes, tuning);
   await appended(wal, { entries: [entryOf(1)] });
@@ -84,7 +84,7 @@ test("repair keeps the torn segment before it cuts it", async () => {
   assertTrace("repair", await traceOf(killed, () => openWal(killed, tuning)));
 });
 
-test("opening erases what stands behind the last record, and gives a short segment its space", async () => {
+test("opening erases the bytes after the last record, and preallocates a short segment", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes, tuning);
   await appended(wal, { entries: [entryOf(1)] });

@@ -74,7 +74,7 @@ function findEntry(wanted: (crc: number) => boolean): raftpb.Entry {
   throw new Error("no such entry");
 }
 
-test("clear() forgets bytes and keeps the checksum", () => {
+test("clear() discards the bytes and keeps the checksum", () => {
   const encoder = new RecordEncoder(5);
   encoder.metadata(Uint8Array.of(1, 2, 3));
   const { crc } = encoder;
@@ -91,7 +91,7 @@ test("every record starts at a multiple of eight", () => {
   }
 });
 
-test("a frame header gives back what was written, and zero is the end", () => {
+test("a frame header round-trips, and zero marks the end", () => {
   const encoder = new RecordEncoder(0);
   encoder.metadata(new Uint8Array(70_000));
   const frame = readFrameHeader(encoder.bytes(), 0)!;

@@ -34,7 +34,7 @@ test("the average of a slow disk does not forbid the next trial", () => {
   assert.equal(policy.choosesDirect(1000, 0), true);
 });
 
-test("a pool that is slow itself gives no reason to try", () => {
+test("the policy does not retry direct syncs while the thread pool is slow too", () => {
   const policy = new SyncPolicy("adaptive");
   policy.tookDirect(20, 0);
   policy.tookPool(5, 10_000);

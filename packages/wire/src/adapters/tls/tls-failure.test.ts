@@ -17,17 +17,17 @@ const cases: readonly [code: string, text: string][] = [
 ];
 
 for (const [code, text] of cases)
-  test(`${code} is told as "${text}"`, () => {
+  test(`${code} is reported as "${text}"`, () => {
     assert.equal(tlsFailure({ code, message: `read ${code}` }), text);
   });
 
-test("an alert that came while something was written is told as others are", () => {
+test("an alert received during a write is reported like any other", () => {
   const message =
     "write EPROTO 80AC:error:0A00042E:SSL routines:ssl3_read_bytes:tlsv1 alert protocol version:../ssl.c:1:";
   assert.equal(tlsFailure({ code: "EPROTO", message }), "remote error: tls: protocol version not supported");
 });
 
-test("a verdict that Go has no words for is told in OpenSSL's", () => {
+test("a verification error without a Go equivalent is reported in OpenSSL's wording", () => {
   const text = "tls: failed to verify certificate: x509: CA signature digest algorithm too weak";
   assert.equal(verificationFailure({ code: "UNSPECIFIED", message: "CA signature digest algorithm too weak" }), text);
 });

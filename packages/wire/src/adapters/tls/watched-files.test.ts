@@ -11,7 +11,7 @@ function directory(t: { after(run: () => void): void }): string {
   return dir;
 }
 
-test("what is written while it is read counts once it stands still", (t) => {
+test("a file that changes while it is read is used once it is stable", (t) => {
   const file = join(directory(t), "file");
   writeFileSync(file, "old");
   let next = "";

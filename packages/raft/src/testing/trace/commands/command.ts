@@ -1,4 +1,4 @@
-// What every command of an interaction trace is: it does something to the world, prints, and may fail with a text.
+// The type of an interaction trace's commands: each changes the environment, prints output, and may fail with a message.
 
 import type { TraceEnvironment } from "../environment.ts";
 import type { TraceCase } from "../trace-file.ts";

@@ -1,4 +1,4 @@
-// `process-ready IDs…`: takes a node's outstanding work, prints it, does it, and says so.
+// `process-ready IDs…`: takes a node's Ready, prints it, performs the work, and advances the node.
 
 import { isStorageThread, MessageType } from "../../../message.ts";
 import { nodeIds } from "../arguments.ts";

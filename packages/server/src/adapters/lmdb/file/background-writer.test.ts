@@ -34,7 +34,7 @@ test("writing waits for a slow sync, whose failure is reported though a later on
   assert.equal(syncs.length, 1);
 });
 
-test("nothing is written where there is no room, and whoever waits is told", async () => {
+test("nothing is written when the disk is full, and waiting callers get the error", async () => {
   const { file, written } = slowFile();
   const full = new DiskError(diskErrorCodes.noSpace, { operation: "commit", path: "data.mdb" });
   const writer = new BackgroundWriter(file, { position: 0, assertSpace: () => Promise.reject(full) });

@@ -5,7 +5,7 @@
 import { ended } from "../../../lib/ended.ts";
 import type { DiskFile } from "../../../ports/index.ts";
 
-/** A sync begins after so many bytes, and first waits for the one before. */
+/** A sync starts after this many bytes, once the previous sync has finished. */
 const syncBytes = 8 * 1024 * 1024;
 
 export class BackgroundWriter {
@@ -13,11 +13,11 @@ export class BackgroundWriter {
   readonly #assertSpace: (sizeBytes: number) => Promise<void>;
   #position: number;
   #written = Promise.resolve();
-  /** Rejects for good when one sync failed: what was written before is unknown then, whatever a later sync says. */
+  /** Stays rejected after one failed sync: earlier writes are then in doubt, even if a later sync succeeds. */
   #synced = Promise.resolve();
   #unsyncedBytes = 0;
 
-  /** Begins at `position`. `assertSpace` is called before the bytes of each sync are written, and rejects when there is no room for so many bytes. */
+  /** Writes from `position` on. `assertSpace` is called before the bytes of each sync are written, and rejects if they do not fit. */
   constructor(file: DiskFile, at: { position: number; assertSpace: (sizeBytes: number) => Promise<void> }) {
     this.#file = file;
     this.#position = at.position;
@@ -32,7 +32,7 @@ export class BackgroundWriter {
     this.#written.catch(() => {});
   }
 
-  /** Waits for everything. Rejects when something could not be written or synced; what came last is not durable yet. */
+  /** Waits for all writes. Rejects if a write or sync failed. The bytes since the last sync are not durable yet. */
   async finish(): Promise<void> {
     await this.#written;
     await this.#synced;

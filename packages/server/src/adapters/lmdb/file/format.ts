@@ -45,7 +45,7 @@ export function nodeBytesMax(pageBytes: number): number {
   return (((pageBytes - pageHeadBytes) >> 1) & -2) - placeBytes;
 }
 
-/** One tree, as its parent says it. */
+/** The record that describes one tree in its parent. */
 export interface DatabaseRecord {
   readonly depth: number;
   readonly branchPages: number;

@@ -5,7 +5,7 @@ export class PageDraft {
   /** The page as it will be written, but for its number. */
   readonly bytes: Uint8Array;
   readonly #view: DataView;
-  /** Where the nodes begin, from the start of the page. */
+  /** The offset of the first node from the start of the page. */
   #start: number;
   #count = 0;
 
@@ -50,7 +50,7 @@ export class PageDraft {
     view.setBigUint64(0, BigInt(page), true);
     view.setUint16(20, this.#count * placeBytes, true);
     view.setUint16(22, this.#start - pageHeadBytes, true);
-    // What an earlier, fuller page left between the two is no secret, but it would make equal content unequal files.
+    // Zero the gap: leftovers of an earlier page would make files with equal content differ.
     this.bytes.fill(0, pageHeadBytes + this.#count * placeBytes, this.#start);
     this.#count = 0;
     this.#start = this.bytes.length;

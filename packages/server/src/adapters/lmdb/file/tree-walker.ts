@@ -17,7 +17,7 @@ import {
 import { isOverflowHeader, type OverflowCheck } from "./overflow-check.ts";
 import type { PageFile } from "./page-file.ts";
 
-/** Says how one tree is read, and who gets its entries. */
+/** Options for reading one tree, and the visitor that receives its entries. */
 export interface TreeWalk {
   /** No page may have been written after this transaction. */
   readonly transaction: number;
@@ -25,7 +25,7 @@ export interface TreeWalk {
   readonly valueBytesMax: number;
   /** Flags of every leaf node, apart from the overflow flag. */
   readonly leafFlags: number;
-  /** Takes the overflow pages of each value, whose header is then not read. The value is visited as empty. */
+  /** Collects the overflow pages of each value for a later check, instead of reading their header. The value is visited as empty. */
   readonly deferred?: OverflowCheck | undefined;
   /** Compares two keys in the order of the tree. */
   compare?(a: Uint8Array, b: Uint8Array): number;

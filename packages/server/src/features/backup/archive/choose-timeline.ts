@@ -57,7 +57,7 @@ async function overviewOf(timeline: Timeline): Promise<TimelineOverview | undefi
   return { timeline, checkpoints, end, completeAtMs, heartbeat, ...origin };
 }
 
-/** Reads from a manifest what a heartbeat would say. Whether the timeline is encrypted is known only to a reader without a key. */
+/** Derives a heartbeat's information from a manifest. Only a reader without a key can detect that the timeline is encrypted. */
 async function originIn(timeline: Timeline, checkpoint: CheckpointInfo | undefined) {
   try {
     return { parent: checkpoint && (await timeline.manifest(checkpoint)).parent, isEncrypted: false };
@@ -92,7 +92,7 @@ function describeStanding(one: TimelineOverview, all: readonly TimelineOverview[
   return `${standingOf(one, all)}${origin}, complete until ${new Date(one.completeAtMs).toISOString()}`;
 }
 
-/** Returns what the user of a timeline should know before relying on it. `isDefault` says that the user did not name it. */
+/** Returns warnings for the user of a timeline. `isDefault` means that the user did not select it by name. */
 export function doubtsAbout(
   chosen: TimelineOverview,
   { all, isDefault }: { readonly all: readonly TimelineOverview[]; readonly isDefault: boolean },

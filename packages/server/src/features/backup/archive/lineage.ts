@@ -20,7 +20,7 @@ import {
 import type { ArchivePoint, CheckpointInfo } from "./object-names.ts";
 import type { Timeline } from "./timeline.ts";
 
-/** A timeline, and what its listing and its newest heartbeat or manifest say. */
+/** A timeline, summarized from its listing and its newest heartbeat or manifest. */
 export interface TimelineOverview {
   readonly timeline: Timeline;
   readonly checkpoints: readonly CheckpointInfo[];

@@ -110,7 +110,7 @@ export function readEntries(bytes: Uint8Array, firstIndex: number): Entry[] | un
   return entries;
 }
 
-/** Decodes a segment. The entries are views of `bytes`. Throws `ArchiveError` unless it holds exactly what its name says. */
+/** Decodes a segment. The entries are views of `bytes`. Throws `ArchiveError` unless its index range matches its name. */
 export function decodeSegment({ name, firstIndex, index }: SegmentInfo, bytes: Uint8Array): Segment {
   const damaged = () =>
     new ArchiveError(`object ${name} is damaged: it does not hold entries ${firstIndex} to ${index}`);

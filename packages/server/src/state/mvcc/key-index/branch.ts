@@ -81,7 +81,7 @@ export class Branch {
     this.children.splice(index, 0, child);
     this.bounds.splice(index, 0, bound);
     this.live.splice(index, 0, liveBelow(child));
-    // A bound between two others begins with what those have in common.
+    // A bound between two others starts with their common prefix.
     const keepsPrefix = this.#heads.length > 0 && index > 1 && index < this.bounds.length - 1;
     if (keepsPrefix) this.#heads.splice(index, 0, headOf(bound, this.#prefix, bound.length));
     else this.#heads = [];

@@ -73,7 +73,7 @@ class SizeClass {
     return this.#chunks[Math.floor(index / this.#blocksPerChunk)]!;
   }
 
-  /** Where the block begins in its chunk. */
+  /** Returns the offset of the block in its chunk. */
   headerOf(index: number): number {
     return (index % this.#blocksPerChunk) * this.#blockLength;
   }
@@ -90,7 +90,7 @@ class SizeClass {
     return this.get(index, countField) | 0;
   }
 
-  /** Where the first pair in use stands in the chunk. */
+  /** Returns the offset of the first used pair in the chunk. */
   firstOf(index: number): number {
     return this.headerOf(index) + headerLength + (this.get(index, startField) | 0) * 2;
   }
@@ -187,7 +187,7 @@ export class HistoryPool {
     const index = handle >>> classBits;
     const count = blocks.countOf(index);
     if (blocks.get(index, startField) + count < blocks.capacity) return handle;
-    // With much room at the beginning packing pays for itself, with little the next size is due.
+    // Packing is worthwhile only if it frees half of the block. Otherwise, move to the next size class.
     if (count > blocks.capacity / 2) return this.#move(handle, count * 2);
     blocks.pack(index);
     return handle;

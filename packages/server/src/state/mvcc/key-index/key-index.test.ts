@@ -162,7 +162,7 @@ for (const keysPerLeaf of [128, leafKeysMax]) {
   });
 }
 
-test("KeyIndex takes keys of any length, a megabyte too", () => {
+test("KeyIndex accepts keys of any length, up to a megabyte", () => {
   const index = new KeyIndex();
   const keys = Array.from({ length: 200 }, (_, n) => new Uint8Array(n % 10 === 0 ? 100_000 : n + 1).fill(n));
   keys.forEach((key, n) => {

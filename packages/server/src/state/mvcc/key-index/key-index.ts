@@ -25,7 +25,7 @@ export interface Revision {
 /** Called with each version a scan finds; returning false ends the scan. It must not change the index. */
 export type VisitVersion = (main: number, sub: number) => boolean;
 
-/** The version that a put makes, and what the lessor must know of the one before. */
+/** The version that a put creates, and what the lessor needs to know about the previous version. */
 export interface PutOutcome {
   readonly createRevision: number;
   readonly version: number;
@@ -249,7 +249,7 @@ export class KeyIndex {
       const behind = this.#path.boundAfter();
       const work = leaf.count + 1;
       const dropped = this.#compactLeaf(leaf, options, left);
-      // With the budget gone the leaf may not be finished: come back to it.
+      // The budget may have run out in the middle of this leaf, so revisit it.
       if (dropped < left) next = behind;
       left -= work + dropped;
       this.#rebalance(leaf);

@@ -31,7 +31,7 @@ export const deadFlag = 1;
 /** The key's newest version is attached to a lease. */
 export const leasedFlag = 2;
 
-/** The newest revision of a key, as far as the index knows it. */
+/** The newest revision of a key, as recorded in the index. */
 export interface KeyState {
   readonly createRevision: number;
   readonly modRevision: number;

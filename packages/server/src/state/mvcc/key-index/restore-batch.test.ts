@@ -21,7 +21,7 @@ function drained(batch: RestoreBatch): { key: Uint8Array; main: number }[] {
   return found;
 }
 
-test("RestoreBatch hands on changes by key and then by revision, whatever the keys share", () => {
+test("RestoreBatch emits changes sorted by key and then revision, for any shared prefixes", () => {
   const letters = fc.constantFrom(0, 97, 98, 255);
   const key = fc.tuple(
     fc.constantFrom("", "a", "/registry/pods/"),

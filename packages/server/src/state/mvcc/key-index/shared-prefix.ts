@@ -5,8 +5,8 @@
  */
 
 /**
- * One search: what lies between two keys begins with whatever both have in common with the searched one, so comparing need not look
- * at those bytes again. Both bounds start unknown, sharing nothing.
+ * The state of one search. A key between two bounds starts with the prefix that both share with the searched key, so
+ * comparisons can skip those bytes. Initially both bounds are unknown and share nothing.
  */
 export class SharedPrefix {
   /** Bytes the searched key is known to share with the lower end of the interval left. */

@@ -35,7 +35,7 @@ export class CompactionHashes {
     this.#kept = [taken, ...this.#kept.slice(0, hashesMax - 1)];
   }
 
-  /** Forgets everything: the hashes were of content that is no longer there. */
+  /** Discards all hashes, because the content that they describe has been replaced. */
   clear(): void {
     this.#kept = [];
   }

@@ -61,7 +61,7 @@ export class HistoryDropper {
  * once that is due, the remaining ones are left to `finish`.
  */
 export class BoundedIndexBuilder {
-  /** Knows what was dropped during the build, so the owner of the index must go on with this one. */
+  /** Records what was dropped during the build, so the owner of the index must keep using this instance. */
   readonly dropper: HistoryDropper;
   readonly #builder = new IndexBuilder();
   readonly #historyMax: number;

@@ -82,13 +82,13 @@ export function* hashInSlices(
     const add: VisitEntry = (key, value) => {
       last = decodeRevisionKey(key);
       const { main, sub, tombstone } = last;
-      // A compaction may or may not have come by here: what it may have dropped does not count.
+      // A compaction may or may not have reached this record, so skip every record that it could drop.
       const visible = main > compacted || tombstone ? undefined : index.get(KeyValue.decode(value).key, seenAt);
       if (main <= compacted && (visible?.main !== main || visible.sub !== sub)) return;
       hash.add(key);
       hash.add(value);
     };
-    // What is on disk is lent without a copy of each. Records are only ever added behind it: the rest is what was written since.
+    // Committed records are read without copying. Records are only appended, so the remainder is what was written since.
     for (let start: Uint8Array = new Uint8Array(0); ; yield) {
       const next = view.scan(buckets.key, { start, ...slice }, add);
       if (next === undefined) break;

@@ -18,7 +18,7 @@ const unhashed = [...placeInLog, importedSizeKey];
 const sliceEntries = 500;
 const sliceBytes = 256 * 1024;
 
-/** Commits what is staged and hashes what the store holds then, in slices; what is written meanwhile is no part of it. */
+/** Commits the staged writes, and hashes that state of the store in slices. Later writes are not included. */
 export async function hashStore({ backend, clock }: { backend: Backend; clock: Clock }): Promise<number> {
   await backend.commit();
   const view = backend.view();

@@ -1,6 +1,6 @@
 /**
- * Walks the keys of a range in key order and at its revision, a slice at a time, and counts them. Whatever order
- * a range is wanted in, it begins with this walk.
+ * Walks and counts the keys of a range at its revision, in key order and in slices. Every range starts with this walk,
+ * regardless of its sort order.
  */
 import type { KeyIndex } from "../key-index/key-index.ts";
 import type { RangePlan } from "./range-plan.ts";
@@ -36,7 +36,7 @@ export class KeyScan {
     return this.#from === undefined;
   }
 
-  /** Keys in the interval, whatever filters and limit say; final when the walk is done. */
+  /** The number of keys in the interval, ignoring filters and limit. It is final when the walk is done. */
   get count(): number {
     return this.#count ?? this.#seen;
   }

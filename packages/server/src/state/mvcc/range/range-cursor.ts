@@ -72,7 +72,7 @@ export class RangeCursor {
     return this.#isLast && this.#at === this.#versions.length;
   }
 
-  /** Keys in the interval, whatever filters and limit say. */
+  /** The number of keys in the interval, ignoring filters and limit. */
   get count(): number {
     return this.#scan.count;
   }
@@ -129,7 +129,7 @@ export class RangeCursor {
     this.#isLast = this.#scan.done;
   }
 
-  /** Lets compaction go on and forgets what was not read; nothing is read afterwards. */
+  /** Unblocks compaction and discards the unread results. The cursor cannot be read afterwards. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

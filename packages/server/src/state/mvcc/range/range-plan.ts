@@ -39,7 +39,7 @@ export interface RangePlan {
   readonly limit: number;
   /** Most keys to take from the interval, in key order. */
   readonly takeMax: number;
-  /** Wanted in descending key order, which the index knows too. */
+  /** Whether the keys are requested in descending order, which the index supports directly. */
   readonly descending: boolean;
   readonly keep: ((kv: KeyValue) => boolean) | undefined;
   /** The order by anything but keys. */

@@ -10,7 +10,7 @@ const value = fc
   .tuple(fc.integer({ min: 120, max: 136 }), fc.uint8Array({ maxLength: 3 }))
   .map(([length, end]) => Uint8Array.from([...new Uint8Array(length), ...end]));
 
-test("candidates are ordered by whole values, however long these begin alike", () => {
+test("candidates are ordered by their full values, however long their common prefix", () => {
   fc.assert(
     fc.property(fc.array(value, { maxLength: 12 }), fc.boolean(), (values, descending) => {
       const records = values.map((one) => KeyValue.encode(KeyValue.create({ value: one })));

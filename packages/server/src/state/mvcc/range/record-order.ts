@@ -30,7 +30,7 @@ const weights: Readonly<Record<number, Weigh>> = {
   [SortTarget.VALUE]: ({ value }) => value.slice(0, headBytes),
 };
 
-/** The order by a target other than KEY; `undefined` for KEY and for what is no target. */
+/** Returns the order for a sort target; `undefined` for KEY and for an invalid target. */
 export function recordOrder(target: number, descending: boolean): RecordOrder | undefined {
   const weigh = weights[target];
   return weigh === undefined ? undefined : { descending, weigh };

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { sortInSlices } from "./sort-in-slices.ts";
 
-test("sortInSlices() sorts as a stable sort does, whatever the slices", () => {
+test("sortInSlices() is a stable sort for any slice size", () => {
   fc.assert(
     fc.property(
       fc.array(fc.nat(50), { maxLength: 4000, size: "max" }),

@@ -41,7 +41,7 @@ export function* descendingVersions(scan: KeyScan, work: SliceWork): VersionSour
   return found.reversed();
 }
 
-/** Gives all versions of a range that pass its filter at once, sorted by what is in their records. */
+/** Yields all versions of a range that pass its filter at once, sorted by a field of their records. */
 export function* sortedVersions(
   scan: KeyScan,
   work: SliceWork,

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { RecordCache } from "./record-cache.ts";
 
-test("RecordCache never answers another record than the last one set for a revision", () => {
+test("RecordCache only returns the last record set for a revision", () => {
   const step = fc.record({ main: fc.nat(300), sub: fc.nat(3), size: fc.option(fc.nat(400), { nil: undefined }) });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 500, size: "max" }), (steps) => {
@@ -23,7 +23,7 @@ test("RecordCache never answers another record than the last one set for a revis
   );
 });
 
-test("RecordCache holds the newest records as far as its bytes reach, and drops what is larger than all of it", () => {
+test("RecordCache keeps the newest records that fit, and drops one that exceeds its capacity", () => {
   const cache = new RecordCache(100_000);
   for (let main = 1; main <= 10_000; main++) cache.set(main, 0, new Uint8Array(350));
   for (let main = 9900; main <= 10_000; main++) assert.equal(cache.get(main, 0)?.length, 350);

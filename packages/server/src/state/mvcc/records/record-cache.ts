@@ -42,7 +42,7 @@ export class RecordCache {
     return this.#mains[place] === main && this.#subs[place] === sub ? this.#records[place] : undefined;
   }
 
-  /** Puts a record in, and others out for whose bytes there is no room then. */
+  /** Adds a record, and evicts others to make room for it. */
   set(main: number, sub: number, record: Uint8Array): void {
     let place = this.#placeOf(main, sub);
     while (this.#records[place] !== undefined && this.#mask + 1 < this.#placesMax) {

@@ -92,7 +92,7 @@ test("checkTxn() overlooks deletes from a key on when it checks as etcd does", (
   assert.equal(checkTxn(request, { lenientFromKey: true }), undefined);
 });
 
-test("checkPut() refuses an empty key, then a value or lease that contradicts what is to be kept", () => {
+test("checkPut() rejects an empty key, then a value with ignoreValue or a lease with ignoreLease", () => {
   const key = bytes("a");
   assert.equal(checkPut(PutRequest.create({ ignoreValue: true, value: key }))?.error, "emptyKey");
   assert.equal(checkPut(PutRequest.create({ key, ignoreValue: true, value: key }))?.error, "valueProvided");

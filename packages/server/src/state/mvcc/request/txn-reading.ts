@@ -16,7 +16,7 @@ import { findOnPath, refusedRange, type TxnPath, takePath } from "./txn-path.ts"
 /** Most bytes of key-values in the response of one transaction, all its ranges together. */
 export const responseBytesMax: number = 512 * 1024 * 1024;
 
-/** One range of the transaction, and what was read of it. */
+/** One range of the transaction, and its results so far. */
 interface OpenRead {
   readonly cursor: RangeCursor;
   readonly kvs: Uint8Array[];
@@ -78,7 +78,7 @@ export class TxnReading {
     return undefined;
   }
 
-  /** Ends the reading and forgets what was read so far. */
+  /** Stops reading and discards the results so far. */
   close(): void {
     for (const { cursor, kvs } of this.#reads) {
       cursor.close();

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { WatchFixture } from "./testing/index.ts";
 
-test("catching up on large events gives other work a turn after about a mebibyte", (t) => {
+test("catching up on large events yields to other work after about 1 MiB", (t) => {
   const fixture = new WatchFixture({ sliceEvents: 2 });
   for (let i = 0; i < 40; i++) fixture.write(`a=${"x".repeat(100_000)}`);
   const turns: (() => void)[] = [];

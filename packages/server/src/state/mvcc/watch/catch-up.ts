@@ -67,7 +67,7 @@ export class CatchUp {
     return this.#index.size;
   }
 
-  /** Takes a watcher whose position is not in the future. */
+  /** Adds a watcher whose position is not in the future. */
   add(watcher: Watcher): void {
     watcher.state = watcherStates.lagging;
     this.#index.add(watcher);
@@ -94,7 +94,7 @@ export class CatchUp {
     this.#pins.dropCompacted();
   }
 
-  /** Gives a stream turns again that takes events again, or has another watcher behind. */
+  /** Schedules a stream again, when it accepts events again or another of its watchers has fallen behind. */
   wake(stream: WatcherStream): void {
     if (stream.lagging.size === 0 || !stream.hasRoom || this.#replays.has(stream)) return;
     if (stream.queueReplay === undefined || nextWatcherOf(stream)?.isReplaying !== true) {

@@ -52,7 +52,7 @@ export interface StreamParts {
   remove(watcher: Watcher): void;
   /** Moves a watcher to the history: the events that waited for it are gone. */
   fallBehind(watcher: Watcher): void;
-  /** Says that the stream takes events again. */
+  /** Reports that the stream accepts events again. */
   wake(stream: WatcherStream): void;
   /** Says that the stream is closed. */
   closed(stream: HubStream): void;

@@ -17,7 +17,7 @@ function held(tree: IntervalTree<number>, key: string): number[] {
   return found.sort((a, b) => a - b);
 }
 
-test("an interval tree finds what a search through all intervals finds, through adds and removals", () => {
+test("an interval tree matches a linear search after any additions and removals", () => {
   fc.assert(
     fc.property(steps, (script) => {
       const tree = new IntervalTree<number>();

@@ -119,7 +119,7 @@ function insert<T>(tree: Tree<T>, fresh: Node<T>): Node<T> {
   return measured(tree);
 }
 
-/** Cuts a tree into what is before `at` and what is behind it. */
+/** Splits a tree into the intervals before `at` and those after it. */
 function split<T>(tree: Tree<T>, at: Interval): [Tree<T>, Tree<T>] {
   if (tree === undefined) return [undefined, undefined];
   if (compare(tree, at) < 0) {

@@ -27,7 +27,7 @@ export interface WatchSink {
 export interface PieceSink {
   /** Starts a response of this size. */
   begin(sizeBytes: number): void;
-  /** Takes its next bytes, which never change; returns what `send` would. */
+  /** Writes the next bytes, which must not be modified afterwards. Returns the same as `send`. */
   write(bytes: Uint8Array): boolean;
   /** Reports that a large revision is complete, so the stream may no longer be paused. */
   done(): void;
@@ -55,7 +55,7 @@ function gathering(sink: WatchSink): PieceSink {
   };
 }
 
-/** So many bytes go to the sink at once: it may request a pause behind each of them, and what waits then leaves in fewer responses. */
+/** Bytes passed to the sink at once. It may request a pause after each batch, and the data queued by then is sent in fewer responses. */
 const handoverBytes = 8 * 1024;
 
 /** Sends the responses of one stream in order. */

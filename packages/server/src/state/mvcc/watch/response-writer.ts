@@ -51,7 +51,7 @@ export class ResponseWriter {
     return this.#count;
   }
 
-  /** Size of what is written and not yet taken, in bytes. */
+  /** The size in bytes of the data that was written and not yet taken. */
   get sizeBytes(): number {
     return this.#at - this.#start;
   }

@@ -24,7 +24,7 @@ describe("slow watchers", () => {
     assert.equal(store.metrics.value("etcd_debugging_mvcc_events_total"), 100);
   });
 
-  test("past the bound of a watcher or a stream it falls behind, and catches up when the client takes again", () => {
+  test("a watcher over its own or its stream's buffer limit falls behind, and catches up when the client reads again", () => {
     for (const bound of [{ pendingPerWatcherMax: 10 }, { pendingPerStreamMax: 10 }]) {
       const store = new WatchFixture(bound);
       const client = store.client();
@@ -52,7 +52,7 @@ describe("slow watchers", () => {
     }
   });
 
-  test("one that falls behind a compaction is told so", () => {
+  test("a watcher that falls behind a compaction is notified", () => {
     const store = new WatchFixture({ pendingPerWatcherMax: 2 });
     const client = store.client();
     client.create("a");
@@ -109,7 +109,7 @@ describe("catching up", () => {
     assert.ok(store.history.reads - before < 10_000);
   });
 
-  test("a client that takes one message at a time gets everything, in order and once", () => {
+  test("a client that reads one message at a time gets every event once and in order", () => {
     const store = new WatchFixture({ sliceEvents: 7, pendingPerWatcherMax: 3 });
     const client = store.client({ framed: false });
     client.create("a");
@@ -155,7 +155,7 @@ describe("catching up", () => {
     assert.deepEqual(seen, [upTo(31), upTo(31), upTo(31)]);
   });
 
-  test("what waited for a paused client comes in answers of limited size", () => {
+  test("events buffered for a paused client are sent in responses of limited size", () => {
     const store = new WatchFixture();
     const client = store.client();
     client.create("a");
@@ -174,7 +174,7 @@ describe("catching up", () => {
     );
   });
 
-  test("a gap in what is announced is refused", () => {
+  test("a gap in the notified revisions is rejected", () => {
     const store = new WatchFixture();
     assert.throws(() => store.hub.notify(3, []), /revision 3 announced after 1/);
   });

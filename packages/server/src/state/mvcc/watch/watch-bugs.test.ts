@@ -11,7 +11,7 @@ function revisions(client: WatchClient, watchId = 0): number[] {
 
 const upTo = (last: number): number[] => Array.from({ length: last - 1 }, (_, i) => i + 2);
 
-test("progress never says that a revision is done whose events still wait (etcd-io/etcd#15220)", () => {
+test("progress never reports a revision whose events are still queued (etcd-io/etcd#15220)", () => {
   const store = new WatchFixture({ progressIntervalMs: 1000 });
   const client = store.client({ framed: false });
   client.create("a", { progressNotify: true });
@@ -34,7 +34,7 @@ test("progress never says that a revision is done whose events still wait (etcd-
   }
 });
 
-test("an event that is in the history before it is announced is told once (etcd-io/etcd#17247)", () => {
+test("an event that is in the history before its notification is delivered once (etcd-io/etcd#17247)", () => {
   const store = new WatchFixture();
   store.write("a=1");
   const applied = store.history.write([{ type: 0, key: "a", value: "2" }])!;
@@ -47,7 +47,7 @@ test("an event that is in the history before it is announced is told once (etcd-
   assert.deepEqual(revisions(client), [2, 3]);
 });
 
-test("a stream that can take one message now and then loses no event to the others (etcd-io/etcd#17529)", () => {
+test("a stream that accepts only an occasional message loses no events (etcd-io/etcd#17529)", () => {
   const store = new WatchFixture({ pendingPerWatcherMax: 3, sliceEvents: 5, answerBytes: 1 });
   const starved = store.client({ framed: false });
   const quick = store.client();
@@ -70,7 +70,7 @@ test("a stream that can take one message now and then loses no event to the othe
   assert.deepEqual(revisions(quick), upTo(201));
 });
 
-test("a watch of a future revision is told nothing older, not after a snapshot either (etcd-io/etcd#20221)", () => {
+test("a watch of a future revision gets no older events, even after a snapshot (etcd-io/etcd#20221)", () => {
   const store = new WatchFixture({ progressIntervalMs: 1000 });
   const client = store.client();
   client.create("a", { startRevision: 8, progressNotify: true });
@@ -88,7 +88,7 @@ test("a watch of a future revision is told nothing older, not after a snapshot e
   assert.deepEqual(revisions(client), [8, 9]);
 });
 
-test("a watch from revision -1 is refused and takes no event from the others (etcd-io/etcd#20707)", () => {
+test("a watch from revision -1 is rejected, and other watches lose no events (etcd-io/etcd#20707)", () => {
   const store = new WatchFixture();
   for (let n = 1; n < 5; n++) store.write(`a=${n}`);
   const client = store.client();
@@ -104,7 +104,7 @@ test("a watch from revision -1 is refused and takes no event from the others (et
   assert.deepEqual([told(0), told(1), told(7)], [[2, 3, 4, 5], [3, 4, 5], []]);
 });
 
-test("a watch from revision 0 tells all behind the revision it was answered with, one from 1 all there ever was (etcd-io/etcd#11456, #11496)", () => {
+test("a watch from revision 0 gets all events after its creation, and one from 1 the whole history (etcd-io/etcd#11456, #11496)", () => {
   const store = new WatchFixture();
   store.write("a=1");
   // The store is a revision ahead of what was announced when the watches are made.
@@ -123,7 +123,7 @@ test("a watch from revision 0 tells all behind the revision it was answered with
   assert.deepEqual([told(0), told(1)], [[3], [2, 3]]);
 });
 
-test("a sink may close its own stream or another while it takes a response, as the memory limit does", () => {
+test("a sink may close any stream while it receives a response, as the memory limit does", () => {
   const store = new WatchFixture();
   const closesOnSend = (client: WatchClient, closed: WatchClient) => {
     client.send = () => {

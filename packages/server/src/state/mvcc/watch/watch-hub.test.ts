@@ -3,7 +3,7 @@ import { describe, test } from "node:test";
 import { WatchFixture } from "./testing/watch-fixture.ts";
 
 describe("watch requests", () => {
-  test("a watch is answered with the current revision, then gets each change of its key", () => {
+  test("a watch is created with the current revision, then gets each change of its key", () => {
     const store = new WatchFixture();
     store.write("a=0");
     const client = store.client();
@@ -21,7 +21,7 @@ describe("watch requests", () => {
     ]);
   });
 
-  test("ids count from 0, skip ids in use and never come back; a client may choose its own", () => {
+  test("watch IDs start at 0, skip IDs in use and are never reused, and a client may choose its own", () => {
     const store = new WatchFixture();
     const client = store.client();
     for (const watchId of [0, 0, 7, 7, 2, 0, 0, 1, -5]) client.create("a", { watchId });
@@ -57,7 +57,7 @@ describe("watch requests", () => {
     ]);
   });
 
-  test("a cancelled watch gets nothing more; cancelling it again or an unknown one is not answered", () => {
+  test("a cancelled watch gets no more events, and cancelling it again or an unknown one has no response", () => {
     const store = new WatchFixture();
     const client = store.client();
     client.create("a");
@@ -98,7 +98,7 @@ describe("watch requests", () => {
     ]);
   });
 
-  test("what is watched is told with the number of watchers, and what the list has no room for is counted", () => {
+  test("watched ranges are listed with their watcher counts, and those over the list's limit are counted", () => {
     const store = new WatchFixture();
     const client = store.client();
     for (const [key, rangeEnd] of [["b"], ["a", "c"], ["b"], ["b", "\0"]] as const)
@@ -127,7 +127,7 @@ describe("watch requests", () => {
     ]);
   });
 
-  test("a closed stream answers nothing and leaves nothing behind", () => {
+  test("a closed stream sends nothing and leaks nothing", () => {
     const store = new WatchFixture();
     const client = store.client();
     client.create("a", { progressNotify: true });
@@ -163,7 +163,7 @@ describe("events", () => {
     ]);
   });
 
-  test("revisions flushed together come in order, and the header says how far the answer goes", () => {
+  test("revisions flushed together arrive in order, and the header has the last revision covered", () => {
     const store = new WatchFixture();
     const client = store.client({ framed: false });
     client.create("a");
@@ -231,7 +231,7 @@ describe("events", () => {
     ]);
   });
 
-  test("a large revision is cut into fragments for who asked for them, and for nobody else", () => {
+  test("a large revision is fragmented only for watches that request fragments", () => {
     const store = new WatchFixture({ maxRequestBytes: 1.5 * 1024 * 1024 });
     const large = "x".repeat(700_000);
     for (const key of ["g/1", "g/2", "g/3"]) store.write(`${key}=${large}`);
@@ -255,7 +255,7 @@ describe("events", () => {
 });
 
 describe("the past and the future", () => {
-  test("a watch from the past catches up, then goes on live without a gap or a duplicate", () => {
+  test("a watch from a past revision catches up, then continues live without a gap or a duplicate", () => {
     const store = new WatchFixture({ sliceEvents: 1 });
     for (const change of ["a=1", "b=1", "a=2", "-a", "a=3", "c=1"]) store.write(change);
     const client = store.client();
@@ -288,7 +288,7 @@ describe("the past and the future", () => {
     ]);
   });
 
-  test("a start below the compacted revision is created, then cancelled; its id stays taken until cancelled", () => {
+  test("a watch from a compacted revision is created, then cancelled, and its ID stays in use until the client cancels it", () => {
     const store = new WatchFixture();
     for (const change of ["a=1", "a=2", "a=3", "a=4"]) store.write(change);
     store.history.compact(4);
@@ -334,7 +334,7 @@ describe("the past and the future", () => {
     ]);
   });
 
-  test("after a snapshot everybody goes on where they were, or hears that it is compacted", () => {
+  test("after a snapshot every watcher resumes at its revision, or is notified of compaction", () => {
     const store = new WatchFixture();
     const client = store.client();
     const slow = store.client();

@@ -49,7 +49,7 @@ const step = fc.oneof(
 type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
 type Create = Extract<Step, { do: "create" }>;
 
-/** One watch: what it was promised, and what it has got so far. */
+/** One watch: the events that it must receive, and those received so far. */
 interface Expected {
   readonly request: Create;
   readonly start: number;
@@ -238,7 +238,7 @@ function withoutPrev(events: readonly string[]): string[] {
   return events.map((text) => text.replace(/<.*$/, ""));
 }
 
-test("every watch gets what it was promised, under any history, clients, compactions and snapshots", () => {
+test("the watch guarantees hold for any history, clients, compactions and snapshots", () => {
   fc.assert(
     fc.property(
       fc.array(step, { maxLength: 80, size: "max" }),

@@ -3,7 +3,7 @@ import { describe, test } from "node:test";
 import { WatchFixture } from "./testing/watch-fixture.ts";
 
 describe("progress on request", () => {
-  test("is answered for the whole stream, without watches too", () => {
+  test("is reported for the whole stream, even without watches", () => {
     const store = new WatchFixture();
     const client = store.client();
     client.stream.progress();
@@ -17,7 +17,7 @@ describe("progress on request", () => {
     ]);
   });
 
-  test("comes behind the events that were announced before it", () => {
+  test("follows the events that were notified before it", () => {
     const store = new WatchFixture();
     const client = store.client();
     client.create("a");
@@ -43,7 +43,7 @@ describe("progress on request", () => {
     assert.deepEqual(client.seen(), [{ rev: 2, watchId: -1 }]);
   });
 
-  test("waits while the client takes nothing", () => {
+  test("waits while the client does not read", () => {
     const store = new WatchFixture();
     const client = store.client();
     client.create("a");
@@ -74,7 +74,7 @@ describe("progress on request", () => {
 });
 
 describe("periodic progress", () => {
-  test("comes with the id of each watch that asked for it and was idle", () => {
+  test("carries the ID of each idle watch that requested it", () => {
     const store = new WatchFixture({ progressIntervalMs: 1000 });
     const client = store.client();
     client.create("a", { progressNotify: true });
@@ -96,7 +96,7 @@ describe("periodic progress", () => {
     ]);
   });
 
-  test("does not come while events wait, and ends with the last watch that wants it", () => {
+  test("is not sent while events are queued, and stops with the last watch that requested it", () => {
     const store = new WatchFixture({ progressIntervalMs: 1000 });
     const client = store.client();
     client.create("a", { progressNotify: true });

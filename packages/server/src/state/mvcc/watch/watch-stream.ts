@@ -41,7 +41,7 @@ export interface WatchStream {
    * A watch that waits for a revision still to come does not hold them back, as recorded: it has missed nothing.
    */
   progress(): void;
-  /** Says that the sink takes more. */
+  /** Reports that the sink accepts more data. */
   writable(): void;
   /** Ends every watch without a response. */
   close(): void;

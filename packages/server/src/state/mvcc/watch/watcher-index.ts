@@ -27,7 +27,7 @@ export class WatcherIndex {
     return this.#all;
   }
 
-  /** Returns what is watched with the number of watchers: ranges, then single keys. The index must not change meanwhile. */
+  /** Yields the watched ranges, then the single keys, each with its number of watchers. The index must not change during the iteration. */
   *ranges(): Generator<WatchedKeys, void, undefined> {
     yield* this.#byRange.intervals();
     for (const [key, group] of this.#byKey) yield { start: key, end: key, count: group.size };

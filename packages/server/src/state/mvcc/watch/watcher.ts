@@ -51,7 +51,7 @@ export interface WatcherStream {
   sendShare(watcher: Watcher, share: RevisionShare, onSent: () => void): number;
   /** Gives up the large revision that is being sent, because it was compacted. */
   abortShare(): void;
-  /** Ends a watcher whose past is compacted, and says so. Its id stays taken until it is cancelled. */
+  /** Ends a watcher whose start revision is compacted, and notifies the client. Its ID stays in use until it is cancelled. */
   endCompacted(watcher: Watcher): void;
 }
 
@@ -60,7 +60,7 @@ export interface WatcherOptions {
   readonly stream: WatcherStream;
   readonly id: number;
   readonly range: WatchedRange;
-  /** First revision whose events it wants. */
+  /** The first revision whose events the watcher still needs. */
   readonly position: number;
   /** The last revision before its creation. */
   readonly createdAt: number;

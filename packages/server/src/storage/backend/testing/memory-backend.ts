@@ -105,7 +105,7 @@ export class MemoryBackend implements Backend {
     return this.#disk.content.get(bucket, key);
   }
 
-  /** One array for all, so that who keeps what was only to be looked at finds it changed. */
+  /** Reuses one array for every result, to expose callers that keep a borrowed value. */
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
     this.#peeked.fill(0xee);
     this.#peeked = this.get(bucket, key)?.slice() ?? new Uint8Array(0);

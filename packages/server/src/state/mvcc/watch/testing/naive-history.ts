@@ -49,7 +49,7 @@ export class NaiveHistory implements WatchHistory {
     return written;
   }
 
-  /** Forgets what is below a revision. */
+  /** Discards the history below a revision. */
   compact(revision: number): void {
     this.compactRevision = Math.max(this.compactRevision, revision);
   }
