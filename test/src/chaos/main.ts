@@ -55,6 +55,7 @@ async function runRounds(
   const endMs = performance.now() + options.minutes * 60_000;
   const measured: Measured[] = [];
   const failedSeeds: number[] = [];
+  let firstComplaint: string | undefined;
 
   for (let seed = options.seed; seed === options.seed || performance.now() < endMs; seed++) {
     print(`round with seed ${seed}, network ${arena.kind}`);
@@ -64,14 +65,15 @@ async function runRounds(
 
     if (result.complaints.length === 0) continue;
     failedSeeds.push(seed);
+    firstComplaint ??= result.complaints[0];
     if (options.exec === "") break;
   }
 
   for (const line of summaryOf(measured)) print(line);
-  if (failedSeeds.length > 0)
-    throw new Error(
-      `the checkers complained; to repeat the faults, use the same options with --seed ${failedSeeds.join(" or ")}`,
-    );
+  if (firstComplaint === undefined) return;
+
+  const advice = `to repeat the faults, use the same options with --seed ${failedSeeds.join(" or ")}`;
+  throw new Error(`the checkers complained (${advice}): ${firstComplaint}`);
 }
 
 function otherServer(command: string): OtherServer | undefined {

@@ -14,7 +14,8 @@ phases=("2 bad good" "1 aborted optional served")
 declare -A needs=([served]="etcd pgbouncer postgresql")
 is_installed() { [ "$1" = postgresql ]; }
 as_root() { "$@"; }
-stage_bad() { step false; step echo "later step"; }
+fail() { echo "the reason"; false; }
+stage_bad() { step fail; step echo "later step"; }
 stage_good() { step true; }
 stage_aborted() { exit 0; }
 stage_optional() { did_not_run "no input"; }
@@ -47,6 +48,7 @@ describe(".ci/run", { skip: process.platform !== "linux" && "needs Linux" }, () 
 
     assert.equal(code, 1);
     assert.match(stdout, /^bad +\d+ s {2}FAILED\ngood +\d+ s {2}passed$/m);
+    assert.match(stdout, /\ntotal .*\nthe reason\nFAILED in bad: fail\nthe logs are in /s);
 
     const [folder = ""] = readdirSync(artifacts);
     assert.match(readFileSync(join(artifacts, folder, "bad.log"), "utf8"), /^later step$/m);
