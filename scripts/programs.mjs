@@ -47,6 +47,8 @@ export const programs = {
     ),
     // [--keys N] [--go-etcdctl BINARY] [--exec BINARY]
     data: compiled("bench/dist/data-tools.js"),
+    // [--etcd BINARY] [--kubernetes] [--rounds N] [--seconds N] [--no-idle] [--exec BINARY]
+    day: compiled("bench/dist/day/main.js"),
     // [--keys N] [--leased N]
     delete: compiled("bench/dist/store/large-delete.js"),
     // [--kills N] [--freezes N] [--restarts N] [--etcd BINARY] [--exec BINARY]

@@ -6,6 +6,7 @@ import { rmSync } from "node:fs";
 import { bigStoreLoads, type Load } from "./loads.ts";
 import { type Measurement, measure, residentMb } from "./measurement.ts";
 import { type Row, rowOf } from "./report.ts";
+import { addResidents } from "./resident-clients.ts";
 import { type Binaries, type Effort, type Side, sides, startServer, targetOf } from "./servers.ts";
 
 type BigStoreName = keyof typeof bigStoreLoads;
@@ -29,6 +30,7 @@ async function measureSide(binary: string, effort: Effort): Promise<Record<BigSt
   const run = (load: Load, seconds: number): Promise<Measurement> =>
     measure(targetOf(server), { ...effort, load: sized(load), fill: false, seconds });
   try {
+    await addResidents([server.endpoint]);
     const fill = await run(bigStoreLoads.fill, 0);
     const memory = memoryOnly(residentMb(targetOf(server)));
     const count = await run(bigStoreLoads.count, effort.seconds);

@@ -7,6 +7,7 @@ import { request } from "node:http";
 import { connect } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ProcessCluster, type ServerProcess } from "@etcd-ts/test";
+import { inTurn } from "./in-turn.ts";
 import { type Measurement, residentMb } from "./measurement.ts";
 import { type Row, rowOf } from "./report.ts";
 import { type Binaries, cpuUsOf, type Effort, type Side, sides, targetOf } from "./servers.ts";
@@ -26,14 +27,14 @@ export const coldStarts = {
   "restart-3": recover,
 } as const;
 
-/** Starts both sides in turn, as often as leaders are killed. */
+/** Starts both servers in turn, `effort.starts` times each. */
 export async function measureColdStart(
   name: keyof typeof coldStarts,
   { binaries, effort }: { binaries: Binaries; effort: Effort },
 ): Promise<Row> {
   const rounds: Record<Side, Measurement[]> = { ours: [], etcd: [] };
   for (let round = 0; round < effort.starts; round++) {
-    for (const side of sides) {
+    for (const side of inTurn(sides, round)) {
       const binary = binaries[side];
       if (binary !== undefined) rounds[side].push(await coldStarts[name](binary));
     }

@@ -7,10 +7,12 @@ import { existsSync, writeFileSync } from "node:fs";
 import type { ProcessCluster } from "@etcd-ts/test";
 import { measureBigStore } from "./big-store.ts";
 import { coldStarts, measureColdStart } from "./cold-start.ts";
+import { inTurn } from "./in-turn.ts";
 import { bigStoreLoads, type Load, loads } from "./loads.ts";
 import { type Measurement, measure } from "./measurement.ts";
 import { countsHead, countsLines } from "./member-counts.ts";
 import { type Row, rowOf, tableFoot, tableHead, tableLine } from "./report.ts";
+import { addResidents } from "./resident-clients.ts";
 import { type Binaries, type Effort, type Side, sides, startCluster, startServer, targetOf } from "./servers.ts";
 
 const fullEffort = {
@@ -64,7 +66,9 @@ async function measureWarm(load: Load, measuring: Measuring): Promise<Rounds> {
   try {
     const start = async (side: Side): Promise<void> => {
       const binary = binaries[side];
-      if (binary !== undefined) servers[side] = await startCluster(binary, load);
+      if (binary === undefined) return;
+      servers[side] = await startCluster(binary, load);
+      await addResidents(targetOf(servers[side]).endpoints, load);
     };
     await Promise.all(sides.map(start));
     for (const side of sides) {
@@ -75,8 +79,8 @@ async function measureWarm(load: Load, measuring: Measuring): Promise<Rounds> {
       if (servers[side] !== undefined)
         await measure(targetOf(servers[side]), { ...effort, load: unmeasured, fill, seconds });
     }
-    for (const counts of roundsOf(measuring)) {
-      for (const side of sides) {
+    for (const [round, counts] of roundsOf(measuring).entries()) {
+      for (const side of inTurn(sides, round)) {
         if (servers[side] === undefined) continue;
         rounds[side].push(await measure(targetOf(servers[side]), { ...effort, load, fill: false, counts }));
       }
@@ -91,12 +95,13 @@ async function measureWarm(load: Load, measuring: Measuring): Promise<Rounds> {
 async function measureCold(load: Load, measuring: Measuring): Promise<Rounds> {
   const { binaries, effort } = measuring;
   const rounds: Rounds = { ours: [], etcd: [] };
-  for (const counts of roundsOf(measuring)) {
-    for (const side of sides) {
+  for (const [round, counts] of roundsOf(measuring).entries()) {
+    for (const side of inTurn(sides, round)) {
       const binary = binaries[side];
       if (binary === undefined) continue;
       const servers = await startCluster(binary, load);
       try {
+        await addResidents(targetOf(servers).endpoints, load);
         rounds[side].push(await measure(targetOf(servers), { ...effort, load, fill: false, counts, warmUpSeconds: 0 }));
       } finally {
         await servers.stop();

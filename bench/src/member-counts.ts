@@ -2,10 +2,10 @@
  * Counts what the members of a cluster did while they were measured, by figures that the kernel and the servers keep anyway: the same for
  * every server. Divided by the operations they tell where a put spends its time, when times are too noisy to.
  */
-import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { processFigures } from "@etcd-ts/test";
 import type { Target } from "./servers.ts";
+import { segmentsBetween, sentSegments } from "./tcp-segments.ts";
 
 /** The counts, in order of the report, with their headings. */
 const columns = {
@@ -39,18 +39,27 @@ export async function readCounts(target: Target): Promise<ClusterCounts> {
   const members = target.pids.map(async (pid, i): Promise<MemberCounts> => {
     const kernel = kernelCounts(pid);
     const page = await (await fetch(`http://${target.endpoints[i]}/metrics`)).text();
-    const metric = (name: string): number => Number(new RegExp(`^${name} (\\S+)$`, "m").exec(page)?.[1] ?? 0);
-    return {
-      ...kernel,
-      syncs: metric("etcd_disk_wal_fsync_duration_seconds_count"),
-      commits: metric("etcd_disk_backend_commit_duration_seconds_count"),
-      isLeader: metric("etcd_server_is_leader") === 1,
-    };
+    return { ...kernel, ...diskCountsOf(page), isLeader: metricIn(page, "etcd_server_is_leader") === 1 };
   });
-  return { members: await Promise.all(members), peerSegments: segmentsBetween(target.peerPorts ?? []) };
+  const { peerPorts = [] } = target;
+  const peerSegments = peerPorts.length < 2 ? undefined : segmentsBetween(sentSegments(), peerPorts);
+  return { members: await Promise.all(members), peerSegments };
 }
 
-function kernelCounts(pid: number): Omit<MemberCounts, "syncs" | "commits" | "isLeader"> {
+/** Returns the WAL fsyncs and backend commits that a metrics page of either server reports. */
+export function diskCountsOf(page: string): Pick<MemberCounts, "syncs" | "commits"> {
+  return {
+    syncs: metricIn(page, "etcd_disk_wal_fsync_duration_seconds_count"),
+    commits: metricIn(page, "etcd_disk_backend_commit_duration_seconds_count"),
+  };
+}
+
+function metricIn(page: string, name: string): number {
+  return Number(new RegExp(`^${name} (\\S+)$`, "m").exec(page)?.[1] ?? 0);
+}
+
+/** Returns the counts of a process that the kernel keeps. */
+export function kernelCounts(pid: number): Omit<MemberCounts, "syncs" | "commits" | "isLeader"> {
   const io = readFileSync(`/proc/${pid}/io`, "utf8");
   const numberOf = (text: string, name: string): number =>
     Number(new RegExp(`^${name}:\\s+(\\d+)`, "m").exec(text)?.[1] ?? 0);
@@ -65,18 +74,6 @@ function kernelCounts(pid: number): Omit<MemberCounts, "syncs" | "commits" | "is
     readBytes: numberOf(io, "rchar"),
     writtenBytes: numberOf(io, "wchar"),
   };
-}
-
-/** Both ends of a connection on this machine are listed, and each counts what it sent. */
-function segmentsBetween(ports: readonly number[]): number | undefined {
-  if (ports.length < 2) return undefined;
-  const isOurs = ports.flatMap((port) => [`sport = :${port}`, `dport = :${port}`]).join(" or ");
-  try {
-    const told = execFileSync("ss", ["-tinH", "state", "established", `( ${isOurs} )`], { encoding: "utf8" });
-    return [...told.matchAll(/data_segs_out:(\d+)/g)].reduce((sum, [, count]) => sum + Number(count), 0);
-  } catch {
-    return undefined;
-  }
 }
 
 /** One window of a cluster: its counts before and after, and the operations between. */

@@ -14,7 +14,10 @@ const gatheringClock = new NodeClock();
 const limits = { idleFrameBurst: Number.POSITIVE_INFINITY, idleFramesPerSecond: Number.POSITIVE_INFINITY };
 const empty = new Uint8Array(0);
 
-type WireOptions = Pick<Load, "isSecure" | "hasAuth" | "isGoLike"> & { readonly tls?: ConnectionOptions | undefined };
+/** The security of a connection, and whether it behaves like those of Go clients. */
+export type WireOptions = Pick<Load, "isSecure" | "hasAuth" | "isGoLike"> & {
+  readonly tls?: ConnectionOptions | undefined;
+};
 
 /** Opens a connection; settles when it has answered a call, so that no load measures its beginning. */
 export async function connectWire(

@@ -40,5 +40,6 @@ export {
   type WriteCounts,
   writeThrough,
 } from "./harness/index.ts";
+export { ApiServer } from "./kubernetes/index.ts";
 export { makeCa, makeCert } from "./process/index.ts";
 export { openMinio } from "./witness/index.ts";

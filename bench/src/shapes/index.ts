@@ -1,2 +1,3 @@
 export { writeGuarded } from "./guarded-write.ts";
 export { compact, prefixRange } from "./kubernetes-load.ts";
+export { sharedCertificate, startWithMutualTls } from "./mutual-tls.ts";

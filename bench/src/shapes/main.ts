@@ -5,9 +5,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import type { ProcessCluster } from "@etcd-ts/test";
+import { positive, runCommand } from "../command.ts";
+import { brief } from "../comparison.ts";
 import { median } from "../median.ts";
 import { anonymousMbOf, cpuUsOf } from "../servers.ts";
-import { startWithMutualTls } from "./mutual-tls.ts";
+import { startForSaturation } from "./mutual-tls.ts";
 import { type Step, scenariosOf, stepsFor } from "./scenarios.ts";
 
 const columns = ["throughput", "p99Ms", "cpuUs", "anonymousMb"] as const;
@@ -23,16 +25,8 @@ type Figures = Partial<Record<(typeof columns)[number], number>>;
 type Rounds = Figures[][];
 
 /** Runs the command and returns its exit code. `ours` is the default of `--exec`. */
-export async function main(args: string[], ours: string): Promise<number> {
-  // Exiting ends the members and removes their files, which the default action of a signal would not.
-  for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));
-  try {
-    await compare(args, ours);
-    return 0;
-  } catch (error) {
-    console.error(error instanceof Error ? error.message : error);
-    return 1;
-  }
+export function main(args: string[], ours: string): Promise<number> {
+  return runCommand(() => compare(args, ours));
 }
 
 async function compare(args: string[], ours: string): Promise<void> {
@@ -68,7 +62,7 @@ async function runRound(
     for (const [step, rounds] of results) {
       if (step.run === undefined) await sleep(restMs);
       for (const side of sides) {
-        const cluster = clusters.get(side) ?? (await startWithMutualTls(binaries[side]!, { members }));
+        const cluster = clusters.get(side) ?? (await startForSaturation(binaries[side]!, { members }));
         clusters.set(side, cluster);
         rounds[side]!.push(await runStep(step, cluster));
       }
@@ -94,15 +88,4 @@ function tableLine(row: string, rounds: Rounds): string {
     return `${brief(ours)} / ${brief(etcd)} (${(ours / etcd).toFixed(2)})`;
   });
   return `| ${[row, ...cells].join(" | ")} |`;
-}
-
-/** Formats a figure with three significant digits, or as a whole number. */
-export function brief(value: number): string {
-  return value >= 100 ? Math.round(value).toLocaleString("en") : value.toPrecision(3);
-}
-
-/** Parses the value of an option, and throws unless it is a positive number. */
-export function positive(option: string, text: string): number {
-  if (!(Number(text) > 0)) throw new Error(`${option} must be a positive number, not "${text}"`);
-  return Number(text);
 }

@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { RangeRequest, services } from "@etcd-ts/proto";
 import { eventually, makeCa, makeCert, ProcessCluster, readTlsFiles, type TlsFiles, tlsFilesIn } from "@etcd-ts/test";
 import { callUnary, type LoadClient } from "../load-client.ts";
-import { quotaFlag } from "../servers.ts";
+import { addResidents } from "../resident-clients.ts";
+import { quotaFlag, targetOf } from "../servers.ts";
 import { connectWire } from "../wire-client.ts";
 
 const startTimeoutMs = 60_000;
@@ -38,6 +39,18 @@ export async function startWithMutualTls(
       await eventually("a member serves", async () => !server.alive || read(server.endpoint), startTimeoutMs);
       if (!server.alive) throw new Error(`a member did not start: ${server.output}`);
     }
+  } catch (error) {
+    await cluster.stop();
+    throw error;
+  }
+  return cluster;
+}
+
+/** Like `startWithMutualTls`, and adds the watchers and the lease that a real cluster has. */
+export async function startForSaturation(...args: Parameters<typeof startWithMutualTls>): Promise<ProcessCluster> {
+  const cluster = await startWithMutualTls(...args);
+  try {
+    await addResidents(targetOf(cluster).endpoints, { tls: readTlsFiles(await sharedCertificate()) });
   } catch (error) {
     await cluster.stop();
     throw error;

@@ -8,8 +8,9 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { RangeRequest, services } from "@etcd-ts/proto";
 import type { ProcessCluster } from "@etcd-ts/test";
+import { brief } from "../comparison.ts";
+import { inTurn } from "../in-turn.ts";
 import { median } from "../median.ts";
-import { brief } from "./main.ts";
 import { startWithMutualTls } from "./mutual-tls.ts";
 import { runTool, type SimpleLoad } from "./simple-load.ts";
 
@@ -31,9 +32,9 @@ export async function compareParallel(
       await readPages(cluster, put.valueBytes);
     }
     for (let round = 0; round < rounds; round++)
-      for (const { cluster, rates } of sides) rates.push(await readPages(cluster, put.valueBytes));
+      for (const { cluster, rates } of inTurn(sides, round)) rates.push(await readPages(cluster, put.valueBytes));
     for (let round = 0; round < rounds; round++) {
-      for (const { cluster, p99s } of sides) {
+      for (const { cluster, p99s } of inTurn(sides, round)) {
         const reading = new AbortController();
         const puts = runTool(cluster, { ...put, clients: 1, total: 500 }).finally(() => reading.abort());
         while (!reading.signal.aborted) await readPages(cluster, put.valueBytes, reading.signal);

@@ -5,10 +5,12 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import type { ProcessCluster } from "@etcd-ts/test";
+import { positive } from "../command.ts";
+import { brief } from "../comparison.ts";
+import { inTurn } from "../in-turn.ts";
 import { median } from "../median.ts";
 import { anonymousMbOf, targetOf } from "../servers.ts";
-import { brief, positive } from "./main.ts";
-import { startWithMutualTls } from "./mutual-tls.ts";
+import { startForSaturation } from "./mutual-tls.ts";
 import { compareParallel } from "./parallel.ts";
 import { runTool, type SimpleLoad, type WatchLoad } from "./simple-load.ts";
 
@@ -85,7 +87,7 @@ async function printRows(
   try {
     for (const { binary, ioThreads } of sides) {
       const flags = ioThreads ? [`--io-threads=${ioThreads}`] : [];
-      clusters.push(await startWithMutualTls(binary, { members, flags }));
+      clusters.push(await startForSaturation(binary, { members, flags }));
       await runTool(clusters.at(-1)!, { ...put, total: put.keyCount, tool: loads[0]!.tool });
     }
     for (const load of loads) {
@@ -93,8 +95,10 @@ async function printRows(
       for (const [i, cluster] of clusters.entries())
         await runTool(cluster, { ...load, total: Math.ceil(load.total * (i === 0 ? 0.5 : warmUpRounds)) });
       const figures = clusters.map((): Figures[] => []);
-      for (let round = 0; round < rounds; round++)
-        for (const [i, cluster] of clusters.entries()) figures[i]!.push(await measure(cluster, load));
+      for (let round = 0; round < rounds; round++) {
+        for (const [i, cluster] of inTurn([...clusters.entries()], round))
+          figures[i]!.push(await measure(cluster, load));
+      }
       for (let i = 1; i < sides.length; i++)
         console.log(`| ${[load.name, sides[i]!.ioThreads, ...cellsOf(figures[i]!, figures[0]!)].join(" | ")} |`);
     }

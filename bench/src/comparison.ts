@@ -1,0 +1,28 @@
+/** One figure of both servers, and its Markdown. */
+
+/** A figure for which less is better. */
+export interface Comparison {
+  readonly name: string;
+  readonly ours: number;
+  readonly etcd: number;
+}
+
+/** Formats a figure with three significant digits, or as a whole number. */
+export function brief(value: number): string {
+  if (value === 0) return "0";
+  return value >= 99.95 ? Math.round(value).toLocaleString("en") : value.toPrecision(value >= 1 ? 3 : 2);
+}
+
+/** Returns a Markdown table with these headings and rows. */
+export function markdownTable(headings: readonly string[], rows: readonly (readonly string[])[]): string {
+  return [headings, headings.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+}
+
+/** Returns a Markdown table with one row for each figure, and the ratio of etcd-ts to etcd. */
+export function comparisonTable(heading: string, comparisons: readonly Comparison[]): string {
+  const rows = comparisons.map(({ name, ours, etcd }) => {
+    const ratio = etcd === 0 ? "" : (ours / etcd).toFixed(2);
+    return [name, brief(ours), brief(etcd), ratio];
+  });
+  return markdownTable([heading, "etcd-ts", "etcd", "ratio"], rows);
+}

@@ -1,0 +1,91 @@
+/** Measures what the members of a cluster cost while some work runs, from counters that the kernel and both servers keep anyway. Linux only. */
+import { once } from "node:events";
+import { existsSync, readFileSync, statSync } from "node:fs";
+import { get } from "node:https";
+import { text } from "node:stream/consumers";
+import { type ProcessCluster, readTlsFiles } from "@etcd-ts/test";
+import { diskCountsOf, kernelCounts } from "../member-counts.ts";
+import { sharedCertificate } from "../shapes/index.ts";
+import { segmentsBetween, segmentsSince, sentSegments } from "../tcp-segments.ts";
+
+const sectorBytes = 512;
+
+/** The mean costs of a member over a period. A figure that this machine cannot measure is NaN. */
+export interface Costs {
+  readonly seconds: number;
+  readonly cpuMs: number;
+  /** Voluntary context switches of all threads. */
+  readonly wakeUps: number;
+  /** TCP segments with data. On loopback, that is one for each write. */
+  readonly socketWrites: number;
+  /** The socket writes to other members. One may carry several Raft messages. */
+  readonly peerWrites: number;
+  readonly walSyncs: number;
+  readonly backendCommits: number;
+  /** Written to the block device of the data directories, by any process and by the file system's journal. */
+  readonly deviceKib: number;
+}
+
+/** Runs `work`, and returns its result and the costs meanwhile. The cluster must use `sharedCertificate`. */
+export async function measureCosts<T>(cluster: ProcessCluster, work: () => Promise<T>): Promise<[T, Costs]> {
+  const pids = cluster.processes.map(({ pid }) => pid);
+  const peerPorts = cluster.members.map(({ ports }) => ports[1]);
+
+  // Serving the metrics costs CPU time, so they are read first and last.
+  const diskBefore = await readDiskCounts(cluster);
+  const segmentsBefore = sentSegments();
+  const before = readKernelCounts(cluster);
+  const result = await work();
+  const after = readKernelCounts(cluster);
+  const segments = segmentsSince(segmentsBefore)?.filter(({ pid }) => pids.includes(pid));
+  const diskAfter = await readDiskCounts(cluster);
+
+  const costs = {
+    seconds: (after.nowMs - before.nowMs) / 1000,
+    cpuMs: (after.cpuUs - before.cpuUs) / 1000 / pids.length,
+    wakeUps: (after.wakeUps - before.wakeUps) / pids.length,
+    socketWrites: (segments === undefined ? Number.NaN : sumOf(segments, "count")) / pids.length,
+    peerWrites: (segmentsBetween(segments, peerPorts) ?? Number.NaN) / pids.length,
+    walSyncs: (diskAfter.syncs - diskBefore.syncs) / pids.length,
+    backendCommits: (diskAfter.commits - diskBefore.commits) / pids.length,
+    deviceKib: (after.deviceBytes - before.deviceBytes) / 1024 / pids.length,
+  };
+  return [result, costs];
+}
+
+function readKernelCounts({ processes, dir }: ProcessCluster) {
+  const counts = processes.map(({ pid }) => kernelCounts(pid));
+  return {
+    nowMs: performance.now(),
+    cpuUs: sumOf(counts, "cpuUs"),
+    wakeUps: sumOf(counts, "wakeUps"),
+    deviceBytes: bytesWrittenToDeviceOf(dir),
+  };
+}
+
+async function readDiskCounts({ members }: ProcessCluster) {
+  const tls = readTlsFiles(await sharedCertificate());
+  const reading = members.map(async ({ clientUrl }) => {
+    const [response] = await once(get(`${clientUrl}/metrics`, { ...tls, agent: false }), "response");
+    return diskCountsOf(await text(response));
+  });
+
+  const counts = await Promise.all(reading);
+  return { syncs: sumOf(counts, "syncs"), commits: sumOf(counts, "commits") };
+}
+
+/** Returns NaN if the directory is not on a block device. Source: Linux's Documentation/block/stat.rst, and makedev(3). */
+function bytesWrittenToDeviceOf(dir: string): number {
+  const { dev } = statSync(dir);
+  const major = (dev >>> 8) & 0xfff;
+  const minor = (dev & 0xff) | ((dev >>> 12) & 0xfff00);
+  const path = `/sys/dev/block/${major}:${minor}/stat`;
+  if (!existsSync(path)) return Number.NaN;
+
+  const sectorsWritten = readFileSync(path, "utf8").trim().split(/\s+/)[6];
+  return Number(sectorsWritten) * sectorBytes;
+}
+
+function sumOf<Name extends string>(records: readonly Record<Name, number>[], name: Name): number {
+  return records.reduce((sum, record) => sum + record[name], 0);
+}

@@ -1,0 +1,26 @@
+/** The contract of a load of `npm run bench -- day`. */
+import type { ProcessCluster } from "@etcd-ts/test";
+import type { LatencyHistogram } from "../latency-histogram.ts";
+
+/** The latencies that the clients saw. */
+export interface Latencies {
+  readonly writes: LatencyHistogram;
+  /** Undefined if the load has no reads of its own. */
+  readonly reads?: LatencyHistogram;
+}
+
+/** Clients that are connected and ready to send their requests. */
+export interface DayClients {
+  /** Sends requests for this long. Rejects if one fails. */
+  run(seconds: number): Promise<Latencies>;
+  close(): Promise<void>;
+}
+
+/** A light, steady load on three members with mutual TLS. */
+export interface DayLoad {
+  /** Names a write in the tables, such as "put". */
+  readonly writeName: string;
+  /** Flags of the members. */
+  readonly flags: readonly string[];
+  connect(cluster: ProcessCluster): Promise<DayClients>;
+}

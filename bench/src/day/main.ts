@@ -1,0 +1,38 @@
+/** `npm run bench -- day`: both servers under the light, steady load that most clusters have. See bench/README.md. */
+import { parseArgs } from "node:util";
+import { positive, runCommand } from "../command.ts";
+import { comparisonTable } from "../comparison.ts";
+import { runDays } from "./day-run.ts";
+import { countsTable, summaryOf } from "./day-tables.ts";
+import { nodeLeaseLoad } from "./node-lease-load.ts";
+import { ordinaryLoad } from "./ordinary-load.ts";
+
+/** Runs the command and returns its exit code. `ours` is the default of `--exec`. */
+export function main(args: string[], ours: string): Promise<number> {
+  return runCommand(async () => {
+    const { values } = parseArgs({
+      args,
+      options: {
+        exec: { type: "string", default: ours },
+        etcd: { type: "string", default: "etcd" },
+        kubernetes: { type: "boolean", default: false },
+        rounds: { type: "string", default: "3" },
+        seconds: { type: "string", default: "60" },
+        "no-idle": { type: "boolean", default: false },
+      },
+    });
+    const load = values.kubernetes ? nodeLeaseLoad : ordinaryLoad;
+    const options = {
+      load,
+      rounds: positive("--rounds", values.rounds),
+      seconds: positive("--seconds", values.seconds),
+      // The idle period has no clients, so it would be the same with Kubernetes.
+      measuresIdle: !values["no-idle"] && !values.kubernetes,
+    };
+
+    const runs = await runDays({ ours: values.exec, etcd: values.etcd }, options);
+
+    console.log(comparisonTable("per member", summaryOf(runs, load.writeName)));
+    console.log(`\n${countsTable(runs)}`);
+  });
+}

@@ -1,0 +1,72 @@
+/** An ordinary day: 50 puts and 50 linearizable gets a second, spread over the members, with a watcher on each member and one held lock. */
+import { randomBytes, randomInt } from "node:crypto";
+import { RangeRequest, services, v3lockpb } from "@etcd-ts/proto";
+import { eventually, type ProcessCluster, readTlsFiles } from "@etcd-ts/test";
+import { callUnary, type LoadClient } from "../load-client.ts";
+import { keyOf, putRequest } from "../requests.ts";
+import { type HeldLease, holdLease, watchPrefix } from "../resident-clients.ts";
+import { sharedCertificate } from "../shapes/index.ts";
+import { connectWire } from "../wire-client.ts";
+import type { DayClients, DayLoad, Latencies } from "./day-load.ts";
+import { runPaced } from "./paced-calls.ts";
+
+const perSecond = 50;
+const keyCount = 500;
+const valueBytes = 2048;
+/** The default of `etcdctl lock`. */
+const lockTtlSeconds = 10;
+
+/** Puts, gets, watches and a lock, from clients that behave like Go's. */
+export const ordinaryLoad: DayLoad = { writeName: "put", flags: ["--auto-compaction-retention=30s"], connect };
+
+async function connect({ members }: ProcessCluster): Promise<DayClients> {
+  const tls = readTlsFiles(await sharedCertificate());
+  const connectToEach = () =>
+    Promise.all(members.map(({ endpoint }) => connectWire(endpoint, { tls, isGoLike: true })));
+  const writers = await connectToEach();
+  const readers = await connectToEach();
+  const residents = await connectToEach();
+
+  const watchers = await Promise.all(residents.map((client) => watchPrefix(client, "key-")));
+  const lock = await holdLock(residents[0]!);
+
+  return {
+    async run(seconds) {
+      const latencies = await putAndGet({ writers, readers }, seconds);
+
+      lock.stop();
+      const hasSeenAll = () => watchers.every(({ events }) => events === latencies.writes.count);
+      await eventually("every watcher has seen every put", async () => hasSeenAll() || undefined);
+      return latencies;
+    },
+    async close() {
+      for (const client of [...writers, ...readers, ...residents]) client.close();
+    },
+  };
+}
+
+async function holdLock(client: LoadClient): Promise<HeldLease> {
+  const lease = await holdLease(client, lockTtlSeconds);
+  const { LockRequest } = v3lockpb;
+  const request = LockRequest.encode(LockRequest.create({ name: Buffer.from("lock"), lease: lease.id }));
+  await callUnary(client, { path: services.Lock.Lock.path, request, read: () => {} });
+  return lease;
+}
+
+async function putAndGet(
+  { writers, readers }: Record<"writers" | "readers", readonly LoadClient[]>,
+  seconds: number,
+): Promise<Latencies> {
+  const put = (number: number) => {
+    const request = putRequest(keyOf(randomInt(keyCount)), randomBytes(valueBytes));
+    return callUnary(writers[number % writers.length]!, { path: services.KV.Put.path, request, read: () => {} });
+  };
+  const get = (number: number) => {
+    const request = RangeRequest.encode(RangeRequest.create({ key: keyOf(randomInt(keyCount)) }));
+    return callUnary(readers[number % readers.length]!, { path: services.KV.Range.path, request, read: () => {} });
+  };
+
+  const pace = { perSecond, seconds };
+  const [writes, reads] = await Promise.all([runPaced(put, pace), runPaced(get, pace)]);
+  return { writes, reads };
+}
