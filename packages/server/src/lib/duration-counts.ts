@@ -14,10 +14,13 @@ const microsecondsMax = 2 ** 31 - 1;
 export class DurationCounts {
   /** Durations in each step since the beginning. */
   readonly counts = new Float64Array(durationSteps);
+  /** The sum of `counts`. */
+  total = 0;
 
   /** Counts one duration; what is too long counts as half an hour. */
   add(seconds: number): void {
     this.counts[stepOf(Math.min(seconds * 1e6, microsecondsMax) | 0)]!++;
+    this.total++;
   }
 }
 

@@ -7,6 +7,7 @@ import {
   type LinkHeaders,
   type LogFields,
   type PeerConnector,
+  pooledIdleMs,
   recordingReceiver,
   type StreamEvents,
   silentLogger,
@@ -52,7 +53,7 @@ function fixture(connector = nobody) {
     network.flush();
     clock.runTurn();
   };
-  return { network, lost, connect, send };
+  return { network, clock, lost, connect, send };
 }
 
 const entry = (digits: string): Entry => ({ term: 1, index: 1, type: EntryType.normal, data: fromHex(digits) });
@@ -61,7 +62,7 @@ const young = recordedEntries["3.7.1"];
 const dataIn = (messages: readonly Message[]) =>
   messages.flatMap(({ entries }) => entries.map(({ data }) => toHex(data)));
 
-test("each peer gets what members say of themselves in the form that its release reads, and one of this make as it stands", () => {
+test("version and attribute entries are converted to the format of each Go release, and sent unchanged to etcd-ts", () => {
   const { network, connect, send } = fixture();
   const seen: Record<string, string> = {};
   for (const [name, headers] of [
@@ -145,7 +146,7 @@ test("a peer that went away may come back as another release: until it tells, no
   assert.match(dataIn(read).join(), /^a206/);
 });
 
-test("a peer whose calendar jumps away from ours is told of once, and again only after it was put right", async () => {
+test("a peer's clock drift is logged once, and again only after it was corrected", async () => {
   const clock = new FakeClock();
   const theirs = new FakeClock();
   const told: LogFields[] = [];
@@ -179,7 +180,26 @@ test("a peer whose calendar jumps away from ours is told of once, and again only
   await network.close();
 });
 
-test("a peer that could not be reached is asked again at once when it asks for a stream itself", () => {
+test("probes are frequent enough to reuse a pooled connection", async () => {
+  const probedMs: number[] = [];
+  const { clock } = fixture({
+    ...nobody,
+    request: async () => {
+      probedMs.push(clock.nowMs());
+      return { status: 200, headers: {}, body: new Uint8Array(0) };
+    },
+  });
+
+  for (let step = 0; step < 200; step++) {
+    clock.advance(100);
+    for (let hop = 0; hop < 10; hop++) await undefined;
+  }
+
+  const pausesMs = probedMs.slice(1).map((ms, i) => ms - probedMs[i]!);
+  assert.ok(pausesMs.length >= 3 && Math.max(...pausesMs) < pooledIdleMs, `pauses of ${pausesMs} ms`);
+});
+
+test("an unreachable peer is dialled again immediately when it requests a stream itself", () => {
   const asked: StreamEvents[] = [];
   const connector: PeerConnector = {
     ...nobody,

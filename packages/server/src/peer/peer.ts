@@ -15,6 +15,7 @@ import {
   type PeerIdentity,
   type PeerReceiver,
   type PeerRelease,
+  pooledIdleMs,
   type StreamSink,
   silenceReason,
   type Timer,
@@ -34,8 +35,11 @@ import { StreamReader } from "./stream-reader.ts";
 import { StreamWriter } from "./stream-writer.ts";
 import { UrlPicker } from "./url-picker.ts";
 
-/** Pause between two probes: shorter than the silence that breaks a connection. */
-const probeIntervalMs = 4_000;
+/**
+ * The pause between two probes. It keeps a pooled connection open: a TLS handshake would cost several times as much CPU time as the
+ * probe, and would count as round-trip time.
+ */
+const probeIntervalMs = pooledIdleMs - 500;
 const probeTimeoutMs = 4_000;
 /** Clock drift between two members above which a warning is logged; etcd's value. */
 const driftMsMax = 1_000;

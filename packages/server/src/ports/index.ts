@@ -52,7 +52,7 @@ export type {
   StreamEvents,
   StreamSink,
 } from "./peer-link.ts";
-export { silenceReason } from "./peer-link.ts";
+export { pooledIdleMs, silenceReason } from "./peer-link.ts";
 export type {
   PeerClient,
   PeerGuard,

@@ -45,6 +45,12 @@ export interface StreamEvents {
 /** The message of the error that ends a stream after its read timeout. */
 export const silenceReason = "read timeout";
 
+/**
+ * The time after which an unused pooled connection is closed. It is less than the 5 s after which Go etcd closes it, so that no request
+ * is sent on a connection that the peer is closing.
+ */
+export const pooledIdleMs = 4_000;
+
 /** A stream that is being read. */
 export interface OpenedStream {
   close(): void;

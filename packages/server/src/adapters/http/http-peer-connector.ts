@@ -13,6 +13,7 @@ import {
   type LinkResponse,
   type OpenedStream,
   type PeerConnector,
+  pooledIdleMs,
   type StreamEvents,
   silenceReason,
 } from "../../ports/index.ts";
@@ -21,8 +22,6 @@ import { SystemHosts } from "../net/system-hosts.ts";
 import { PeerTlsAgent, type PeerTlsMaterial } from "../tls/peer-tls-material.ts";
 import { openPlainStream } from "./plain-stream.ts";
 
-/** Idle timeout of pooled connections, short enough that this side closes them before the server does. */
-const idleTimeoutMs = 4_000;
 const responseBytesMax = 100 * 1024 * 1024;
 /** Size of the read buffer (high-water mark) of a stream. */
 const highWaterBytes = 256 * 1024;
@@ -41,7 +40,7 @@ type StreamRequest = Parameters<PeerConnector["openStream"]>[1];
 /** Connect options for a TCP address or a Unix socket path. */
 type Place = Partial<TcpNetConnectOpts> & { readonly path?: string };
 
-const pooled: AgentOptions = { keepAlive: true, timeout: idleTimeoutMs, maxSockets: 16, noDelay: true };
+const pooled: AgentOptions = { keepAlive: true, timeout: pooledIdleMs, maxSockets: 16, noDelay: true };
 
 export class HttpPeerConnector implements PeerConnector {
   readonly #connecting: Omit<HttpPeerConnectorOptions, "tls">;

@@ -282,7 +282,7 @@ class HistogramSeries implements Histogram, Series {
   }
 
   value(): number {
-    return this.#counts.reduce((sum, count) => sum + count, 0);
+    return this.durations?.total ?? this.#counts.reduce((sum, count) => sum + count, 0);
   }
 
   lines(name: string): string {

@@ -1,6 +1,6 @@
 /**
- * The figures of the graphs, read out of counters and histograms that count anyway: what happened since the last look, divided by the time.
- * Looking costs some microseconds; requests do not notice it.
+ * Derives the figures of the dashboard's graphs from the metrics that a member keeps anyway. It runs every second, also when no
+ * dashboard is open, so it skips the histograms that have no new observations.
  */
 import { durationSteps, quantileMs } from "../../lib/duration-counts.ts";
 import type { MetricsReader, ReadableSeries } from "../../ports/index.ts";
@@ -12,7 +12,7 @@ export interface Levels {
   readonly clients: number;
   readonly heapBytes: number;
   readonly rssBytes: number;
-  /** Processor time that this process has used so far. */
+  /** CPU time that this process has used so far. */
   readonly cpuSeconds: number;
 }
 
@@ -28,15 +28,16 @@ interface Counted {
   before: number;
 }
 
-/** Two figures, one behind the other: half of the durations stayed below the first, 99 of 100 below the second. */
+/** Two adjacent figures: the median and the 99th percentile of some histograms. */
 interface Timed {
   readonly at: number;
   readonly groups: readonly SeriesGroup[];
   before: Float64Array;
+  countBefore: number;
 }
 
 const placeOf = new Map(figureNames.map((name, at) => [name, at]));
-/** Failures that are no refusals: the client went away itself. */
+/** The gRPC codes that do not count as a rejection by the server. */
 const unrefused: ReadonlySet<string | undefined> = new Set(["OK", "Canceled"]);
 
 /** Takes samples; each is about the time since the one before. */
@@ -91,7 +92,12 @@ export class FigureSampler {
       ["watchers", "etcd_debugging_mvcc_watcher_total"],
     ];
     this.#counted = counted.map(([name, group]) => ({ at: placeOf.get(name)!, group, before: 0 }));
-    this.#timed = timed.map(([name, groups]) => ({ at: placeOf.get(name)!, groups, before: noDurations() }));
+    this.#timed = timed.map(([name, groups]) => ({
+      at: placeOf.get(name)!,
+      groups,
+      before: noDurations(),
+      countBefore: 0,
+    }));
     this.#gauges = gauges.map(([name, from]) => ({ at: placeOf.get(name)!, group: new SeriesGroup(metrics, from) }));
     this.take(1);
   }
@@ -99,20 +105,19 @@ export class FigureSampler {
   /** Returns the figures in the order of `figureNames`, for these seconds since the last call; `NaN` where nothing was measured. */
   take(seconds: number): Float32Array {
     const values = new Float32Array(figureNames.length);
+
     for (const counted of this.#counted) {
       const total = counted.group.total();
       values[counted.at] = (total - counted.before) / seconds;
       counted.before = total;
     }
+
     for (const timed of this.#timed) {
-      const total = noDurations();
-      for (const group of timed.groups) group.addDurations(total);
-      const since = total.slice();
-      for (let step = 0; step < durationSteps; step++) since[step]! -= timed.before[step]!;
-      timed.before = total;
-      values[timed.at] = quantileMs(since, 0.5);
-      values[timed.at + 1] = quantileMs(since, 0.99);
+      const durations = takeDurations(timed);
+      values[timed.at] = durations === undefined ? Number.NaN : quantileMs(durations, 0.5);
+      values[timed.at + 1] = durations === undefined ? Number.NaN : quantileMs(durations, 0.99);
     }
+
     for (const { at, group } of this.#gauges) values[at] = group.total();
     const { cpuSeconds, ...levels } = this.#levels();
     for (const [name, level] of Object.entries(levels)) values[placeOf.get(name as keyof typeof levels)!] = level;
@@ -120,6 +125,22 @@ export class FigureSampler {
     this.#cpuSeconds = cpuSeconds;
     return values;
   }
+}
+
+/** Returns the durations that were observed since the last call; undefined if there are none. */
+function takeDurations(timed: Timed): Float64Array | undefined {
+  let count = 0;
+  for (const group of timed.groups) count += group.total();
+  if (count === timed.countBefore) return undefined;
+  timed.countBefore = count;
+
+  const total = noDurations();
+  for (const group of timed.groups) group.addDurations(total);
+
+  const since = timed.before;
+  for (let step = 0; step < durationSteps; step++) since[step] = total[step]! - since[step]!;
+  timed.before = total;
+  return since;
 }
 
 function noDurations(): Float64Array {
@@ -152,9 +173,10 @@ class SeriesGroup {
 
   /** Adds the durations that were counted so far, step by step. */
   addDurations(sums: Float64Array): void {
-    for (const { durations } of this.#series())
-      if (durations !== undefined)
-        for (let step = 0; step < sums.length; step++) sums[step]! += durations.counts[step]!;
+    for (const { durations } of this.#series()) {
+      if (durations === undefined || durations.total === 0) continue;
+      for (let step = 0; step < sums.length; step++) sums[step]! += durations.counts[step]!;
+    }
   }
 
   #series(): readonly ReadableSeries[] {
