@@ -1,6 +1,6 @@
 /**
- * The network of a member by etcd's peer protocol: a set of peers, and the endpoint that serves their requests.
- * Everything sent in one event-loop turn leaves in one write per peer and stream.
+ * Implements `PeerNetwork` with etcd's peer protocol: one `Peer` for each other member, and the endpoint that serves their requests.
+ * The messages of one event-loop turn are sent with one write per peer and stream, at the end of the turn or at `flush`.
  */
 import type { Message } from "@etcd-ts/raft";
 import { assert } from "../lib/assert.ts";
@@ -41,15 +41,18 @@ export interface PeerTransportParts {
   readonly metrics: Metrics;
 }
 
+/** Sends to and receives from the other members. `PeerNetwork` documents its methods. */
 export class PeerTransport implements PeerNetwork {
-  /** Serves the other members; to be connected to the peer listeners. */
+  /** Serves the requests of other members. The peer listeners call it. */
   readonly endpoint: PeerEndpoint;
-  /** Counts of the messages that passed, as `/v2/stats` shows them. */
+  /** Message counts for `/v2/stats`. */
   readonly stats: PeerStats;
   readonly #parts: PeerTransportParts;
   readonly #peers = new Map<bigint, Peer>();
+  /** The URLs of all peers, including those that were added before `start`. */
   readonly #known = new Map<bigint, readonly string[]>();
   readonly #entries = new EntriesEncoder();
+  /** The streams with messages that are not written yet. */
   #pending: StreamWriter[] = [];
   #receiver: PeerReceiver | undefined;
   #keepAlive: Timer | undefined;
@@ -58,8 +61,9 @@ export class PeerTransport implements PeerNetwork {
   constructor(parts: PeerTransportParts) {
     this.#parts = parts;
     const { self, clock, log } = parts;
-    const peer = (id: bigint) => this.#peers.get(id);
     this.stats = new PeerStats(clock);
+
+    const peer = (id: bigint) => this.#peers.get(id);
     const learn = (id: bigint, urls: readonly string[]) => {
       if (this.#peers.size < peersMax) this.addPeer(id, urls);
     };
@@ -68,11 +72,13 @@ export class PeerTransport implements PeerNetwork {
   }
 
   start(receiver: PeerReceiver): void {
-    assert(this.#receiver === undefined, "the network was started before");
+    assert(this.#receiver === undefined, "the network is started only once");
     this.#receiver = receiver;
+
     const { self, metrics } = this.#parts;
     // As in etcd, the known-peers metric includes the member itself.
     declareKnownPeer(metrics, { local: self.memberId, remote: self.memberId }).set(1);
+
     for (const [id, urls] of this.#known) this.#startPeer(id, { urls, receiver });
     this.#keepAliveLater();
   }
@@ -83,6 +89,7 @@ export class PeerTransport implements PeerNetwork {
 
   flush(): void {
     if (this.#pending.length === 0) return;
+
     const writers = this.#pending;
     this.#pending = [];
     for (const writer of writers) writer.flush();
@@ -103,6 +110,7 @@ export class PeerTransport implements PeerNetwork {
   addPeer(id: bigint, urls: readonly string[]): void {
     if (id === this.#parts.self.memberId || this.#closed) return;
     this.#known.set(id, urls);
+
     const peer = this.#peers.get(id);
     if (peer !== undefined) peer.update(urls);
     else if (this.#receiver !== undefined) this.#startPeer(id, { urls, receiver: this.#receiver });
@@ -112,6 +120,7 @@ export class PeerTransport implements PeerNetwork {
     this.#known.delete(id);
     const peer = this.#peers.get(id);
     if (peer === undefined) return;
+
     this.#peers.delete(id);
     this.stats.forget(id);
     peer.stop();
@@ -151,6 +160,7 @@ export class PeerTransport implements PeerNetwork {
   async close(): Promise<void> {
     this.#closed = true;
     this.flush();
+
     this.#keepAlive?.cancel();
     for (const peer of this.#peers.values()) peer.stop();
     this.#peers.clear();
@@ -172,15 +182,18 @@ export class PeerTransport implements PeerNetwork {
       receiver,
       stats: this.stats,
       onPending: (writer) => {
-        if (this.#pending.push(writer) === 1) clock.afterTurn(() => this.flush());
+        this.#pending.push(writer);
+        if (this.#pending.length === 1) clock.afterTurn(() => this.flush());
       },
     });
+
     this.#peers.set(id, peer);
     this.stats.follow(id);
     peer.start();
     log.info("added remote peer", { "added-peer-id": formatId(id), "added-peer-peer-urls": urls });
   }
 
+  /** Writes to every stream three times per read timeout, so that the peer does not consider an idle one broken. */
   #keepAliveLater(): void {
     this.#keepAlive = this.#parts.clock.setTimer(streamSilenceMs / 3, () => {
       for (const peer of this.#peers.values()) peer.keepAlive();

@@ -36,8 +36,7 @@ export class Outbox {
 
   /** Records an incoming message, which determines what its sender is waiting for. Call it before the Raft core gets the message. */
   received(message: Message): void {
-    if (message.type === MessageType.app ? message.entries.length > 0 : message.type === MessageType.snap)
-      this.#owesResponse = true;
+    if (carriesEntries(message) || message.type === MessageType.snap) this.#owesResponse = true;
   }
 
   /** Sends a message, after any deferred response to the same peer that it does not supersede. */
@@ -46,11 +45,11 @@ export class Outbox {
     const deferred = this.#deferred;
     if (deferred?.to === message.to) {
       this.#deferred = undefined;
-      if (message.type !== MessageType.appResp || message.reject) network.send(deferred);
+      if (!isAcknowledgement(message)) network.send(deferred);
     }
+
     if (message.type === MessageType.snap) return this.#parts.sendSnapshot(message);
-    if (message.type === MessageType.app && message.entries.length > 0)
-      this.#parts.onEntriesSent(message.index + message.entries.length);
+    if (carriesEntries(message)) this.#parts.onEntriesSent(message.index + message.entries.length);
     heartbeats.sending(message);
     network.send(message);
   }
@@ -67,10 +66,14 @@ export class Outbox {
   }
 
   /** Returns whether a response carries new information for its recipient. The response to a commit-only append rarely does. */
-  #isNews({ type, reject, to, term, index }: Message): boolean {
-    if (type !== MessageType.appResp || reject) return true;
+  #isNews(response: Message): boolean {
+    if (!isAcknowledgement(response)) return true;
+
+    const { to, term, index } = response;
     const known = this.#acknowledged;
-    if (!this.#owesResponse && known.to === to && known.term === term && index <= known.index) return false;
+    const isKnown = known.to === to && known.term === term && index <= known.index;
+    if (isKnown && !this.#owesResponse) return false;
+
     this.#acknowledged = { to, term, index };
     this.#owesResponse = false;
     return true;
@@ -82,13 +85,25 @@ export class Outbox {
  * an append at the same log position, and to an append response followed by one with an equal or higher index.
  */
 export function isSuperseded(messages: readonly Message[], at: number): boolean {
-  const { type, to, term, index, logTerm, entries, reject } = messages[at]!;
-  if (type === MessageType.app ? entries.length > 0 : type !== MessageType.appResp || reject) return false;
+  const message = messages[at]!;
+  const { type, to, term, index, logTerm } = message;
+  const isCommitOnly = type === MessageType.app && !carriesEntries(message);
+  if (!isCommitOnly && !isAcknowledgement(message)) return false;
+
+  // Only the next message of the same type to the same member counts.
   for (let i = at + 1; i < messages.length; i++) {
     const later = messages[i]!;
     if (later.type !== type || later.to !== to) continue;
     if (later.term !== term || later.reject) return false;
-    return type === MessageType.app ? later.index === index && later.logTerm === logTerm : later.index >= index;
+    return isCommitOnly ? later.index === index && later.logTerm === logTerm : later.index >= index;
   }
   return false;
+}
+
+function carriesEntries({ type, entries }: Message): boolean {
+  return type === MessageType.app && entries.length > 0;
+}
+
+function isAcknowledgement({ type, reject }: Message): boolean {
+  return type === MessageType.appResp && !reject;
 }

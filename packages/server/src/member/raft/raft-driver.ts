@@ -22,6 +22,7 @@ import {
   MessageType,
   type ProposeResult,
   type RawNode,
+  type Ready,
   type Snapshot,
   type WitnessRequest,
 } from "@etcd-ts/raft";
@@ -71,10 +72,12 @@ export class RaftDriver {
   readonly #changes: ChangeCommits;
   readonly #proposals: ProposalTracker;
   readonly #forwards: ForwardReceiver;
+  /** Whether the Ready loop is running, or inputs are being fed to the core before it. */
   #pumping = false;
+  /** Whether `#pump` was called while `#pumping`, so that the running loop must check for output again. */
+  #again = false;
   /** Inputs to run against the Raft core together at the end of this event-loop turn. */
   #inputs: (() => void)[] = [];
-  #again = false;
   #stopped = false;
   /** Local append and apply messages queued, in order, during a snapshot install or a paused apply; otherwise undefined. */
   #deferred: Message[] | undefined;
@@ -97,6 +100,7 @@ export class RaftDriver {
       node: parts.node,
       onDue: () => this.atEndOfTurn(() => {}),
     });
+
     const send = (message: Message) => this.#outbox.send(message);
     this.#proposals = new ProposalTracker({ ...parts, send });
     this.#forwards = new ForwardReceiver({ node: parts.node, batches: this.#batches, send });
@@ -130,18 +134,7 @@ export class RaftDriver {
    */
   atEndOfTurn(input: () => void): void {
     this.#inputs.push(input);
-    if (this.#inputs.length > 1) return;
-    this.#parts.clock.endOfTurn(() => {
-      const inputs = this.#inputs;
-      this.#inputs = [];
-      this.#pumping = true;
-      try {
-        for (let i = 0; i < inputs.length; i++) inputs[i]!();
-      } finally {
-        this.#pumping = false;
-      }
-      this.#pump();
-    });
+    if (this.#inputs.length === 1) this.#parts.clock.endOfTurn(() => this.#runInputs());
   }
 
   /**
@@ -163,6 +156,7 @@ export class RaftDriver {
       for (let i = 0; i < messages.length && !this.#stopped; i++) {
         const message = messages[i]!;
         this.#outbox.received(message);
+
         const { type } = message;
         if (type === forwardTypes.forward || type === forwardTypes.query) this.#forwards.receive(message);
         else if (type === forwardTypes.missing) this.#proposals.resend(message);
@@ -196,7 +190,22 @@ export class RaftDriver {
     this.#batches.clear();
   }
 
-  /** A log that contradicts the leader's is an operational failure, which the server explains. */
+  /** Runs the inputs of this turn, and processes their output only after the last one. */
+  #runInputs(): void {
+    const inputs = this.#inputs;
+    this.#inputs = [];
+
+    this.#pumping = true;
+    try {
+      for (let i = 0; i < inputs.length; i++) inputs[i]!();
+    } finally {
+      this.#pumping = false;
+    }
+
+    this.#pump();
+  }
+
+  /** Passes a message to the core. A log that contradicts the leader's stops the member with an error message instead of a crash. */
   #stepFromPeer(message: Message): void {
     try {
       this.#parts.node.step(message);
@@ -206,11 +215,13 @@ export class RaftDriver {
     }
   }
 
+  /** Processes the output of the core until there is none. A reentrant call only makes the running loop check again. */
   #pump(): void {
     if (this.#pumping) {
       this.#again = true;
       return;
     }
+
     this.#pumping = true;
     try {
       do {
@@ -223,38 +234,49 @@ export class RaftDriver {
     }
   }
 
+  /** Processes one batch of the core's output. */
   #handleReady(): void {
-    const { node, leader } = this.#parts;
-    const ready = node.ready();
-    if (ready.hardState !== undefined) {
-      this.#committedIndex = ready.hardState.commit;
-      leader.updateTerm(ready.hardState.term);
-    }
-    if (ready.softState !== undefined) {
-      this.#batches.forget();
-      leader.update(ready.softState);
-    }
-    if (ready.readStates.length > 0) this.#parts.consumer().confirmReads(ready.readStates);
-    if (ready.witnessRequest !== undefined) this.#parts.askWitness?.(ready.witnessRequest);
+    const ready = this.#parts.node.ready();
     const { messages, entries, committedEntries } = ready;
+    this.#reportState(ready);
     this.#changes.appended(entries);
+
     // An fsync may block the event loop, so send the responses for committed entries first and let their clients continue. If
     // there are none, fsync first, because the leader is waiting for it.
     const respondsFirst =
       entries.length > 0 && committedEntries.length > 0 && this.#parts.consumer().hasPendingProposals();
-    const release = respondsFirst ? this.#parts.wal.hold() : undefined;
+    const releaseWal = respondsFirst ? this.#parts.wal.hold() : undefined;
+
     // A WAL failure during this loop stops the driver, and `onFatal` may have closed what the remaining messages need.
     for (let i = 0; i < messages.length && !this.#stopped; i++) {
       if (!isSuperseded(messages, i)) this.#dispatch(messages[i]!);
     }
     if (this.#afterSync.length > 0) this.#sendAfterSync();
-    if (release !== undefined) this.#parts.clock.afterTurn(release);
+
+    if (releaseWal !== undefined) this.#parts.clock.afterTurn(releaseWal);
+  }
+
+  /** Passes on the parts of a Ready that need no I/O here: the term, the leader, confirmed reads and a request to the witness. */
+  #reportState({ hardState, softState, readStates, witnessRequest }: Ready): void {
+    const { leader } = this.#parts;
+    if (hardState !== undefined) {
+      this.#committedIndex = hardState.commit;
+      leader.updateTerm(hardState.term);
+    }
+    if (softState !== undefined) {
+      this.#batches.forget();
+      leader.update(softState);
+    }
+
+    if (readStates.length > 0) this.#parts.consumer().confirmReads(readStates);
+    if (witnessRequest !== undefined) this.#parts.askWitness?.(witnessRequest);
   }
 
   /** Sends the messages in `#afterSync` once their entries are durable in the WAL. */
   #sendAfterSync(): void {
     const messages = this.#afterSync.splice(0);
     if (this.#stopped) return;
+
     this.#write({ entries: [], mustSync: true }, (error) => {
       if (error !== undefined) return this.#fail(error);
       if (this.#stopped) return;
@@ -264,24 +286,39 @@ export class RaftDriver {
 
   /** Sends a message to a peer, or handles it locally if it is addressed to `appendThread` or `applyThread`. */
   #dispatch(message: Message): void {
-    if (message.to !== appendThread && message.to !== applyThread) {
-      const committing = this.#changes.asCommitting(message);
-      return committing === undefined ? this.#outbox.send(message) : void this.#afterSync.push(committing);
+    if (message.to !== appendThread && message.to !== applyThread) return this.#sendToPeer(message);
+    if (this.#deferred !== undefined) {
+      this.#deferred.push(message);
+      return;
     }
-    if (this.#deferred !== undefined) return void this.#deferred.push(message);
+
     // Flush first, so that peers make progress while this member writes or applies.
     this.#outbox.flush();
-    if (message.to === applyThread) {
-      this.#parts.stalls.applyBegan();
-      this.#parts.consumer().apply(message.entries);
-      this.#parts.stalls.applyEnded();
-      const paused = this.#parts.consumer().paused?.();
-      if (paused === undefined) this.#finishApply(message);
-      else this.#resumeAfter(paused, message);
-    } else if (message.snapshot === undefined) this.#append(message);
+
+    if (message.to === applyThread) this.#apply(message);
+    else if (message.snapshot === undefined) this.#append(message);
     else this.#install(message, message.snapshot);
   }
 
+  #sendToPeer(message: Message): void {
+    const committing = this.#changes.asCommitting(message);
+    if (committing === undefined) this.#outbox.send(message);
+    else this.#afterSync.push(committing);
+  }
+
+  /** Applies committed entries. The consumer may pause within a large entry, and finish it in later turns. */
+  #apply(message: Message): void {
+    const { stalls, consumer } = this.#parts;
+    stalls.applyBegan();
+    consumer().apply(message.entries);
+    stalls.applyEnded();
+
+    const paused = consumer().paused?.();
+    if (paused === undefined) this.#finishApply(message);
+    else this.#resumeAfter(paused, message);
+  }
+
+  /** Reports to the proposal tracker and the core that the entries of a message are applied. */
   #finishApply({ entries, responses }: Message): void {
     const last = entries.at(-1);
     // A member that is stopping may leave entries unapplied, and its own proposals may be among them.
@@ -293,16 +330,18 @@ export class RaftDriver {
   #resumeAfter(paused: Promise<void>, message: Message): void {
     const deferred: Message[] = [];
     this.#deferred = deferred;
-    // As an input, so that no new message overtakes the deferred ones.
+
     const resume = () => {
       if (this.#stopped) return;
       this.#deferred = undefined;
       this.#finishApply(message);
       for (const waiting of deferred) this.#dispatch(waiting);
     };
+
+    // Resume as an input, so that no new message overtakes the deferred ones.
     paused.then(
       () => this.atEndOfTurn(resume),
-      (error) => this.#fail(error instanceof Error ? error : new Error(String(error))),
+      (error) => this.#fail(asError(error)),
     );
   }
 
@@ -312,20 +351,21 @@ export class RaftDriver {
     const hardState = this.#stateOf(message) ?? raftLog.initialState().hardState;
     const deferred: Message[] = [];
     this.#deferred = deferred;
+
+    const resume = () => {
+      if (this.#stopped) return;
+      this.#proposals.snapshotInstalled();
+      raftLog.applySnapshot(snapshot);
+      raftLog.setHardState(hardState);
+
+      this.#deferred = undefined;
+      this.#append({ ...message, snapshot: undefined });
+      for (const waiting of deferred) this.#dispatch(waiting);
+    };
+
     consumer()
       .installSnapshot(snapshot, hardState)
-      .then(
-        () => {
-          if (this.#stopped) return;
-          this.#proposals.snapshotInstalled();
-          raftLog.applySnapshot(snapshot);
-          raftLog.setHardState(hardState);
-          this.#deferred = undefined;
-          this.#append({ ...message, snapshot: undefined });
-          for (const waiting of deferred) this.#dispatch(waiting);
-        },
-        (error) => this.#fail(error instanceof Error ? error : new Error(String(error))),
-      );
+      .then(resume, (error) => this.#fail(asError(error)));
   }
 
   /**
@@ -337,15 +377,18 @@ export class RaftDriver {
     const mustSync = message.entries.length > 0 || this.#mustSync(hardState);
     if (hardState !== undefined) this.#parts.raftLog.setHardState(hardState);
     this.#isCommitUnwritten = !mustSync;
+
     this.#write({ hardState, entries: message.entries, mustSync }, (error) => {
       if (error !== undefined) return this.#fail(error);
       if (this.#stopped) return;
+
       if (message.entries.length > 0) this.#parts.raftLog.append(message.entries);
       if (mustSync && hardState !== undefined) this.#changes.synced(hardState.commit);
       this.#deliver(message.responses);
     });
   }
 
+  /** Appends to the WAL under the watch of the stall guard. */
   #write(batch: WalBatch, done: (error?: Error) => void): void {
     const { wal, stalls } = this.#parts;
     stalls.appendBegan();
@@ -355,6 +398,7 @@ export class RaftDriver {
     });
   }
 
+  /** Delivers the responses that the core attached to an append or apply, to the core itself or to a peer. */
   #deliver(responses: readonly Message[]): void {
     for (let i = 0; i < responses.length; i++) {
       if (isSuperseded(responses, i)) continue;
@@ -365,11 +409,13 @@ export class RaftDriver {
     this.#pump();
   }
 
+  /** Returns the hard state that a local append carries; undefined if it has not changed. */
   #stateOf(message: Message): HardState | undefined {
     if (message.term === 0 && message.vote === 0n && message.commit === 0) return undefined;
     return { term: message.term, vote: message.vote, commit: message.commit };
   }
 
+  /** Returns whether a hard state must be durable by itself: a new term or vote, or the commit of a membership change. */
   #mustSync(state: HardState | undefined): boolean {
     if (state === undefined) return false;
     const known = this.#parts.raftLog.initialState().hardState;
@@ -381,4 +427,8 @@ export class RaftDriver {
     this.stop();
     this.#parts.onFatal(error);
   }
+}
+
+function asError(thrown: unknown): Error {
+  return thrown instanceof Error ? thrown : new Error(String(thrown));
 }

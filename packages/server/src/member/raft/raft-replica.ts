@@ -35,6 +35,7 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
   constructor(parts: RaftReplicaParts, config: RaftConfig) {
     this.leader = parts.leader;
     this.#raftLog = parts.raftLog;
+
     this.#node = new RawNode(config);
     this.#driver = new RaftDriver({
       ...parts,

@@ -76,11 +76,12 @@ export interface LogWriterState {
   readonly lastIndex: number;
 }
 
+/** Batches that share one write and one fsync. Their records are in the encoder. */
 interface Group {
   readonly batches: readonly QueuedBatch[];
   readonly mustSync: boolean;
   readonly mustWrite: boolean;
-  bytes: number;
+  readonly bytes: number;
 }
 
 /** Appends to a WAL. The subclass `Wal` creates and opens WALs, and removes obsolete segments. */
@@ -122,8 +123,11 @@ export class LogWriter {
     this.#policy = new SyncPolicy(state.syncMode);
     this.#supply = new SegmentSupply(deps, { dir: state.dir, sizeBytes: state.segmentSizeBytes });
     this.#mark = new SyncMark(deps, state);
+
+    const tail = state.segments.at(-1);
+    assert(tail !== undefined, "an open WAL has at least one segment");
     this.segments = state.segments;
-    this.#tail = state.segments.at(-1)!;
+    this.#tail = tail;
     this.#offset = state.offset;
     this.#cutAtBytes = state.fullAtBytes;
     this.#hardState = state.hardState;
@@ -175,6 +179,7 @@ export class LogWriter {
       batch.done(this.#failure);
       return;
     }
+
     assert(this.#queue.length < queueMax, "the log's queue is full");
     this.#queue.push(batch);
     if (!this.#busy) this.#drain();
@@ -183,19 +188,23 @@ export class LogWriter {
   /** Flushes queued and buffered records and removes the preallocated spare segment. Leaves the segments open. */
   async close(): Promise<void> {
     if (this.#busy) await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
+
     // These records were never acknowledged as durable. A failure is logged and must not prevent the rest of the close.
     if (this.#failure === undefined && (this.#encoder.length > 0 || this.#unsynced))
       await this.#synced().catch(() => {});
+
     await this.#mark.close();
     await this.#supply.close();
   }
 
+  /** Commits groups until the queue is empty, or until a group or a cut continues in the background. */
   #drain(): void {
     this.#busy = true;
     for (let run = 0; this.#queue.length > 0; run++) {
-      const ended = this.#commit(this.#takeGroup(), run);
-      if (!ended || this.#cutting) return;
+      const isComplete = this.#commit(this.#takeGroup(), run);
+      if (!isComplete || this.#cutting) return;
     }
+
     this.#busy = false;
     const waiters = this.#idleWaiters;
     this.#idleWaiters = [];
@@ -208,6 +217,7 @@ export class LogWriter {
     let count = 0;
     let mustSync = false;
     let mustWrite = false;
+
     while (count < this.#queue.length && encoder.length < groupBytes) {
       const batch = this.#queue[count++]!;
       const { entries, hardState, snapshot } = batch;
@@ -221,6 +231,7 @@ export class LogWriter {
         encoder.snapshot(snapshot);
         this.#lastIndex = Math.max(this.#lastIndex, snapshot.index);
       }
+
       mustSync ||= batch.mustSync;
       mustWrite ||= batch.mustWrite === true;
     }
@@ -236,21 +247,25 @@ export class LogWriter {
       acknowledge(group);
       return true;
     }
+
     if (this.#policy.choosesDirect(group.bytes, run) && this.mayBlock()) {
       this.#commitDirectly(group);
       return true;
     }
-    let returned = false;
-    let ended = false;
+
+    // The callback may run synchronously, for example if no fsync is needed. The caller's loop then continues the draining.
+    let hasReturned = false;
+    let isComplete = false;
     this.#commitInBackground(group, (error) => {
-      ended = true;
+      isComplete = true;
       this.#end(group, error);
-      if (returned && !this.#cutting) this.#drain();
+      if (hasReturned && !this.#cutting) this.#drain();
     });
-    returned = true;
-    return ended;
+    hasReturned = true;
+    return isComplete;
   }
 
+  /** Writes and fsyncs on the event loop. */
   #commitDirectly(group: Group): void {
     const { clock } = this.#deps;
     try {
@@ -258,6 +273,7 @@ export class LogWriter {
       if (group.bytes > 0) this.#tail.file.writeNow([this.#encoder.bytes()], this.#offset);
       const writtenMs = clock.nowMs();
       this.#observeWrite(group.bytes, writtenMs - startMs);
+
       if (group.mustSync) {
         this.#tail.file.datasyncNow();
         const endMs = clock.nowMs();
@@ -271,14 +287,17 @@ export class LogWriter {
     this.#end(group, undefined);
   }
 
+  /** Writes, then fsyncs in the thread pool. */
   #commitInBackground(group: Group, done: (error?: Error) => void): void {
     const { clock } = this.#deps;
     const { file } = this.#tail;
     const startMs = clock.nowMs();
+
     const onWritten = (error?: Error): void => {
       const writtenMs = clock.nowMs();
       this.#observeWrite(group.bytes, writtenMs - startMs);
       if (error !== undefined || !group.mustSync) return done(error);
+
       file.datasync((syncError) => {
         const endMs = clock.nowMs();
         this.#policy.tookPool(endMs - writtenMs, endMs);
@@ -286,9 +305,11 @@ export class LogWriter {
         done(syncError);
       });
     };
+
     // Except for large writes, writing to the page cache is faster than a round trip to the thread pool.
     const bytes = this.#encoder.bytes();
     if (bytes.byteLength > directWriteBytesMax) return file.write([bytes], this.#offset, onWritten);
+
     let failed: Error | undefined;
     try {
       if (bytes.byteLength > 0) file.writeNow([bytes], this.#offset);
@@ -298,19 +319,27 @@ export class LogWriter {
     onWritten(failed);
   }
 
+  /** Acknowledges a group that was written, or fails the WAL. */
   #end(group: Group, error: Error | undefined): void {
     if (error !== undefined) {
       this.#fail(error, group.batches);
       return;
     }
+
     this.#offset += group.bytes;
     this.#encoder.clear();
     this.#unsynced = !group.mustSync;
     if (group.mustSync) this.#mark.advance({ segment: this.#tail.name, offset: this.#offset });
     this.#mark.flush();
+
     acknowledge(group);
+
     // `close` would not wait for a cut that its own last write begins, and the new segment would stay open and locked.
-    if (this.isClosed) return;
+    if (!this.isClosed) this.#cutIfFull();
+  }
+
+  /** Starts preparing the next segment when the tail is half full, and switches to it when the tail is full. */
+  #cutIfFull(): void {
     // A segment that started small keeps growing until the next one is ready, so that no append waits for
     // preallocation.
     const mayGrow = this.#offset < this.#state.segmentSizeBytes && !this.#supply.isReady;
@@ -318,6 +347,7 @@ export class LogWriter {
     else if (this.#offset >= this.#cutAtBytes / 2) this.#supply.prepare();
   }
 
+  /** Fails these batches, all queued ones and all later ones. */
   #fail(cause: Error, batches: readonly QueuedBatch[]): void {
     const path = `${this.#state.dir}/${this.#tail.name.name}`;
     const failure = new WalFailedError(cause, path);
@@ -328,13 +358,13 @@ export class LogWriter {
 
   #startCut(): void {
     this.#cutting = true;
-    const ended = (): void => {
+    const resume = (): void => {
       this.#cutting = false;
       this.#drain();
     };
-    this.#cut().then(ended, (error: Error) => {
+    this.#cut().then(resume, (error: Error) => {
       this.#fail(error, []);
-      ended();
+      resume();
     });
   }
 
@@ -343,8 +373,10 @@ export class LogWriter {
     const full = this.#tail;
     if (this.#unsynced) await this.#sync(full.file);
     this.#unsynced = false;
+
     const spare = await this.#prepareSegment();
     if (spare === undefined) return;
+
     const { log } = this.#deps;
     const next = { sequence: full.name.sequence + 1, firstIndex: this.#lastIndex + 1 };
     const fullBytes = this.#offset;
@@ -352,11 +384,13 @@ export class LogWriter {
       await spare.file.close().catch(() => {});
       throw error;
     });
+
     this.segments.push(this.#tail);
     this.#offset = this.#encoder.length;
     this.#encoder.clear();
     this.#cutAtBytes = this.#state.segmentSizeBytes;
     log.info("created a new WAL segment", { path: `${this.#state.dir}/${this.#tail.name.name}` });
+
     // Release the unused preallocated space. Readers are unaffected if this fails.
     await full.file.truncate(fullBytes).catch((error: DiskError) => {
       log.warn("failed to truncate a full WAL segment", { path: full.name.name, error: error.message });
@@ -376,6 +410,7 @@ export class LogWriter {
       await writeAt(spare.file, 0, [this.#encoder.bytes()]);
       this.#deps.metrics.writtenBytes.inc(this.#encoder.length);
       await this.#sync(spare.file);
+
       // Finds a lack of file descriptors while the cut can still be postponed; after the rename it cannot.
       await this.#deps.disk.syncDirectory(this.#state.dir);
       return spare;
@@ -383,6 +418,7 @@ export class LogWriter {
       this.#encoder.clear();
       this.#encoder.crc = crc;
       await spare?.file.close().catch(() => {});
+
       this.#cutAtBytes = this.#offset + this.#state.segmentSizeBytes / 8;
       const fields = { path: this.#state.dir, error: (error as Error).message };
       this.#deps.log.warn("failed to create a new WAL segment; the current one grows", fields);
