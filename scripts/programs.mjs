@@ -56,6 +56,8 @@ export const programs = {
     // [--kine BINARY] [--only NAME,…] [--seconds N] [--rounds N] [--megabytes N] [--exec BINARY]
     journal: compiled("bench/dist/journal/main.js"),
     overload: compiled("bench/dist/overload/main.js"),
+    // [--etcd BINARY] [--only SECTION,…] [--rounds N] [--scale X] [--page FILE]
+    page: compiled("bench/dist/performance-page/main.js"),
     // [--only puts|usage] [--baseline BINARY] [--rounds N] [--puts N] [--keys N] [--value-bytes N]
     quotas: compiled("bench/dist/quotas/main.js"),
     // [--etcd BINARY] [--benchmark BINARY] [--only ROW,…] [--rounds N] [--scale X] [--exec BINARY]

@@ -1,4 +1,4 @@
-/** What the benchmark commands share: options, signals and exit codes. */
+/** Handles the options, signals and exit codes of the benchmark commands. */
 
 /** Runs a benchmark, and returns 0, or 1 after printing the error that it threw. */
 export async function runCommand(run: () => Promise<void>): Promise<number> {

@@ -15,17 +15,28 @@ import {
 import { median } from "./median.ts";
 import { startCluster } from "./servers.ts";
 
-/** One kind of event. Its name is also the option that sets its count. */
+/** The number of events of each kind. The names are also the options. */
+export type FailoverCounts = Readonly<Record<"kills" | "freezes" | "restarts", number>>;
+
+/** The writes during all events of one kind. */
+export interface FailoverResult extends WriteCounts {
+  /** The number and kind of the events, such as "20 leader kills". */
+  readonly events: string;
+  /** The median over the events of their slowest write. */
+  readonly medianSlowestMs: number;
+}
+
+/** One kind of event, and how to cause it. */
 interface Scenario {
-  readonly name: string;
-  readonly count: number;
+  readonly name: keyof FailoverCounts;
+  readonly title: string;
   run(cluster: ProcessCluster): Promise<WriteCounts>;
 }
 
 const scenarios: readonly Scenario[] = [
-  { name: "kills", count: 20, run: (cluster) => signalLeader(cluster, "SIGKILL") },
-  { name: "freezes", count: 20, run: (cluster) => signalLeader(cluster, "SIGSTOP") },
-  { name: "restarts", count: 5, run: restartAll },
+  { name: "kills", title: "leader kills", run: (cluster) => signalLeader(cluster, "SIGKILL") },
+  { name: "freezes", title: "leader freezes", run: (cluster) => signalLeader(cluster, "SIGSTOP") },
+  { name: "restarts", title: "rolling restarts", run: restartAll },
 ];
 
 const tableHead = `| server | events | acknowledged | failed | applied twice | lost | slowest write, median (s) | slowest write, worst (s) |
@@ -34,39 +45,41 @@ const tableHead = `| server | events | acknowledged | failed | applied twice | l
 /** Runs the benchmark and prints its table. Returns 1 if a write to this server failed, was lost or was applied twice. */
 export async function main(args: readonly string[], ourBinary: string): Promise<number> {
   const options = parseOptions(args, ["exec", "etcd", ...scenarios.map(({ name }) => name)]);
-  const wanted = scenarios
-    .map((scenario) => ({ ...scenario, count: numberOption(options, scenario.name, scenario.count) }))
-    .filter(({ count }) => count > 0);
+  const counts = {
+    kills: numberOption(options, "kills", 20),
+    freezes: numberOption(options, "freezes", 20),
+    restarts: numberOption(options, "restarts", 5),
+  };
   const etcd = textOption(options, "etcd", "etcd");
 
   console.log(tableHead);
-  const ours = await measureServer({ label: "ours", binary: textOption(options, "exec", ourBinary) }, wanted);
-  if (isInstalled(etcd)) await measureServer({ label: "etcd", binary: etcd }, wanted);
+  const results = await measureFailover(textOption(options, "exec", ourBinary), counts);
+  printRows("ours", results);
+  if (isInstalled(etcd)) printRows("etcd", await measureFailover(etcd, counts));
   else console.log(`\n${etcd}: missing, left out`);
 
+  const ours = totalOf(results);
   for (const error of new Set(ours.errors)) console.log(`a write to our server failed: ${error}`);
   return ours.errors.length + ours.appliedTwice + ours.lost === 0 ? 0 : 1;
 }
 
-/** Prints one row for each scenario, and returns the total of all. */
-async function measureServer(
-  { label, binary }: { readonly label: string; readonly binary: string },
-  wanted: readonly Scenario[],
-): Promise<WriteCounts> {
+/** Runs the events on one fresh cluster. Returns a result for each kind whose count is not 0. */
+export async function measureFailover(binary: string, counts: FailoverCounts): Promise<FailoverResult[]> {
   const cluster = await startCluster(binary, { members: 3 });
-  const all: WriteCounts[] = [];
+  const results: FailoverResult[] = [];
   try {
-    for (const { name, count, run } of wanted) {
+    for (const { name, title, run } of scenarios) {
       const events: WriteCounts[] = [];
-      while (events.length < count) events.push(await run(cluster));
+      while (events.length < counts[name]) events.push(await run(cluster));
 
-      console.log(`| ${label} | ${count} ${name} | ${cellsOf(events).join(" | ")} |`);
-      all.push(...events);
+      const medianSlowestMs = median(events.map(({ slowestMs }) => slowestMs));
+      if (medianSlowestMs === undefined) continue;
+      results.push({ ...totalOf(events), events: `${events.length} ${title}`, medianSlowestMs });
     }
   } finally {
     await cluster.stop();
   }
-  return totalOf(all);
+  return results;
 }
 
 async function signalLeader(cluster: ProcessCluster, signal: MemberFault["signal"]): Promise<WriteCounts> {
@@ -79,11 +92,11 @@ async function restartAll(cluster: ProcessCluster): Promise<WriteCounts> {
   return totalOf(steps);
 }
 
-function cellsOf(events: readonly WriteCounts[]): (number | string)[] {
-  const { acknowledged, errors, appliedTwice, lost, slowestMs } = totalOf(events);
-  const medianMs = median(events.map((event) => event.slowestMs))!;
-  const seconds = [medianMs, slowestMs].map((ms) => (ms / 1000).toFixed(2));
-  return [acknowledged, errors.length, appliedTwice, lost, ...seconds];
+function printRows(server: string, results: readonly FailoverResult[]): void {
+  for (const { events, acknowledged, errors, appliedTwice, lost, medianSlowestMs, slowestMs } of results) {
+    const seconds = [medianSlowestMs, slowestMs].map((ms) => (ms / 1000).toFixed(2));
+    console.log(`| ${[server, events, acknowledged, errors.length, appliedTwice, lost, ...seconds].join(" | ")} |`);
+  }
 }
 
 function totalOf(counts: readonly WriteCounts[]): WriteCounts {

@@ -15,7 +15,8 @@ import { type Row, rowOf, tableFoot, tableHead, tableLine } from "./report.ts";
 import { addResidents } from "./resident-clients.ts";
 import { type Binaries, type Effort, type Side, sides, startCluster, startServer, targetOf } from "./servers.ts";
 
-const fullEffort = {
+/** The number and length of the rounds without `--quick`. */
+export const fullEffort = {
   rounds: 5,
   seconds: 2,
   warmUpSeconds: 1,
@@ -32,7 +33,8 @@ const quickEffort = {
   starts: 1,
 };
 
-interface Measuring {
+/** The servers to measure, and for how long. */
+export interface Measuring {
   readonly binaries: Binaries;
   readonly effort: Effort;
   /** Receives the lines that tell what each member did; missing when nobody wants to know. */
@@ -41,7 +43,8 @@ interface Measuring {
 
 type Rounds = Record<Side, Measurement[]>;
 
-async function measureLoad(load: Load, measuring: Measuring): Promise<Row> {
+/** Measures one load on fresh clusters of both servers. */
+export async function measureLoad(load: Load, measuring: Measuring): Promise<Row> {
   const rounds = await (load.isCold === true ? measureCold : measureWarm)(load, measuring);
   for (const side of sides) {
     const counted = rounds[side].at(-1)?.counted;

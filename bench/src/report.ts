@@ -42,7 +42,7 @@ function divide(left: number | undefined, right: number | undefined): number | u
 
 /** The heading of the table, as Markdown. */
 export const tableHead = [
-  "| load | per second (ours, etcd, ×) | p50 ms | p99 ms | server CPU µs/op (×) | RSS MB (×) |",
+  "| load | per second (ratio) | p50, ms | p99, ms | CPU µs/op (ratio) | RSS, MB (ratio) |",
   "| --- | --- | --- | --- | --- | --- |",
 ].join("\n");
 
@@ -63,7 +63,7 @@ export function tableLine({ load, ours, etcd, ratio, generatorBound }: Row): str
 }
 
 /** Footnote below the table that explains its mark. */
-export const tableFoot = "¹ the generator used more than 0.9 of a processor: this server may be faster than the figure";
+export const tableFoot = "¹ The load generator used more than 0.9 cores, so this server may be faster than the figure.";
 
 function brief(value: number | undefined): string {
   if (value === undefined) return "–";

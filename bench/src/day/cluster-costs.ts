@@ -4,11 +4,14 @@ import { existsSync, readFileSync, statSync } from "node:fs";
 import { get } from "node:https";
 import { text } from "node:stream/consumers";
 import { type ProcessCluster, readTlsFiles } from "@etcd-ts/test";
+import { median } from "../median.ts";
 import { diskCountsOf, kernelCounts } from "../member-counts.ts";
 import { sharedCertificate } from "../shapes/index.ts";
 import { segmentsBetween, segmentsSince, sentSegments } from "../tcp-segments.ts";
 
 const sectorBytes = 512;
+/** Long enough to include several backend commits and a compaction. */
+const deviceIntervalMs = 10_000;
 
 /** The mean costs of a member over a period. A figure that this machine cannot measure is NaN. */
 export interface Costs {
@@ -24,6 +27,8 @@ export interface Costs {
   readonly backendCommits: number;
   /** Written to the block device of the data directories, by any process and by the file system's journal. */
   readonly deviceKib: number;
+  /** The same, at the rate of the median interval. That leaves out bursts, such as the preallocation of a WAL segment. */
+  readonly steadyDeviceKib: number;
 }
 
 /** Runs `work`, and returns its result and the costs meanwhile. The cluster must use `sharedCertificate`. */
@@ -35,11 +40,15 @@ export async function measureCosts<T>(cluster: ProcessCluster, work: () => Promi
   const diskBefore = await readDiskCounts(cluster);
   const segmentsBefore = sentSegments();
   const before = readKernelCounts(cluster);
-  const result = await work();
+  const deviceReadings = [before.deviceBytes];
+  const timer = setInterval(() => deviceReadings.push(bytesWrittenToDeviceOf(cluster.dir)), deviceIntervalMs);
+  const result = await work().finally(() => clearInterval(timer));
   const after = readKernelCounts(cluster);
   const segments = segmentsSince(segmentsBefore)?.filter(({ pid }) => pids.includes(pid));
   const diskAfter = await readDiskCounts(cluster);
 
+  const intervalBytes = median(deviceReadings.slice(1).map((bytes, i) => bytes - deviceReadings[i]!)) ?? Number.NaN;
+  const steadyBytes = (intervalBytes * (after.nowMs - before.nowMs)) / deviceIntervalMs;
   const costs = {
     seconds: (after.nowMs - before.nowMs) / 1000,
     cpuMs: (after.cpuUs - before.cpuUs) / 1000 / pids.length,
@@ -49,6 +58,7 @@ export async function measureCosts<T>(cluster: ProcessCluster, work: () => Promi
     walSyncs: (diskAfter.syncs - diskBefore.syncs) / pids.length,
     backendCommits: (diskAfter.commits - diskBefore.commits) / pids.length,
     deviceKib: (after.deviceBytes - before.deviceBytes) / 1024 / pids.length,
+    steadyDeviceKib: steadyBytes / 1024 / pids.length,
   };
   return [result, costs];
 }

@@ -20,7 +20,7 @@ export interface DayClients {
 export interface DayLoad {
   /** Names a write in the tables, such as "put". */
   readonly writeName: string;
-  /** Flags of the members. */
+  /** The flags that every member gets. */
   readonly flags: readonly string[];
   connect(cluster: ProcessCluster): Promise<DayClients>;
 }

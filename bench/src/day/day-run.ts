@@ -15,7 +15,7 @@ const idleMs = 15_000;
 /** The load, and the number and length of the runs. */
 export interface DayOptions {
   readonly load: DayLoad;
-  /** Runs of each server. */
+  /** The number of runs of each server. */
   readonly rounds: number;
   readonly seconds: number;
   readonly measuresIdle: boolean;

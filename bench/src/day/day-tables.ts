@@ -30,6 +30,7 @@ export function summaryOf(runs: Runs, writeName: string): Comparison[] {
     ["get p50, ms", ({ reads }) => reads?.percentileMs(0.5)],
     ["get p99, ms", ({ reads }) => reads?.percentileMs(0.99)],
     [`KiB written to the device per ${writeName}`, ({ loaded, writes }) => loaded.deviceKib / writes.count],
+    ["the same in the median 10 s", ({ loaded, writes }) => loaded.steadyDeviceKib / writes.count],
   ]);
 }
 

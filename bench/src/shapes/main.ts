@@ -8,15 +8,15 @@ import type { ProcessCluster } from "@etcd-ts/test";
 import { positive, runCommand } from "../command.ts";
 import { brief } from "../comparison.ts";
 import { median } from "../median.ts";
-import { anonymousMbOf, cpuUsOf } from "../servers.ts";
+import { anonymousMbOf, cpuUsOf, type Side } from "../servers.ts";
 import { startForSaturation } from "./mutual-tls.ts";
-import { type Step, scenariosOf, stepsFor } from "./scenarios.ts";
+import { type ScenarioOptions, type Step, scenariosOf, stepsFor } from "./scenarios.ts";
 
 const columns = ["throughput", "p99Ms", "cpuUs", "anonymousMb"] as const;
 /** Idle time before a memory row. The rows of loads show the memory at their end. */
 const restMs = 2000;
 const tableHead = [
-  "| load | per second: ours / etcd | p99 ms | CPU µs per request | anonymous MB per member |",
+  "| load | per second (ratio) | p99, ms | CPU µs per request | anonymous MB per member |",
   "| --- | --- | --- | --- | --- |",
 ].join("\n");
 
@@ -26,28 +26,48 @@ type Rounds = Figures[][];
 
 /** Runs the command and returns its exit code. `ours` is the default of `--exec`. */
 export function main(args: string[], ours: string): Promise<number> {
-  return runCommand(() => compare(args, ours));
+  return runCommand(async () => {
+    const text = { type: "string" } as const;
+    const options = { etcd: text, exec: text, benchmark: text, only: text, rounds: text, scale: text };
+    const { values } = parseArgs({ args, options });
+
+    const shapes = {
+      binaries: { ours: values.exec ?? ours, etcd: values.etcd ?? "etcd" },
+      rounds: positive("--rounds", values.rounds ?? "3"),
+      rows: values.only?.split(","),
+      tool: values.benchmark,
+      scale: positive("--scale", values.scale ?? "1"),
+    };
+    await compareShapes(shapes, console.log);
+  });
 }
 
-async function compare(args: string[], ours: string): Promise<void> {
-  const text = { type: "string" } as const;
-  const options = { etcd: text, exec: text, benchmark: text, only: text, rounds: text, scale: text };
-  const { values } = parseArgs({ args, options });
-  const binaries = [values.exec ?? ours, values.etcd ?? "etcd"];
-  const roundCount = positive("--rounds", values.rounds ?? "3");
-  const scenarios = scenariosOf({ tool: values.benchmark, scale: positive("--scale", values.scale ?? "1") });
+/** The servers, and the rows to measure. */
+export interface ShapesOptions extends ScenarioOptions {
+  readonly binaries: Record<Side, string>;
+  readonly rounds: number;
+  /** The names of the rows; undefined selects all. */
+  readonly rows: readonly string[] | undefined;
+}
+
+/** Measures the rows, and passes the lines of their Markdown table to `print` as they become known. */
+export async function compareShapes(options: ShapesOptions, print: (line: string) => void): Promise<void> {
+  const binaries = [options.binaries.ours, options.binaries.etcd];
+  const scenarios = scenariosOf(options);
+
   const known = scenarios.flatMap(({ steps }) => steps.flatMap(({ row }) => row ?? []));
-  const rows = values.only?.split(",") ?? known;
+  const rows = options.rows ?? known;
   const unknown = rows.find((row) => !known.includes(row));
   if (unknown !== undefined) throw new Error(`unknown row "${unknown}" in --only; choose from ${known.join(",")}`);
-  console.log(tableHead);
+
+  print(tableHead);
   for (const scenario of scenarios) {
     const steps = stepsFor(scenario, rows);
     const results = new Map<Step, Rounds>(steps.map((step) => [step, binaries.map(() => [])]));
-    for (let round = 0; round < roundCount && steps.length > 0; round++) {
+    for (let round = 0; round < options.rounds && steps.length > 0; round++) {
       await runRound(results, { binaries, members: scenario.members, isReversed: round % 2 === 1 });
     }
-    for (const [{ row }, rounds] of results) if (row !== undefined) console.log(tableLine(row, rounds));
+    for (const [{ row }, rounds] of results) if (row !== undefined) print(tableLine(row, rounds));
   }
 }
 

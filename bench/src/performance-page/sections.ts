@@ -1,0 +1,141 @@
+/** The generated sections of docs/performance.md: how each is measured, and its Markdown. */
+import { measureBigStore } from "../big-store.ts";
+import { brief, comparisonTable, markdownTable } from "../comparison.ts";
+import { countsTable, nodeLeaseLoad, ordinaryLoad, runDays, summaryOf } from "../day/index.ts";
+import { type FailoverResult, measureFailover } from "../failover.ts";
+import { loads } from "../loads.ts";
+import { fullEffort, measureLoad } from "../main.ts";
+import { type Row, tableFoot, tableHead, tableLine } from "../report.ts";
+import type { Effort, Side } from "../servers.ts";
+import { compareShapes } from "../shapes/index.ts";
+import { ratioChart } from "./ratio-chart.ts";
+
+/** The name of the chart's file, which is next to the page. */
+export const chartFile = "ordinary-day.svg";
+
+/** The servers, and the size of the measurements. */
+export interface SectionOptions {
+  readonly binaries: Record<Side, string>;
+  readonly rounds: number;
+  /** A factor on the length of each round, and on the number of failovers. */
+  readonly scale: number;
+}
+
+/** The result of measuring a section. */
+export interface Section {
+  /** Paragraphs and tables, in Markdown. */
+  readonly blocks: readonly string[];
+  /** The first words of the sentence that names the machine, such as "Medians of 3 runs". */
+  readonly method: string;
+  readonly chart?: string;
+}
+
+/** The sections by name, in the order of the page. */
+export const sections: Readonly<Record<string, (options: SectionOptions) => Promise<Section>>> = {
+  day,
+  failover,
+  kubernetes,
+  "three-members": threeMembers,
+  production,
+  "one-member": oneMember,
+};
+
+async function day({ binaries, rounds, scale }: SectionOptions): Promise<Section> {
+  const seconds = Math.ceil(60 * scale);
+  const runs = await runDays(binaries, { load: ordinaryLoad, rounds, seconds, measuresIdle: true });
+  const summary = summaryOf(runs, ordinaryLoad.writeName);
+
+  return {
+    blocks: [
+      `![The ratios of the table below, as a bar chart](${chartFile})`,
+      comparisonTable("per member", summary),
+      countsTable(runs),
+    ],
+    method: `Medians of ${rounds} runs of ${seconds} s`,
+    chart: ratioChart("An ordinary day: etcd-ts compared with etcd, per member (less is better)", summary),
+  };
+}
+
+async function kubernetes({ binaries, rounds, scale }: SectionOptions): Promise<Section> {
+  const seconds = Math.ceil(60 * scale);
+  const runs = await runDays(binaries, { load: nodeLeaseLoad, rounds, seconds, measuresIdle: false });
+
+  return {
+    blocks: [comparisonTable("per member", summaryOf(runs, nodeLeaseLoad.writeName))],
+    method: `Medians of ${rounds} runs of ${seconds} s`,
+  };
+}
+
+async function failover({ binaries, scale }: SectionOptions): Promise<Section> {
+  const counts = { kills: Math.ceil(10 * scale), freezes: Math.ceil(10 * scale), restarts: Math.ceil(3 * scale) };
+  const ours = await measureFailover(binaries.ours, counts);
+  const etcd = await measureFailover(binaries.etcd, counts);
+
+  const columns: Readonly<Record<string, (result: FailoverResult) => number | string>> = {
+    "failed writes": ({ errors }) => errors.length,
+    "lost or applied twice": ({ lost, appliedTwice }) => lost + appliedTwice,
+    "slowest write of the median event (s)": ({ medianSlowestMs }) => brief(medianSlowestMs / 1000),
+    "slowest write of the worst event (s)": ({ slowestMs }) => brief(slowestMs / 1000),
+  };
+  const rows = ours.map((result, index) => [
+    result.events,
+    ...Object.values(columns).map((read) => `${read(result)} / ${read(etcd[index]!)}`),
+  ]);
+  return { blocks: [markdownTable(["events", ...Object.keys(columns)], rows)], method: "Measured" };
+}
+
+async function threeMembers(options: SectionOptions): Promise<Section> {
+  const rows = await measureLoads(["go-put-1", "go-put-8", "go-put-64", "go-get-8"], options);
+
+  return {
+    blocks: [
+      "Clients that behave like Go's send puts of 256 bytes or linearizable gets, without TLS. The number in a load's name is that of its clients. RSS is that of all members.",
+      ...tableOf(rows),
+    ],
+    method: `Medians of ${options.rounds} rounds of ${effortOf(options).seconds} s`,
+  };
+}
+
+async function production({ binaries, rounds, scale }: SectionOptions): Promise<Section> {
+  const rows = ["put-8-cold", "put-8", "put-64", "page-500", "put-256k", "kubernetes"];
+  const lines: string[] = [];
+  await compareShapes({ binaries, rounds, scale, rows, tool: undefined }, (line) => lines.push(line));
+
+  return { blocks: [lines.join("\n")], method: `Medians of ${rounds} rounds on fresh clusters` };
+}
+
+async function oneMember(options: SectionOptions): Promise<Section> {
+  const effort = effortOf(options);
+  const rows = await measureLoads(["put-1000", "get-256", "watch-1x1000"], options);
+  rows.push(...(await measureBigStore({ binaries: options.binaries, effort })));
+
+  const keys = effort.bigStoreKeys.toLocaleString("en");
+  return {
+    blocks: tableOf(rows),
+    method: `The \`1m\` rows are from one run with ${keys} keys, and the others are medians of ${effort.rounds} rounds of ${effort.seconds} s`,
+  };
+}
+
+function effortOf({ rounds, scale }: SectionOptions): Effort {
+  return {
+    ...fullEffort,
+    rounds,
+    seconds: fullEffort.seconds * scale,
+    unmeasuredSeconds: fullEffort.unmeasuredSeconds * scale,
+    bigStoreKeys: Math.ceil(fullEffort.bigStoreKeys * Math.min(1, scale)),
+    client: "wire",
+  };
+}
+
+async function measureLoads(names: readonly string[], options: SectionOptions): Promise<Row[]> {
+  const rows: Row[] = [];
+  for (const load of loads.filter(({ name }) => names.includes(name))) {
+    rows.push(await measureLoad(load, { binaries: options.binaries, effort: effortOf(options) }));
+  }
+  return rows;
+}
+
+function tableOf(rows: readonly Row[]): string[] {
+  const table = [tableHead, ...rows.map(tableLine)].join("\n");
+  return rows.some(({ generatorBound }) => generatorBound.length > 0) ? [table, tableFoot] : [table];
+}
