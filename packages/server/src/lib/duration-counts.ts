@@ -14,7 +14,7 @@ const microsecondsMax = 2 ** 31 - 1;
 export class DurationCounts {
   /** Durations in each step since the beginning. */
   readonly counts = new Float64Array(durationSteps);
-  /** The sum of `counts`. */
+  /** The number of durations in all steps. */
   total = 0;
 
   /** Counts one duration; what is too long counts as half an hour. */

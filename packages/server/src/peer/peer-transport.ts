@@ -45,7 +45,7 @@ export interface PeerTransportParts {
 export class PeerTransport implements PeerNetwork {
   /** Serves the requests of other members. The peer listeners call it. */
   readonly endpoint: PeerEndpoint;
-  /** Message counts for `/v2/stats`. */
+  /** The counts of messages that are served at `/v2/stats`. */
   readonly stats: PeerStats;
   readonly #parts: PeerTransportParts;
   readonly #peers = new Map<bigint, Peer>();
