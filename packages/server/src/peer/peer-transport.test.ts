@@ -161,8 +161,8 @@ test("a peer's clock drift is logged once, and again only after it was corrected
   network.addPeer(2n, ["http://m2:2380"]);
   network.start(recordingReceiver({ messages: [], snapshots: [], sent: [] }));
   const passMinutes = async (count: number) => {
-    for (let second = 0; second < 60 * count; second++) {
-      for (const one of [theirs, clock]) one.advance(1_000);
+    for (let step = 0; step < 120 * count; step++) {
+      for (const one of [theirs, clock]) one.advance(500);
       for (let hop = 0; hop < 10; hop++) await undefined;
     }
   };
