@@ -55,7 +55,7 @@ export { catchUp } from "./requests/catch-up.ts";
 export { EntryApplier } from "./requests/entry-applier.ts";
 export { RequestIds } from "./requests/pending-requests.ts";
 export type { IsAwaited, RequestDone } from "./requests/proposer.ts";
-export { leaseGrantCostBytes, putCostBytes, Quota, txnCostBytes } from "./requests/quota.ts";
+export { leaseGrantCostBytes, putCostBytes, Quota, txnCostBytes } from "./requests/backend-quota.ts";
 export { forgetRefused } from "./requests/refused-changes.ts";
 export { declareResponseTimes, type RequestTimes } from "./requests/request-times.ts";
 export { decodeContent, encodeContent, encodePairs, StoreContentError } from "./snapshot/store-content.ts";

@@ -30,7 +30,7 @@ import { EntryApplier } from "./requests/entry-applier.ts";
 import { createIndexMarkerSharing } from "./requests/index-marker-sharing.ts";
 import type { ProposalDone, RequestIds } from "./requests/pending-requests.ts";
 import { type IsAwaited, Proposer, type RequestDone } from "./requests/proposer.ts";
-import { Quota } from "./requests/quota.ts";
+import { Quota } from "./requests/backend-quota.ts";
 import { QuotaUsage } from "./requests/quota-usage.ts";
 import type { ReadDone } from "./requests/read-queue.ts";
 import { ReadRounds } from "./requests/read-rounds.ts";

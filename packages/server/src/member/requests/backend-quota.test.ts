@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
-import { putCostBytes, Quota, txnCostBytes } from "./quota.ts";
+import { putCostBytes, Quota, txnCostBytes } from "./backend-quota.ts";
 
 const put = (valueBytes: number) => PutRequest.create({ key: Uint8Array.of(1), value: new Uint8Array(valueBytes) });
 const putOp = (valueBytes: number) => RequestOp.create({ requestPut: put(valueBytes) });
