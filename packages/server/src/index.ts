@@ -1,6 +1,9 @@
 /**
  * The parts of a member that other packages may use, to run one on ports of their own. The fakes are in `@etcd-ts/server/testing`.
  */
+import type { FullMember } from "./features/index.ts";
+import { Member as MemberClass } from "./member/index.ts";
+
 export type {
   AlarmReport,
   /** @deprecated Use `AlarmReport`. */
@@ -72,7 +75,7 @@ export {
   shellWord,
   waitingProblem,
 } from "./features/doctor/index.ts";
-export { FullMember as Member, type FullMemberPorts as MemberPorts, startMember } from "./features/index.ts";
+export { type FullMemberPorts as MemberPorts, startMember } from "./features/index.ts";
 export type { MemberOptions } from "./member/index.ts";
 export {
   type Backend,
@@ -99,3 +102,9 @@ export {
   silentLogger,
   type Timer,
 } from "./ports/index.ts";
+
+/** A member with all features, as `startMember` returns it. */
+export type Member = FullMember;
+
+/** The class of every member, for `instanceof`. */
+export const Member = MemberClass;

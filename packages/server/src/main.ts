@@ -187,7 +187,7 @@ function describeMember(member: RunningServer["member"] | undefined): object {
     "leader-id": member.leaderId.toString(16),
     term: member.term,
     "applied-index": member.appliedIndex,
-    "pending-requests": member.pendingCount,
+    "pending-requests": member.requests.pendingCount,
   };
 }
 

@@ -42,7 +42,7 @@ const mutants: readonly (Required<Omit<BystanderPlan, "witness">> & { name: stri
     seed: 1,
     disturbances: ["longPause", "restart", "longPause", "restart"],
     mutation: {
-      member: ({ replicatedLog }) => {
+      member: ({ log: { replicatedLog } }) => {
         const propose = replicatedLog.propose.bind(replicatedLog);
         replicatedLog.propose = (batch, term, submission) =>
           propose(batch, term, submission && { ...submission, repeat() {} });

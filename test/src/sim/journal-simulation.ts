@@ -178,5 +178,5 @@ export class JournalSimulation {
 function put({ life }: SimulatedHost, done: (error: Error | undefined) => void): void {
   const request = PutRequest.encode(PutRequest.create({ key: Uint8Array.of(1) }));
   const root = { username: "root", authRevision: life?.member?.auth.store.revision ?? 0 };
-  life?.clock.enter(() => life.member?.propose("put", request, done, root));
+  life?.clock.enter(() => life.member?.propose("put", request, done, { by: root }));
 }

@@ -16,14 +16,14 @@ test("quotas are never exceeded, and are equal on all members after crashes and 
 
 test("the simulation notices transactions that bypass quotas, and use that is not recounted after a snapshot", async () => {
   const unchecked = await simulateQuotas(1, 3, {
-    member: ({ quotas }) => void Object.assign(quotas.prefixes, { refusalOfOperations: () => undefined }),
+    member: ({ state }) => void Object.assign(state.quotas.prefixes, { refusalOfOperations: () => undefined }),
   });
   assert.match(unchecked.complaints.join("\n"), /a quota is exceeded/);
   const stale = await simulateQuotas(1, 12, {
     member: (member) => {
-      Object.assign(member.quotas, { reload() {} });
+      Object.assign(member.state.quotas, { reload() {} });
       // Hides the tracked use from the member's own assertion, so that the simulation has to find the difference.
-      const { prefixes } = member.quotas;
+      const { prefixes } = member.state.quotas;
       const set = prefixes.set.bind(prefixes);
       prefixes.set = (quota) => {
         prefixes.delete(quota.prefix);

@@ -125,7 +125,7 @@ class QuotaSimulation {
       this.#call(Quota.QuotaSet, { prefix: bytesOf(prefix), ...limits });
       await this.#pass(500);
     }
-    const known = this.#hosts[0]!.life?.member?.quotas.prefixes.size;
+    const known = this.#hosts[0]!.life?.member?.state.quotas.prefixes.size;
     if (known !== fixedQuotas.length) this.#complain(`${known} quotas were set in a healthy cluster`);
     for (let atMs = 0; atMs < durationMs; atMs += 20) {
       for (let burst = this.#random.below(12) === 0 ? 8 : this.#random.below(2); burst > 0; burst--) this.#request();
@@ -232,7 +232,7 @@ class QuotaSimulation {
     const { appliedIndex, currentRevision } = member.store;
     if (this.#checkedIndexes.get(member) === appliedIndex) return;
     this.#checkedIndexes.set(member, appliedIndex);
-    const limits = [...member.quotas.rateLimits.values()].map(({ name, writes }) => `${name}=${writes}`).sort();
+    const limits = [...member.state.quotas.rateLimits.values()].map(({ name, writes }) => `${name}=${writes}`).sort();
     const state = `revision ${currentRevision}, ${[...this.#checkUse(member), ...limits].join(", ")}`;
     const first = this.#states.get(appliedIndex) ?? state;
     this.#states.set(appliedIndex, first);
@@ -240,7 +240,7 @@ class QuotaSimulation {
   }
 
   /** Adds up the records of each quota, and returns its limits and use as text. */
-  #checkUse({ store, quotas }: Member): string[] {
+  #checkUse({ store, state: { quotas } }: Member): string[] {
     const range = store.rangeAt(store.currentRevision, everything);
     const records = "kvs" in range ? range.kvs.map((record) => KeyValue.decode(record)) : [];
     return quotas.prefixes.list().map(({ prefix: bytes, maxBytes, maxKeys, usedBytes, usedKeys }) => {

@@ -57,7 +57,8 @@ export const votingForAll: Interference = {
 };
 
 /** Makes a member repeat its pending proposals as soon as it learns of a new leader, which may yet commit them. */
-export function repeatWithoutProof({ replicatedLog, events }: Member): void {
+export function repeatWithoutProof({ log, events }: Member): void {
+  const { replicatedLog } = log;
   const propose = replicatedLog.propose.bind(replicatedLog);
   const repeats: (() => void)[] = [];
 

@@ -2,14 +2,13 @@
 
 import {
   type CreateMember,
-  type CreateReplication,
+  createMember,
   type LocalPorts,
-  Member,
+  type Member,
   type MemberCallbacks,
   MemberCluster,
   type MemberOptions,
   type MemberPorts,
-  type MemberStart,
   startRaftMember,
 } from "../member/index.ts";
 import type { Extension } from "../state/apply/index.ts";
@@ -21,7 +20,7 @@ import { InitialAuth, type InitialAuthOptions } from "./initial-auth/index.ts";
 import type { PeerAuth } from "./joining/index.ts";
 import { type JournalStart, startJournalServer } from "./journal/index.ts";
 import { type ClientTraffic, createOverload, limitPendingWrites, type Overload, trackTraffic } from "./limits/index.ts";
-import { installCheckpoint, Replica, type ReplicaSource } from "./replica/index.ts";
+import { Replica, type ReplicaSource } from "./replica/index.ts";
 import { Witness, type WitnessOptions } from "./witness/index.ts";
 
 /** The ports that only optional features use. */
@@ -43,8 +42,8 @@ export interface FeaturePorts {
 /** The I/O interfaces of a member with all features. */
 export interface FullMemberPorts extends MemberPorts, FeaturePorts {}
 
-/** The member as the APIs use it. */
-export class FullMember extends Member {
+/** The optional features of a member, as the APIs use them. */
+export interface Features {
   /** The replicated state of each extension. */
   readonly extensions: ExtensionStates;
   /** The scheduler of reads and the memory limit, which all APIs share. */
@@ -56,54 +55,49 @@ export class FullMember extends Member {
   readonly autopilot: Autopilot | undefined;
   readonly doctor: Doctor;
   readonly witness: Witness;
-  readonly #backup: Backup | undefined;
-  readonly #initialAuth: InitialAuth | undefined;
-
-  /** Admission checks run in the order in which the features are created here. */
-  constructor(
-    start: MemberStart,
-    replication: CreateReplication,
-    ports: FeaturePorts & Partial<Pick<MemberPorts, "peerClient">>,
-  ) {
-    super(start, replication);
-    this.extensions = statesOf(this.state.extensions);
-    this.overload = createOverload(this);
-    const { memory } = this.overload;
-    this.traffic = trackTraffic(this, memory.queue);
-    limitPendingWrites(this.admission, { memory, proposals: this.proposer.pending });
-    this.replica = new Replica(this, ports.replicaSource);
-    this.#backup = ports.backup && new Backup(this, ports.backup, (parent) => this.replica.isPromotedFrom(parent));
-    this.autopilot =
-      this.cluster instanceof MemberCluster ? new Autopilot(this, this.cluster, ports.peerAuth) : undefined;
-    this.witness = new Witness(this, ports.witness);
-    this.#initialAuth = ports.initialAuth && new InitialAuth(this, ports.initialAuth);
-
-    const rejoin = ports.peerClient && new RejoinCheck(this, ports.peerClient);
-    this.doctor = new Doctor(this, ports.peerClient);
-    this.doctor.addFacts(() => ({ targetVoters: this.autopilot?.settings.targetVoters ?? 0 }));
-    this.doctor.addCheck("witness", async () => ({ witness: await this.witness.checkedReport() }));
-    this.doctor.addCheck("joining", async () => ({ rejoinObstacles: (await rejoin?.obstacles()) ?? [] }));
-
-    this.addServices([this.witness, this.autopilot, memory, this.replica, this.#backup, rejoin]);
-  }
-
-  override async published(clientUrls?: readonly string[]): Promise<void> {
-    if (this.#initialAuth !== undefined) await this.#initialAuth.settle();
-    await super.published(clientUrls);
-  }
-
-  override get isReadOnly(): boolean {
-    return this.replica.isReadOnly;
-  }
-
-  protected override beforeEntry(): Promise<void> | undefined {
-    return this.extensions.replica.blocksEntries ? installCheckpoint(this) : undefined;
-  }
-
   /** Returns the state of continuous backup; undefined if it is off. */
-  backupStatus(): BackupStatus | undefined {
-    return this.#backup?.status();
-  }
+  backupStatus(): BackupStatus | undefined;
+}
+
+/** The member as the APIs use it: the core with its features. */
+export type FullMember = Member & Features;
+
+/** A journal server has no client for peer ports. */
+type CreatingPorts = FeaturePorts & Partial<Pick<MemberPorts, "peerClient">>;
+
+/** Creates the features of a finished member, and adds their services to it. */
+function createFeatures(member: Member, ports: CreatingPorts): Features {
+  const { local, requests, cluster } = member;
+  const extensions = statesOf(local.state.extensions);
+
+  // Admission checks run in the order in which their features are created.
+  const overload = createOverload(member);
+  const { memory } = overload;
+  const traffic = trackTraffic(member, memory.queue);
+  limitPendingWrites(requests.admission, { memory, proposals: requests.proposer.pending });
+  const replica = new Replica(member, ports.replicaSource);
+
+  const backup = ports.backup && new Backup(member, ports.backup, (parent) => replica.isPromotedFrom(parent));
+  const autopilot = cluster instanceof MemberCluster ? new Autopilot(member, cluster, ports.peerAuth) : undefined;
+  const witness = new Witness(member, ports.witness);
+  const initialAuth = ports.initialAuth && new InitialAuth(member, ports.initialAuth);
+
+  const rejoin = ports.peerClient && new RejoinCheck(member, ports.peerClient);
+  const doctor = new Doctor(member, ports.peerClient);
+  doctor.addFacts(() => ({ targetVoters: autopilot?.settings.targetVoters ?? 0 }));
+  doctor.addCheck("witness", async () => ({ witness: await witness.checkedReport() }));
+  doctor.addCheck("joining", async () => ({ rejoinObstacles: (await rejoin?.obstacles()) ?? [] }));
+
+  local.services.add([witness, autopilot, memory, replica, backup, rejoin, initialAuth]);
+  return { extensions, overload, traffic, replica, autopilot, doctor, witness, backupStatus: () => backup?.status() };
+}
+
+/** Returns the function that creates a member and then its features. */
+function withFeatures(ports: CreatingPorts): CreateMember<FullMember> {
+  return (start, replication) => {
+    const member = createMember(start, replication);
+    return Object.assign(member, createFeatures(member, ports));
+  };
 }
 
 /** Starts a member on Raft. Resolves once it is running, without waiting for a leader (see `Member.published`). */
@@ -112,8 +106,7 @@ export function startMember(
   options: MemberOptions,
   callbacks: MemberCallbacks,
 ): Promise<FullMember> {
-  const create: CreateMember<FullMember> = (start, replication) => new FullMember(start, replication, ports);
-  return startRaftMember({ extensions, ...ports }, options, { ...callbacks, create });
+  return startRaftMember({ extensions, ...ports }, options, { ...callbacks, create: withFeatures(ports) });
 }
 
 /** Starts a member on a journal. Resolves once it is running, without waiting for it to catch up (see `Member.published`). */
@@ -122,6 +115,5 @@ export function startJournalMember(
   options: MemberOptions,
   journal: JournalStart,
 ): Promise<FullMember> {
-  const create: CreateMember<FullMember> = (start, replication) => new FullMember(start, replication, ports);
-  return startJournalServer({ extensions, ...ports }, options, { ...journal, create });
+  return startJournalServer({ extensions, ...ports }, options, { ...journal, create: withFeatures(ports) });
 }

@@ -1,2 +1,2 @@
 export { extensionKinds, extensions, snapshotPrefixes } from "./extensions.ts";
-export { FullMember, type FullMemberPorts, startJournalMember, startMember } from "./full-member.ts";
+export { type FullMember, type FullMemberPorts, startJournalMember, startMember } from "./full-member.ts";

@@ -33,7 +33,7 @@ export class MemberEvents {
   readonly leaderElected = new MemberEvent();
   /** The leader or this member's role has changed. */
   readonly leaderChanged = new MemberEvent();
-  /** The cluster has become read-only or writable (`MemberCore.isReadOnly`). */
+  /** The cluster has become read-only or writable (`Services.isReadOnly`). */
   readonly readOnlyChanged = new MemberEvent();
   readonly termChanged = new MemberEvent();
   /** This member is the leader and has stalled, so it should transfer leadership. */

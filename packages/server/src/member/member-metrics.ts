@@ -7,8 +7,8 @@ export interface MeteredMember {
   readonly isLeader: boolean;
   readonly isLearner: boolean;
   readonly appliedIndex: number;
-  readonly pendingCount: number;
-  readonly quota: { readonly quotaBytes: number | undefined };
+  readonly requests: { readonly pendingCount: number };
+  readonly local: { readonly backendQuota: { readonly quotaBytes: number | undefined } };
   readonly auth: { readonly store: { readonly revision: number } };
   raftStatus(): { readonly commit: number };
 }
@@ -33,12 +33,12 @@ export function declareGauges(metrics: Metrics, member: MeteredMember): void {
   gauge(
     "etcd_server_proposals_pending",
     "The current number of pending proposals to commit.",
-    () => member.pendingCount,
+    () => member.requests.pendingCount,
   );
   gauge(
     "etcd_server_quota_backend_bytes",
     "Current backend storage quota size in bytes.",
-    () => member.quota.quotaBytes ?? 0,
+    () => member.local.backendQuota.quotaBytes ?? 0,
   );
   gauge("etcd_debugging_auth_revision", "The current revision of auth store.", () => member.auth.store.revision);
 }

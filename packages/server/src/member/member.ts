@@ -1,124 +1,184 @@
 /**
- * One etcd member: `MemberCore`, its replication, and its background services. `features/full-member.ts` adds the optional features.
- * Nothing runs before `run`.
+ * A member as features and APIs use it: its finished parts, with short names for what many of them need. It has no state of its own.
+ * `create-member.ts` builds the parts, and the components in this folder take those instead of a `Member`.
  */
 
-import { CompactionRequest, etcdError } from "@etcd-ts/proto";
+import type { EtcdError, Request, ResponseHeader } from "@etcd-ts/proto";
 import type { BasicStatus } from "@etcd-ts/raft";
 import { assert } from "../lib/assert.ts";
-import type { PeerRequest, PeerResponse, Timer } from "../ports/index.ts";
-import { PeerReport, type ReportSection, requestSection, type SectionResult } from "./cluster/peer-report.ts";
-import { CorruptionMonitor } from "./integrity/corruption-monitor.ts";
-import { AutoCompactor } from "./leader/auto-compactor.ts";
-import { LeaderTasks } from "./leader/leader-tasks.ts";
-import { MemberCore, type MemberStart } from "./member-core.ts";
-import { declareGauges } from "./member-metrics.ts";
-import { electionTicks } from "./member-options.ts";
-import type { LogConsumer } from "./replicated-log.ts";
-import type { ClusterOperations, CreateReplication, Replication } from "./replication.ts";
-import { ApplyMonitor } from "./requests/apply-monitor.ts";
-import { CommitMonitor } from "./requests/commit-monitor.ts";
-import { SpaceAlarm } from "./requests/space-alarm.ts";
-import { SpaceManager } from "./space/space-manager.ts";
-import { spaceSection } from "./space/space-report.ts";
+import type { PeerRequest } from "../ports/index.ts";
+import type { Alarms } from "../state/alarm/index.ts";
+import { type RequestField, type Setting, snapshotPrefixesOf } from "../state/apply/index.ts";
+import type { Auth } from "../state/auth/index.ts";
+import { chooseLeaseId, type Lessor } from "../state/lease/index.ts";
+import type { Membership } from "../state/membership/index.ts";
+import type { MvccStore } from "../state/mvcc/index.ts";
+import type { WatchHub } from "../state/mvcc/watch/index.ts";
+import type { V2Store } from "../state/v2/index.ts";
+import { type PeerReport, type ReportSection, requestSection, type SectionResult } from "./cluster/peer-report.ts";
+import { createLeaderHint, type LeaderHint } from "./election/leader-hint.ts";
+import type { Lifecycle } from "./lifecycle.ts";
+import type { Lifetime } from "./lifetime.ts";
+import type { LocalState } from "./local-state.ts";
+import type { MemberCore } from "./member-core.ts";
+import type { MemberEvents } from "./member-events.ts";
+import type { LocalPorts, MemberOptions } from "./member-options.ts";
+import type { LeaderView, OpenedLog } from "./replicated-log.ts";
+import type { ClusterOperations, Replication } from "./replication.ts";
+import type { Admission } from "./requests/admission.ts";
+import type { ApplyMonitor } from "./requests/apply-monitor.ts";
+import type { CommitMonitor } from "./requests/commit-monitor.ts";
+import type { IsAwaited, RequestDone } from "./requests/proposer.ts";
+import type { ReadDone } from "./requests/read-queue.ts";
+import type { ProposeOptions, RequestPath, SettingChange } from "./requests/request-path.ts";
+import type { StateReader } from "./snapshot/state-reader.ts";
+import type { SpaceManager } from "./space/space-manager.ts";
+import type { MemberState } from "./start/member-state.ts";
 
-/** Background work of a member. Each hook is called on all services, in the order in which they were added. */
-export interface Service {
-  /** Called when the member begins to run. There may be no leader yet. */
-  start?(): void;
-  /** Called once the member has caught up, and awaited before it serves clients. A rejection fails the startup. */
-  ready?(): Promise<void>;
-  /** Called once per heartbeat interval, until the shutdown. */
-  tick?(): void;
-  /** Handles a peer's request, or returns undefined if the path is not this service's. */
-  servePeer?(request: PeerRequest): Promise<PeerResponse> | undefined;
-  /** Awaited before a graceful shutdown, after the leadership transfer and while the member still serves. May be called again. Must not reject. */
-  handOver?(): Promise<void>;
-  /** Called when the shutdown begins, after a leader has transferred its leadership. Entries may still be applied. */
-  stop?(): void;
-  /** Called after the last entry is applied, and awaited before the store is closed. Must not reject. */
-  close?(): Promise<void>;
+/** The finished parts of a member. */
+export interface MemberParts {
+  readonly core: MemberCore;
+  readonly replication: Replication;
+  readonly lifecycle: Lifecycle;
+  readonly space: SpaceManager;
+  readonly report: PeerReport;
+  readonly applyMonitor: ApplyMonitor;
+  readonly commitMonitor: CommitMonitor;
 }
 
-/** Creates a member, which may be of a subclass, from its opened state. */
-export type CreateMember<Created extends Member> = (start: MemberStart, replication: CreateReplication) => Created;
-
-/** A cluster member: serves requests, runs its services, and shuts down gracefully. */
-export class Member extends MemberCore {
+/** A cluster member. Methods without a comment are those of the same name in `RequestPath` or `Lifecycle`. */
+export class Member implements MemberCore {
+  readonly local: LocalState;
+  readonly log: OpenedLog;
+  readonly leader: LeaderView;
+  readonly requests: RequestPath;
   /** The operations that involve other members. */
   readonly cluster: ClusterOperations;
   /** The quota warning and the automatic maintenance of the store. */
   readonly space: SpaceManager;
+  /** The report that this member serves to its peers. Features add their sections to it. */
+  readonly report: PeerReport;
   readonly applyMonitor: ApplyMonitor;
   readonly commitMonitor: CommitMonitor;
-  /** The report that this member serves to its peers. Features add their sections to it. */
-  readonly report = new PeerReport(this);
-  readonly #start: MemberStart;
+
+  // Short names for fields of the parts.
+  readonly ports: LocalPorts;
+  readonly options: MemberOptions;
+  readonly memberId: bigint;
+  readonly clusterId: bigint;
+  readonly events: MemberEvents;
+  readonly lifetime: Lifetime;
+  readonly state: MemberState;
+  readonly stateReader: StateReader;
+  readonly store: MvccStore;
+  readonly lessor: Lessor;
+  readonly alarms: Alarms;
+  readonly membership: Membership;
+  readonly watchHub: WatchHub;
+  readonly v2: V2Store;
+  readonly auth: Auth;
+  readonly admission: Admission;
+  readonly network: OpenedLog["network"];
+
   readonly #replication: Replication;
-  readonly #spaceAlarm = new SpaceAlarm(this);
-  readonly #services: Service[] = [];
-  #ticker: Timer | undefined;
+  readonly #lifecycle: Lifecycle;
+  readonly #leaderHint: LeaderHint;
 
-  constructor(start: MemberStart, createReplication: CreateReplication) {
-    let opened: ReturnType<CreateReplication> | undefined;
-    super(start, (core) => {
-      opened = createReplication(core, start);
-      return opened;
-    });
-    const { ports, options, state, events, proposer } = this;
-    this.#start = start;
-    this.applyMonitor = new ApplyMonitor(ports.log, 3 * electionTicks(options));
-    this.space = new SpaceManager(this);
-    this.report.provide(spaceSection, () => this.space.report);
-    this.#replication = opened!.connect();
-    this.cluster = this.#replication.cluster;
-    this.commitMonitor = new CommitMonitor(this, this.cluster);
-    this.cluster.serve((request) => this.#servePeer(request));
-    this.replicatedLog.attach(this.#createConsumer());
-    this.addServices([
-      this.#createAutoCompactor(),
-      new CorruptionMonitor(this, this.#replication.peerHashes),
-      new LeaderTasks(this, this.cluster),
-      this.space,
-      this.commitMonitor,
-      this.report,
-    ]);
-    events.leaderElected.subscribe(() => this.cluster.leaders.elected());
-    events.leaderChanged.subscribe(() => proposer.schedule());
-    events.backendCommitted.subscribe(() => proposer.schedule());
-    events.failed.subscribe((error) => this.fail(error));
-    declareGauges(ports.metrics, this);
-    state.backend.onCorruption?.(events.failed.emit);
+  constructor(parts: MemberParts) {
+    const { local, log, leader, requests } = parts.core;
+    const { state } = local;
+
+    this.local = local;
+    this.log = log;
+    this.leader = leader;
+    this.requests = requests;
+    this.cluster = parts.replication.cluster;
+    this.space = parts.space;
+    this.report = parts.report;
+    this.applyMonitor = parts.applyMonitor;
+    this.commitMonitor = parts.commitMonitor;
+
+    this.ports = local.ports;
+    this.options = local.options;
+    this.memberId = local.memberId;
+    this.clusterId = local.clusterId;
+    this.events = local.events;
+    this.lifetime = local.lifetime;
+    this.state = state;
+    this.stateReader = local.stateReader;
+    this.store = state.store;
+    this.lessor = state.lessor;
+    this.alarms = state.alarms;
+    this.membership = state.membership;
+    this.watchHub = state.watchHub;
+    this.v2 = state.v2;
+    this.auth = state.auth;
+    this.admission = requests.admission;
+    this.network = log.network;
+
+    this.#replication = parts.replication;
+    this.#lifecycle = parts.lifecycle;
+    this.#leaderHint = createLeaderHint(local.options.version);
   }
 
-  /** Appends to the list of services, and skips those that are turned off (undefined). */
-  protected addServices(services: readonly (Service | undefined)[]): void {
-    assert(this.#ticker === undefined, "services are added before the member runs");
-    for (const service of services) if (service !== undefined) this.#services.push(service);
+  /** The leader's member ID, or 0n if there is no leader. */
+  get leaderId(): bigint {
+    return this.leader.id;
   }
 
-  /** Starts the log, the ticker and the services. */
-  run(): void {
-    assert(this.#ticker === undefined, "a member runs once");
-    this.#replication.start();
-    this.#tickLater();
-    for (const service of this.#services) service.start?.();
+  get isLeader(): boolean {
+    return this.leader.isSelf;
   }
 
-  /**
-   * Publishes this member's name and client URLs, and resolves once they are applied and the member can serve. Rejects if this
-   * member lacks the initial data that the other members were bootstrapped with.
-   */
-  async published(clientUrls = this.options.advertiseClientUrls): Promise<void> {
-    await this.#replication.publish(clientUrls);
-    for (const service of this.#services) if (service.ready !== undefined) await service.ready();
+  get isLearner(): boolean {
+    return this.membership.member(this.memberId)?.isLearner ?? false;
   }
 
-  /** Returns whether the quota admits a request of this cost. If it does not, raises the NOSPACE alarm. */
-  admits(costBytes: number): boolean {
-    if (this.quota.admits(costBytes)) return true;
-    this.#spaceAlarm.raise();
-    return false;
+  /** The current Raft term of this member. */
+  get term(): number {
+    return this.leader.term;
+  }
+
+  /** Index of the last applied entry. */
+  get appliedIndex(): number {
+    return this.requests.appliedIndex;
+  }
+
+  /** Whether this member can serve requests: it has a leader, has not failed and is not shutting down. */
+  get serving(): boolean {
+    return !this.lifetime.isOver && this.leaderId !== 0n;
+  }
+
+  /** The fatal error that stopped the member, if any. */
+  get failure(): Error | undefined {
+    return this.lifetime.failure;
+  }
+
+  /** Whether a shutdown of the member has started. */
+  get stopping(): boolean {
+    return this.lifetime.isStopping;
+  }
+
+  /** Whether the cluster takes its data from elsewhere, as a replica does. */
+  get isReadOnly(): boolean {
+    return this.local.services.isReadOnly;
+  }
+
+  /** The key prefixes of the records of extensions that snapshot files carry. */
+  get snapshotPrefixes(): readonly string[] {
+    return snapshotPrefixesOf(this.ports.extensions);
+  }
+
+  /** The total and in-use size of the live store. */
+  get sizes(): { sizeBytes: number; sizeInUseBytes: number } {
+    const { sizeBytes, sizeInUseBytes } = this.state.backend;
+    return { sizeBytes, sizeInUseBytes };
+  }
+
+  /** Returns a response header for a store revision. Pass 0 to omit the revision. */
+  header(revision: number): ResponseHeader {
+    const leaderId = this.#leaderHint(this.leaderId);
+    return { clusterId: this.clusterId, memberId: this.memberId, revision, raftTerm: this.term, leaderId };
   }
 
   /** Returns the leader, the term and the log indexes, for the Status RPC and metrics. */
@@ -126,9 +186,19 @@ export class Member extends MemberCore {
     return this.#replication.status();
   }
 
+  /** Returns a random lease ID that is not in use. */
+  chooseLeaseId(): bigint {
+    return chooseLeaseId(this.ports.random, (id) => this.lessor.exists(id));
+  }
+
   /** Requests one section of another member's report. Never rejects. */
   reportOf<Value>(memberId: bigint, section: ReportSection<Value>): Promise<SectionResult<Value>> {
-    const send = (request: PeerRequest) => (this.cluster.relay ?? this.network).request!(memberId, request);
+    const send = (request: PeerRequest) => {
+      const route = this.cluster.relay ?? this.network;
+      assert(route.request !== undefined, "a member reaches its peers through a relay or the peer network");
+      return route.request(memberId, request);
+    };
+
     return requestSection(section, { clusterId: this.clusterId, memberId, send });
   }
 
@@ -137,104 +207,66 @@ export class Member extends MemberCore {
     return this.space.defragment();
   }
 
+  propose<Field extends RequestField>(
+    field: Field,
+    raw: Uint8Array,
+    done: RequestDone<Field>,
+    options?: ProposeOptions,
+  ): void {
+    this.requests.propose(field, raw, done, options);
+  }
+
+  proposeWhileLeading(field: RequestField, raw: Uint8Array, done?: (error: Error | undefined) => void): void {
+    this.requests.proposeWhileLeading(field, raw, done);
+  }
+
+  proposeSetting<Value>(
+    setting: Setting<Value>,
+    change: SettingChange<Value>,
+    done: (error: Error | undefined) => void,
+  ): void {
+    this.requests.proposeSetting(setting, change, done);
+  }
+
+  proposeV2(request: Request, done: RequestDone<"v2">, isAwaited?: IsAwaited): void {
+    this.requests.proposeV2(request, done, isAwaited);
+  }
+
+  refusalOfExtension(kind: string): EtcdError | undefined {
+    return this.requests.refusalOfExtension(kind);
+  }
+
+  admits(costBytes: number): boolean {
+    return this.requests.admits(costBytes);
+  }
+
+  linearizableRead(done: ReadDone): void {
+    this.requests.linearizableRead(done);
+  }
+
+  confirmQuorum(done: ReadDone): void {
+    this.requests.confirmQuorum(done);
+  }
+
+  run(): void {
+    this.#lifecycle.run();
+  }
+
+  /** Publishes this member's name and client URLs, and resolves once the member can serve (`Lifecycle.publish`). */
+  published(clientUrls = this.options.advertiseClientUrls): Promise<void> {
+    return this.#lifecycle.publish(clientUrls);
+  }
+
   /** Transfers leadership if this member is the leader. Call it before disconnecting clients, so that they find a leader elsewhere. */
-  async handOver(): Promise<void> {
-    if (this.failure !== undefined) return;
-    await this.cluster.leadership.transferToSuccessor();
-    for (const service of this.#services) if (service.handOver !== undefined) await service.handOver();
+  handOver(): Promise<void> {
+    return this.#lifecycle.handOver();
   }
 
-  /** Shuts down gracefully: transfers leadership, rejects new requests, commits staged writes and closes the files. */
-  async stop(): Promise<void> {
-    const { lifetime, commitScheduler, state } = this;
-    if (lifetime.isStopping) return;
-    await this.handOver();
-    lifetime.isStopping = true;
-    this.#ticker?.cancel();
-    for (const service of this.#services) service.stop?.();
-    await this.#replication.stop();
-    if (state.store.isWriteSuspended) await this.applier.paused?.catch((error: Error) => this.fail(error));
-    this.#failWaiting();
-    for (const service of this.#services) if (service.close !== undefined) await service.close();
-    state.watchHub.close();
-    state.store.close();
-    // Ignore a failed commit: the writes are still in the log, and `onFatal` has reported the error.
-    if (this.failure === undefined) await commitScheduler.commit().catch(() => {});
-    commitScheduler.stop();
-    await this.#replication.close();
-    await state.backend.close();
-    await this.#start.lock.release();
+  stop(): Promise<void> {
+    return this.#lifecycle.stop();
   }
 
-  /** Stops serving after a WAL or store error. Only the first call has an effect. Files stay open until `stop`. */
   fail(error: Error): void {
-    const { lifetime, ports, replicatedLog } = this;
-    if (lifetime.failure !== undefined) return;
-    lifetime.failure = error;
-    ports.log.error("member stopped serving", { error: error.message });
-    replicatedLog.stop();
-    this.#failWaiting();
-    this.#start.onFatal(error);
-  }
-
-  #servePeer(request: PeerRequest): Promise<PeerResponse> | undefined {
-    for (const service of this.#services) {
-      const response = service.servePeer?.(request);
-      if (response !== undefined) return response;
-    }
-    return undefined;
-  }
-
-  #failWaiting(): void {
-    this.proposer.pending.failAll(() => etcdError("stopped"));
-    this.reads.failAll(() => etcdError("stopped"));
-  }
-
-  #tickLater(): void {
-    const { ports, replicatedLog, reads, counters } = this;
-    const { leaders } = this.cluster;
-    this.#ticker = ports.clock.setTimer(this.options.heartbeatMs, () => {
-      this.#tickLater();
-      replicatedLog.tick();
-      reads.tick();
-      leaders.tick();
-      this.applyMonitor.tick(this.appliedIndex, this.store.isWriteSuspended ? 0 : replicatedLog.applyLag);
-      this.#replication.tick();
-      if (this.leaderId !== 0n) this.shareIndexMarker();
-      this.proposer.schedule();
-      counters.proposalsFailed.inc(this.proposer.expire((request) => leaders.timeoutError(request)));
-      for (const service of this.#services) service.tick?.();
-    });
-  }
-
-  /** Routes the output of the replicated log to the components that handle it. */
-  #createConsumer(): LogConsumer {
-    const { applier, reads, proposer } = this;
-    return {
-      appliedIndex: () => applier.appliedIndex,
-      apply: (entries) => applier.apply(entries),
-      paused: () => applier.paused,
-      confirmReads: (states) => {
-        reads.confirm(states);
-        reads.release(applier.appliedIndex);
-      },
-      installSnapshot: this.#replication.installSnapshot,
-      hasPendingProposals: () => proposer.pending.count > 0,
-    };
-  }
-
-  #createAutoCompactor(): AutoCompactor {
-    const { clock, log } = this.ports;
-    return new AutoCompactor(
-      {
-        clock,
-        log,
-        currentRevision: () => this.store.currentRevision,
-        isLeader: () => this.isLeader && !this.isReadOnly,
-        compact: (revision, done) =>
-          this.proposeWhileLeading("compaction", CompactionRequest.encode({ revision, physical: false }), done),
-      },
-      this.options.autoCompaction,
-    );
+    this.#lifecycle.fail(error);
   }
 }

@@ -33,6 +33,8 @@ export interface LogConsumer {
   installSnapshot(snapshot: Snapshot, hardState: HardState): Promise<void>;
   /** Returns whether clients are waiting for proposals of this member. The log then applies entries before it blocks on an fsync. */
   hasPendingProposals(): boolean;
+  /** Submits queued proposals again. A log that has refused a batch for lack of room calls it when it may have room. */
+  retryProposals?(): void;
 }
 
 /** The proposer's side of a batch, through which the log recovers the batch if it is lost. */

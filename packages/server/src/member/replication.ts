@@ -1,5 +1,5 @@
 /**
- * The parts of a member that depend on where its log is kept. `Member` builds everything else, and takes these from a
+ * The parts of a member that depend on where its log is kept. `createMember` builds everything else, and takes these from a
  * `CreateReplication`: `raft/raft-replication.ts` is the default.
  *
  * Creation has two steps, because the request path needs the log, and the cluster operations need the request path.
@@ -16,7 +16,8 @@ import type { MembershipChanges } from "./cluster/membership-changes.ts";
 import type { LeaderHistory } from "./election/leader-history.ts";
 import type { Leadership } from "./election/leadership.ts";
 import type { PeerHashes } from "./integrity/peer-hashes.ts";
-import type { MemberCore, MemberStart } from "./member-core.ts";
+import type { LocalState, MemberStart } from "./local-state.ts";
+import type { MemberCore } from "./member-core.ts";
 import type { WitnessLink } from "./raft/witness-link.ts";
 import type { LogConsumer, OpenedLog } from "./replicated-log.ts";
 
@@ -57,7 +58,7 @@ export interface ClusterOperations {
   readonly tokenDigests?: TokenDigests;
 }
 
-/** The running replication of one member. `Member` calls the lifecycle methods in the order in which they are listed. */
+/** The running replication of one member. `Lifecycle` calls these methods in the order in which they are listed. */
 export interface Replication {
   readonly cluster: ClusterOperations;
   readonly peerHashes: PeerHashes;
@@ -77,4 +78,4 @@ export interface Replication {
 }
 
 /** Opens a member's log. `connect` is called once the request path exists, and creates the rest of the replication. */
-export type CreateReplication = (member: MemberCore, start: MemberStart) => OpenedLog & { connect(): Replication };
+export type CreateReplication = (local: LocalState, start: MemberStart) => OpenedLog & { connect(core: MemberCore): Replication };

@@ -21,7 +21,8 @@ export interface ClusterReportParts {
 /** Puts together the response of `api/cluster`. */
 export function clusterReport(parts: ClusterReportParts): ClusterReport {
   const { member, reports, watch, now, isReadOnly } = parts;
-  const { memberId, leaderId, membership, quota } = member;
+  const { memberId, leaderId, membership } = member;
+  const quota = member.local.backendQuota;
   const own = reportOf(member, parts.auditFailure);
   const reportBy = (id: bigint) => (id === memberId ? own : reports.reportOf(id));
   const all = membership.members.flatMap(({ id }) => reportBy(id) ?? []);

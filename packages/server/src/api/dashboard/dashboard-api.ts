@@ -98,7 +98,7 @@ export class DashboardApi {
   #fullestQuota(request: HttpRequest): QuotaReport | undefined {
     const { member, guard } = this.#parts;
     let fullest: QuotaReport | undefined;
-    for (const { prefix, usedBytes, maxBytes, usedKeys, maxKeys } of member.quotas.prefixes.list())
+    for (const { prefix, usedBytes, maxBytes, usedKeys, maxKeys } of member.state.quotas.prefixes.list())
       for (const [unit, used, limit] of [
         ["bytes", usedBytes, maxBytes],
         ["keys", usedKeys, maxKeys],

@@ -48,7 +48,7 @@ export function createV2Member(member: FullMember, { clock, stats }: V2MemberPar
     selfStats: () => ({
       isLeader: member.isLeader,
       startTimeMs,
-      leaderStartTimeMs: member.leaderSinceMs,
+      leaderStartTimeMs: member.leader.sinceMs,
       ...(stats?.appends ?? noAppends),
     }),
     followerStats: () => (member.isLeader ? (stats?.followers ?? []) : undefined),

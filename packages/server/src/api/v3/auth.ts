@@ -110,8 +110,7 @@ class AuthService {
         field,
         raw,
         (error, response) => (response ? resolve(response) : reject(error)),
-        by,
-        clientWaitOf(call),
+        { by, isAwaited: clientWaitOf(call) },
       );
     });
   }

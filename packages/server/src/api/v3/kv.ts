@@ -5,7 +5,6 @@
 import { type CompactionResponse, DeleteRangeRequest, etcdError, PutRequest, raw, TxnRequest } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
 import { putCostBytes, type RequestDone, txnCostBytes } from "../../member/index.ts";
-import { nobody } from "../../state/auth/index.ts";
 import { type CheckOptions, checkDeleteRange, checkPut, checkTxn, isReadOnly } from "../../state/mvcc/index.ts";
 import { clientWaitOf } from "./client-wait.ts";
 import { respondToDelete } from "./delete-response.ts";
@@ -39,7 +38,7 @@ export function kvHandlers(
         if (!request.physical) return reply(undefined, response);
         applied.done.then(() => reply(undefined, response), reply);
       };
-      member.propose("compaction", call.message, done, nobody, clientWaitOf(call));
+      member.propose("compaction", call.message, done, { isAwaited: clientWaitOf(call) });
     }),
   };
 }
@@ -60,7 +59,7 @@ function put(router: V3Router, member: V3Member, call: UnaryCall): void {
   };
 
   // The original bytes go into the log, so the request is never encoded again.
-  member.propose("put", call.message, done, router.callers.of(call), clientWaitOf(call));
+  member.propose("put", call.message, done, { by: router.callers.of(call), isAwaited: clientWaitOf(call) });
 }
 
 function deleteRange({ router, member, reads, call }: ReadTxnParts): void {
@@ -72,7 +71,7 @@ function deleteRange({ router, member, reads, call }: ReadTxnParts): void {
     response.header = member.header(response.header?.revision ?? 0);
     respondToDelete({ router, reads, call }, response);
   };
-  member.propose("deleteRange", call.message, done, router.callers.of(call), clientWaitOf(call));
+  member.propose("deleteRange", call.message, done, { by: router.callers.of(call), isAwaited: clientWaitOf(call) });
 }
 
 function txn({ router, member, reads, call }: ReadTxnParts, checks: CheckOptions): void {
@@ -89,5 +88,5 @@ function txn({ router, member, reads, call }: ReadTxnParts, checks: CheckOptions
     if (response === undefined) return failCall(router, call, error);
     respondToWriteTxn({ router, member, reads, call }, response);
   };
-  member.propose("txn", call.message, done, router.callers.of(call), clientWaitOf(call));
+  member.propose("txn", call.message, done, { by: router.callers.of(call), isAwaited: clientWaitOf(call) });
 }

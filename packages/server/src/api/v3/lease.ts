@@ -15,7 +15,6 @@ import {
 } from "@etcd-ts/proto";
 import type { IsAwaited } from "../../member/index.ts";
 import { type LeaseTimeToLive, leaseGrantCostBytes } from "../../member/index.ts";
-import { nobody } from "../../state/auth/index.ts";
 import { refusalIn } from "./callers.ts";
 import { clientWaitOf } from "./client-wait.ts";
 import { RenewalStream } from "./renewal-stream.ts";
@@ -30,7 +29,7 @@ export function leaseHandlers(router: V3Router, member: V3Member): Handlers<"Lea
   return {
     LeaseGrant: unary((request, reply, call) => grant(member, { request, isAwaited: clientWaitOf(call) }, reply)),
     LeaseRevoke: unary((_request, reply, call) => {
-      member.propose("leaseRevoke", call.message, completed(member, reply), callers.of(call), clientWaitOf(call));
+      member.propose("leaseRevoke", call.message, completed(member, reply), { by: callers.of(call), isAwaited: clientWaitOf(call) });
     }),
     LeaseTimeToLive: unary((request, reply, call) => {
       const judged = judging<LeaseTimeToLiveResponse>(reply, ({ keys }) => {
@@ -71,7 +70,7 @@ function grant(
   if (!member.admits(leaseGrantCostBytes(request))) return reply(etcdError("noSpace"));
   const id = request.id === 0n ? member.chooseLeaseId() : request.id;
   const raw = LeaseGrantRequestCodec.encode({ ...request, id });
-  member.propose("leaseGrant", raw, completed(member, reply), nobody, isAwaited);
+  member.propose("leaseGrant", raw, completed(member, reply), { isAwaited });
 }
 
 function timeToLive(member: V3Member, request: LeaseTimeToLiveRequest, reply: Reply<LeaseTimeToLiveResponse>): void {

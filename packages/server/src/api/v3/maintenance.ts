@@ -47,7 +47,7 @@ function status(member: V3Member): StatusResponse {
   const { sizeBytes, sizeInUseBytes } = member.sizes;
   const { options, membership } = member;
   const younger = {
-    dbSizeQuota: member.quota.quotaBytes ?? 0,
+    dbSizeQuota: member.local.backendQuota.quotaBytes ?? 0,
     storageVersion: membership.clusterVersion ?? "",
     downgradeInfo: { ...membership.downgrade },
   };

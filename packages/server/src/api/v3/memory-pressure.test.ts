@@ -99,7 +99,7 @@ test("a write that is cancelled while it waits is never executed; one cancelled 
   const late = new AbortController();
   const codes: number[] = [];
   member.admission.addObserver((_request, { code }) => void codes.push(code));
-  member.admission.addCheck(() => void member.endOfTurn(() => late.abort()));
+  member.admission.addCheck(() => void member.ports.clock.endOfTurn(() => late.abort()));
   await use(0.9);
   outcomesOf(
     call(KV.Put, { key: keyBytes("early") }, early.signal),

@@ -15,7 +15,7 @@ const usageRowsMax = 10_000;
 
 /** Returns the handlers of the Quota service. */
 export function quotaHandlers(router: V3Router, member: V3Member): Handlers<"Quota"> {
-  const { quotas } = member;
+  const { quotas } = member.state;
   const header = () => member.header(member.store.currentRevision);
   const change = (call: UnaryCall, asked: Partial<quotapb.QuotaChange>, done: Reply<never>) =>
     propose(member, { change: quotapb.QuotaChange.create(asked), call, router }, done);
@@ -67,7 +67,7 @@ interface QuotaCall {
 
 /** Returns the quotas whose keys the caller may all read, and could therefore count. */
 function readableQuotas(member: V3Member, { call, router }: QuotaCall): quotapb.PrefixQuota[] {
-  return member.quotas.prefixes.list().filter(({ prefix }) => {
+  return member.state.quotas.prefixes.list().filter(({ prefix }) => {
     const refusal = refusalIn(() => router.callers.mustRead(call, keysBelow(prefix)));
     // An outdated token must make the client log in again, not hide the quotas.
     if (refusal !== undefined && !(refusal instanceof EtcdError && refusal.code === "permissionDenied")) throw refusal;
@@ -84,10 +84,10 @@ function propose(
   const isDeletion = change.deleteQuota !== undefined || change.deleteRateLimit !== undefined;
   const kind = entryKindOf(change);
   // Deleting is how an operator adds a member that cannot apply these entries, so such a member must not prevent it.
-  const refusal = isDeletion && !member.quotas.isEmpty ? undefined : member.refusalOfExtension(kind);
+  const refusal = isDeletion && !member.state.quotas.isEmpty ? undefined : member.refusalOfExtension(kind);
   if (refusal !== undefined) throw refusal;
   const raw = encodeExtension(kind, quotapb.QuotaChange.encode(change));
-  member.propose("extension", raw, (error) => done(error), router.callers.of(call), clientWaitOf(call));
+  member.propose("extension", raw, (error) => done(error), { by: router.callers.of(call), isAwaited: clientWaitOf(call) });
 }
 
 function reportUsage(
@@ -100,7 +100,7 @@ function reportUsage(
   router.callers.mustRead(call, keysBelow(prefix));
   const header = member.header(member.store.currentRevision);
   const bounded = { depth: Math.min(depth, usageDepthMax), limit: Math.min(limit, usageRowsMax) || undefined };
-  member.usage
+  member.local.prefixUsage
     .scan({ prefix, ...bounded, separator: separator[0], isWanted: () => !call.cancelled })
     .then((report) => reply(undefined, { header, ...report }), reply);
 }

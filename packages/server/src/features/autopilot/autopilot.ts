@@ -58,7 +58,6 @@ export class Autopilot implements Service {
     this.#cluster = cluster;
     this.#stored = member.state.extensions.stateOf(autopilotExtension);
     member.report.provide(healthSection, () => this.#report());
-    cluster.leadership.rankOf = (id) => this.#rankOf(id);
     member.events.leaderChanged.subscribe(() => this.#leaderChanged());
     member.events.membersChanged.subscribe(() => this.#wake());
   }
@@ -220,7 +219,7 @@ export class Autopilot implements Service {
   }
 
   /** A priority counts only once its member is stable, so that a shutdown does not hand over to one that keeps crashing. */
-  #rankOf(id: bigint): number {
+  rankSuccessor(id: bigint): number {
     const member = this.#lastHealth?.members.find((one) => one.id === id);
     if (member === undefined) return defaultPriority;
     return isStable(member) ? member.priority : Math.min(member.priority, defaultPriority);

@@ -33,7 +33,7 @@ export class CheckpointUpload {
   /** Commits the store and opens a view of it. Call `run` afterwards. */
   static async open(member: Member, progress: ArchiveProgress): Promise<CheckpointUpload> {
     const freeBytes = await member.ports.disk.freeBytes(member.options.dataDir);
-    await member.commitScheduler.commit();
+    await member.local.commitScheduler.commit();
     return new CheckpointUpload(member, { progress, freeBytes });
   }
 
@@ -92,7 +92,7 @@ export class CheckpointUpload {
 
   #watchGrowth(start: { readonly unusedBytes: number; readonly growthBytesMax: number }): void {
     const { backend } = this.#member.state;
-    const { quota } = this.#member;
+    const quota = this.#member.local.backendQuota;
     const { clock } = this.#member.ports;
     this.#timer = clock.setTimer(growthCheckMs, () => {
       const growthBytes = backend.sizeBytes - backend.sizeInUseBytes - start.unusedBytes;

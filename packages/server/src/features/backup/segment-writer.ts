@@ -105,7 +105,7 @@ export class SegmentWriter {
         continue;
       }
       const consume = (entries: readonly Entry[]) => this.#append(entries);
-      await member.readEarlier({ firstIndex, lastIndex: recent.firstIndex - 1, consume });
+      await member.log.readEarlier({ firstIndex, lastIndex: recent.firstIndex - 1, consume });
       if (nextIndex() > firstIndex) continue;
       const resumed = recent.from(recent.firstIndex, segmentBytesMax);
       if (resumed.length === 0) return;
@@ -161,7 +161,7 @@ export class SegmentWriter {
     const consume = async (entries: readonly Entry[]) => {
       entry = entries[0];
     };
-    if (entry === undefined) await this.#context.member.readEarlier({ firstIndex: index, lastIndex: index, consume });
+    if (entry === undefined) await this.#context.member.log.readEarlier({ firstIndex: index, lastIndex: index, consume });
     return entry;
   }
 }

@@ -179,7 +179,7 @@ export class Doctor {
       fsyncMs: Math.round(member.cluster.fsyncMs?.() ?? 0),
       space: {
         usedBytes: member.space.state.usedBytes,
-        quotaBytes: member.quota.quotaBytes ?? 0,
+        quotaBytes: member.local.backendQuota.quotaBytes ?? 0,
         fileBytes: member.sizes.sizeBytes,
         freeDiskBytes: Math.min(freeDiskBytes, Number.MAX_SAFE_INTEGER),
       },

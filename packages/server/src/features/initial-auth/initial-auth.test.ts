@@ -79,7 +79,7 @@ for (const [log, Cluster] of Object.entries({ Raft: FakeCluster, "a journal": Fa
     const first = await run(cluster, host, withHash("first"));
     await untilSecured(cluster);
     const asRoot = { username: "root", authRevision: first.auth.store.revision };
-    first.propose("authDisable", EMPTY_BYTES, assert.ifError, asRoot);
+    first.propose("authDisable", EMPTY_BYTES, assert.ifError, { by: asRoot });
     await cluster.until(() => !first.auth.store.isEnabled);
 
     await restartAll(cluster, withHash("second"));

@@ -39,7 +39,7 @@ export class InitialAuth {
   }
 
   /** Resolves when the member may publish its client URLs. Rejects if it stops first, or cannot hash the password. */
-  async settle(): Promise<void> {
+  async beforePublish(): Promise<void> {
     const member = this.#member;
     const raftCluster = member.cluster instanceof MemberCluster ? member.cluster : undefined;
     if (raftCluster !== undefined && isNewCluster(member)) {

@@ -7,7 +7,7 @@
  */
 
 import { assert } from "../../lib/assert.ts";
-import { encodeContent, type MemberCore } from "../../member/index.ts";
+import { encodeContent, type LocalState } from "../../member/index.ts";
 import type { Counter } from "../../ports/index.ts";
 import { writeChunks } from "./checkpoints.ts";
 import type { JournalDatabase, JournalHead } from "./database.ts";
@@ -25,7 +25,7 @@ const sweepEveryMs = 60_000;
 /** Dependencies and settings of `Checkpointer`. */
 export interface CheckpointerParts {
   readonly database: JournalDatabase;
-  readonly member: MemberCore;
+  readonly local: LocalState;
   readonly journal: JournalLog;
   readonly servers: LiveServers;
   readonly written: Counter;
@@ -44,13 +44,13 @@ export class Checkpointer {
 
   constructor(parts: CheckpointerParts) {
     this.#parts = parts;
-    this.#notBeforeMs = parts.member.ports.clock.nowMs() + parts.intervalMs;
+    this.#notBeforeMs = parts.local.ports.clock.nowMs() + parts.intervalMs;
   }
 
   /** Starts a checkpoint or cleanup if one is due. Call it on every tick. */
   tick(): void {
     const { journal } = this.#parts;
-    const { clock, log } = this.#parts.member.ports;
+    const { clock, log } = this.#parts.local.ports;
     if (this.#running !== undefined || !journal.leader.isSelf) return;
     const isDue = clock.nowMs() >= this.#notBeforeMs && this.#isDue(journal.head);
     if (!isDue && clock.nowMs() < this.#sweepAtMs) return;
@@ -75,18 +75,18 @@ export class Checkpointer {
     const checkpointIndex = checkpoint?.index ?? 0;
     if (checkpointIndex < this.#writtenIndex) return false;
     const entryCount = index - checkpointIndex;
-    if (entryCount < this.#parts.member.options.snapshotCount && appendedBytes < worthwhileBytes) return false;
+    if (entryCount < this.#parts.local.options.snapshotCount && appendedBytes < worthwhileBytes) return false;
     return entryCount > 0 && appendedBytes + entryCount * rowBytes >= (checkpoint?.sizeBytes ?? 0);
   }
 
   async #checkpoint(): Promise<void> {
-    const { database, journal, written, intervalMs, member } = this.#parts;
-    const { clock, log } = this.#parts.member.ports;
+    const { database, journal, written, intervalMs, local } = this.#parts;
+    const { clock, log } = this.#parts.local.ports;
     const startedMs = clock.nowMs();
     const draft = await database.beginCheckpoint({ clusterId: journal.head.clusterId, term: journal.leader.term });
     if (draft === undefined) return;
-    await member.commitScheduler.commit();
-    const view = member.state.backend.view();
+    await local.commitScheduler.commit();
+    const view = local.state.backend.view();
     const index = readPosition(view)?.index;
     assert(index !== undefined, "a leader has applied the beginning of its term");
     const extent = await writeChunks(database, { draft, content: encodeContent(view) });
@@ -103,8 +103,8 @@ export class Checkpointer {
 
   /** Returns the index to trim the journal to. Keeps entries for servers that lag or restart, but none from before the previous checkpoint. */
   #trimmedIndexFor(index: number): number {
-    const { member, journal, servers } = this.#parts;
-    const { options } = member;
+    const { local, journal, servers } = this.#parts;
+    const { options } = local;
     const needed = Math.min(
       index - options.snapshotCatchupEntries,
       ...Array.from(servers.others.values(), ({ appliedIndex }) => appliedIndex),
@@ -114,7 +114,7 @@ export class Checkpointer {
 
   async #sweep(): Promise<void> {
     const { database } = this.#parts;
-    const { clock } = this.#parts.member.ports;
+    const { clock } = this.#parts.local.ports;
     this.#sweepAtMs = clock.nowMs() + sweepEveryMs;
     await database.trim();
     await database.removeServers();

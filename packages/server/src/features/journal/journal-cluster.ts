@@ -30,7 +30,7 @@ const transferPollMs = 10;
 
 /** Dependencies of `JournalCluster`: the member, its journal, and the other servers. */
 export interface JournalClusterParts {
-  readonly member: MemberCore;
+  readonly core: MemberCore;
   readonly ports: Pick<MemberPorts, "clock" | "log">;
   readonly journal: Pick<JournalLog, "claim">;
   readonly servers: Pick<LiveServers, "others">;
@@ -84,25 +84,26 @@ export class JournalCluster implements ClusterOperations {
   constructor(parts: JournalClusterParts) {
     this.#parts = parts;
     this.tokenDigests = parts.tokenDigests;
-    const { member, ports, mailbox, timeoutMs } = parts;
-    const { memberId, membership, options } = member;
+    const { core, ports, mailbox, timeoutMs } = parts;
+    const { memberId, options } = core.local;
+    const { membership } = core.state;
     const shared = {
       ...ports,
       memberId,
       membership,
       timeoutMs,
-      leaderId: () => member.leaderId,
-      isLeader: () => member.isLeader,
+      leaderId: () => core.leader.id,
+      isLeader: () => core.leader.isSelf,
     };
     this.#leaseCalls = new LeaseCalls({
       ...shared,
       network: mailbox,
-      lessor: member.lessor,
-      store: member.store,
-      confirmLeadership: () => confirmLeadership(member),
+      lessor: core.state.lessor,
+      store: core.state.store,
+      confirmLeadership: () => confirmLeadership(core),
       confirmQuorum: async () =>
-        member.isLeader && (await new Promise((done) => member.confirmQuorum(done))) === undefined && member.isLeader,
-      proposeCheckpoint: (request, done) => member.proposeWhileLeading("leaseCheckpoint", request, done),
+        core.leader.isSelf && (await new Promise((done) => core.requests.confirmQuorum(done))) === undefined && core.leader.isSelf,
+      proposeCheckpoint: (request, done) => core.requests.proposeWhileLeading("leaseCheckpoint", request, done),
     });
     this.leases = { renew: (id) => this.#leaseCalls.renew(id), timeToLive: (id, what) => this.#timeToLive(id, what) };
     this.leadership = {
@@ -118,7 +119,7 @@ export class JournalCluster implements ClusterOperations {
       network: { request: async (id) => this.#versionOf(id) },
       propose: (ver) => {
         const request = membershippb.ClusterVersionSetRequest.encode({ ver });
-        return ended((done) => member.proposeWhileLeading("clusterVersionSet", request, () => done(undefined)));
+        return ended((done) => core.requests.proposeWhileLeading("clusterVersionSet", request, () => done(undefined)));
       },
       endDowngrade: async () => {},
     });
@@ -158,10 +159,11 @@ export class JournalCluster implements ClusterOperations {
 
   /** Handles a request from another server. */
   async answer(request: PeerRequest): Promise<PeerResponse> {
-    const { member } = this.#parts;
-    const { membership, store, v2, options } = member;
+    const { core } = this.#parts;
+    const { membership, store, v2 } = core.state;
+    const { options } = core.local;
     const operations = { leases: this.#leaseCalls, changes: { promoteHere: noMembershipChange } };
-    const linearizableRead = member.linearizableRead.bind(member);
+    const linearizableRead = core.requests.linearizableRead.bind(core.requests);
     const state = { membership, store, v2, version: options.version };
     return (
       this.#served?.(request) ??
@@ -172,13 +174,13 @@ export class JournalCluster implements ClusterOperations {
 
   /** Gets a lease's TTL from the leader. Its keys stay out of the journal: they are read locally, once all earlier entries are applied. */
   async #timeToLive(id: bigint, { keys }: { readonly keys: boolean }) {
-    const { member } = this.#parts;
-    const { lessor } = member;
+    const { core } = this.#parts;
+    const { lessor } = core.state;
     const lease = await this.#leaseCalls.timeToLive(id, { keys: false });
     if (!keys || lease === undefined || lease instanceof Error) return lease;
-    const error = member.store.isWriteSuspended ? await catchUp(member) : undefined;
+    const error = core.state.store.isWriteSuspended ? await catchUp(core.requests) : undefined;
     if (error !== undefined) return error;
-    return member.store.betweenWrites(() => (lessor.exists(id) ? { ...lease, keys: lessor.keys(id) } : undefined));
+    return core.state.store.betweenWrites(() => (lessor.exists(id) ? { ...lease, keys: lessor.keys(id) } : undefined));
   }
 
   #versionOf(id: bigint): PeerResponse {
@@ -187,20 +189,21 @@ export class JournalCluster implements ClusterOperations {
   }
 
   async #moveLeader(target: bigint, limitMs = this.#parts.timeoutMs): Promise<Error | undefined> {
-    const { member, journal, ports } = this.#parts;
-    if (!member.isLeader) return etcdError("notLeader");
-    if (member.membership.member(target) === undefined) return etcdError("badLeaderTransferee");
-    if (target === member.memberId) return undefined;
-    const { term } = member;
+    const { core, journal, ports } = this.#parts;
+    if (!core.leader.isSelf) return etcdError("notLeader");
+    if (core.state.membership.member(target) === undefined) return etcdError("badLeaderTransferee");
+    if (target === core.local.memberId) return undefined;
+    const { term } = core.leader;
     const deadlineMs = ports.clock.nowMs() + limitMs;
     journal.claim(term, target);
-    while (member.term === term && ports.clock.nowMs() < deadlineMs) await waitMs(ports.clock, transferPollMs);
-    return member.leaderId === target ? undefined : etcdError("timeoutLeaderTransfer");
+    while (core.leader.term === term && ports.clock.nowMs() < deadlineMs) await waitMs(ports.clock, transferPollMs);
+    return core.leader.id === target ? undefined : etcdError("timeoutLeaderTransfer");
   }
 
   /** Transfers leadership to another server. A failure is harmless: another server claims the next term when this one's row is gone. */
   async #transferToSuccessor(): Promise<void> {
-    const { memberId, membership, options } = this.#parts.member;
+    const { memberId, options } = this.#parts.core.local;
+    const { membership } = this.#parts.core.state;
     const successor = membership.members.find(({ id }) => id !== memberId);
     if (successor !== undefined) await this.#moveLeader(successor.id, options.electionMs);
   }

@@ -5,13 +5,13 @@
  * the holder needs a new term, which fences off any leader-only entry of the old term that is still in flight.
  */
 
-import type { LeaderView, MemberCore } from "../../member/index.ts";
+import type { LeaderView, LocalState } from "../../member/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import type { JournalTerm } from "./database.ts";
 
 /** The leader as this server knows it. There is none until the server has caught up with the journal. */
 export class JournalLeader implements LeaderView {
-  readonly #member: MemberCore;
+  readonly #local: LocalState;
   #latest: JournalTerm;
   /** This server must not lead in this term or an earlier one. */
   #spentTerm: number;
@@ -20,8 +20,8 @@ export class JournalLeader implements LeaderView {
   #sinceMs = 0;
 
   /** `atStart` is the journal's term when this process started. */
-  constructor(member: MemberCore, atStart: JournalTerm) {
-    this.#member = member;
+  constructor(local: LocalState, atStart: JournalTerm) {
+    this.#local = local;
     this.#latest = atStart;
     this.#spentTerm = atStart.term;
   }
@@ -31,7 +31,7 @@ export class JournalLeader implements LeaderView {
   }
 
   get isSelf(): boolean {
-    return this.#id === this.#member.memberId;
+    return this.#id === this.#local.memberId;
   }
 
   get term(): number {
@@ -71,14 +71,14 @@ export class JournalLeader implements LeaderView {
 
   #update(): void {
     const { term, holder } = this.#latest;
-    const isSpent = holder === this.#member.memberId && term <= this.#spentTerm;
+    const isSpent = holder === this.#local.memberId && term <= this.#spentTerm;
     this.#set(this.#isCurrent && !isSpent ? holder : 0n);
   }
 
   #set(id: bigint): void {
     if (id === this.#id) return;
-    const { clock, log } = this.#member.ports;
-    const { counters, events } = this.#member;
+    const { clock, log } = this.#local.ports;
+    const { counters, events } = this.#local;
     if (id === 0n) log.info("lost leader", { "leader-id": formatId(this.#id), term: this.term });
     else {
       log.info("elected leader", { "leader-id": formatId(id), term: this.term });

@@ -11,7 +11,7 @@ import { type Entry, EntryType, emptyConfState, noBytes, noNode, type ProposeRes
 import { assert } from "../../lib/assert.ts";
 import {
   type LogConsumer,
-  type MemberCore,
+  type LocalState,
   type ReplicatedLog,
   requestTimeoutMs,
   type Submission,
@@ -49,7 +49,7 @@ export function livenessMs({ electionMs }: { readonly electionMs: number }): num
 
 /** Dependencies and callbacks of `JournalLog`. */
 export interface JournalLogParts {
-  readonly member: MemberCore;
+  readonly local: LocalState;
   readonly database: JournalDatabase;
   readonly openDigest: OpenDigest;
   readonly metrics: JournalMetrics;
@@ -92,9 +92,9 @@ export class JournalLog implements ReplicatedLog {
 
   constructor(parts: JournalLogParts) {
     this.#parts = parts;
-    const { member, database, metrics } = parts;
-    const { ports, options, state, memberId } = member;
-    this.leader = new JournalLeader(member, parts.head);
+    const { local, database, metrics } = parts;
+    const { ports, options, state, memberId } = local;
+    this.leader = new JournalLeader(local, parts.head);
     this.verified = new Promise((resolve) => {
       this.#onVerified = resolve;
     });
@@ -105,7 +105,7 @@ export class JournalLog implements ReplicatedLog {
     const shared = {
       ...parts,
       clock: ports.clock,
-      onFatal: member.events.failed.emit,
+      onFatal: local.events.failed.emit,
       clusterId: parts.head.clusterId,
       onUnavailable: (error: JournalUnavailableError) => this.reportUnavailable(error),
     };
@@ -141,7 +141,7 @@ export class JournalLog implements ReplicatedLog {
       onOutcome: (isCommitted) => this.#writes.onAppend(isCommitted),
       onAppended: (batch, tookMs) => {
         // Proposals that were dropped because the queue was full can be retried.
-        member.proposer.schedule();
+        this.#consumer.retryProposals?.();
         if (batch === undefined) return this.#tail.poll();
         metrics.appendSeconds.observe(tookMs / 1000);
         metrics.appendedBytes.inc(batch.data.length);
@@ -184,18 +184,18 @@ export class JournalLog implements ReplicatedLog {
 
   /** The journal position of the local state, which is stored together with that state. */
   get #storedPosition(): JournalPosition {
-    const { member, openDigest, head } = this.#parts;
-    return readPosition(member.state.backend) ?? { index: 0, hash: initialHash(openDigest, head.clusterId) };
+    const { local, openDigest, head } = this.#parts;
+    return readPosition(local.state.backend) ?? { index: 0, hash: initialHash(openDigest, head.clusterId) };
   }
 
   #storePosition(position: JournalPosition): void {
-    const { backend } = this.#parts.member.state;
+    const { backend } = this.#parts.local.state;
     writePosition(backend, position);
     writeOrigin(backend, this.#tail.origin);
   }
 
   get #isBusy(): boolean {
-    return this.#deliveries.length > 0 || this.#parts.member.commitScheduler.overloaded;
+    return this.#deliveries.length > 0 || this.#parts.local.commitScheduler.overloaded;
   }
 
   attach(consumer: LogConsumer): void {
@@ -238,7 +238,7 @@ export class JournalLog implements ReplicatedLog {
   }
 
   atEndOfTurn(input: () => void): void {
-    this.#parts.member.ports.clock.endOfTurn(input);
+    this.#parts.local.ports.clock.endOfTurn(input);
   }
 
   tick(): void {
@@ -274,7 +274,7 @@ export class JournalLog implements ReplicatedLog {
 
   /** Counts a failed database operation, and logs it unless another was logged recently. */
   reportUnavailable(error: JournalUnavailableError): void {
-    const { clock, log } = this.#parts.member.ports;
+    const { clock, log } = this.#parts.local.ports;
     const { metrics, database } = this.#parts;
     if (this.#isStopped) return;
     metrics.failures.inc();
@@ -284,7 +284,7 @@ export class JournalLog implements ReplicatedLog {
   }
 
   #checkContact(): void {
-    const { ports, options } = this.#parts.member;
+    const { ports, options } = this.#parts.local;
     const hasContact = ports.clock.nowMs() - this.#contactMs <= livenessMs(options) && this.isWritable;
     if (this.leader.isCurrent && !hasContact) this.#lose();
   }
@@ -299,7 +299,7 @@ export class JournalLog implements ReplicatedLog {
     this.#checkContact();
     this.#parts.metrics.reads.inc();
     this.#head = head;
-    this.#contactMs = this.#parts.member.ports.clock.nowMs();
+    this.#contactMs = this.#parts.local.ports.clock.nowMs();
     const { index } = this.#tail.position;
     this.#passMilestone(index);
     this.#milestone ??= { index: head.index, timeMs: askedMs };
@@ -338,7 +338,7 @@ export class JournalLog implements ReplicatedLog {
     else for (const { data } of entries) this.#busyBytes += data.length + entryOverheadBytes;
     if (this.#deliveries.push({ entries, last, committedAfterMs: this.#completeMs }) === 1) {
       this.#applyQueued();
-      this.#consumer.paused?.()?.catch(this.#parts.member.events.failed.emit);
+      this.#consumer.paused?.()?.catch(this.#parts.local.events.failed.emit);
     }
     if (this.#isStopped) return;
     this.leader.observe(last);
@@ -361,7 +361,7 @@ export class JournalLog implements ReplicatedLog {
     const { last, committedAfterMs } = this.#deliveries[0]!;
     try {
       // A login carries no time, so its token's TTL counts from the earliest moment at which it can have been committed.
-      this.#parts.member.auth.tokens.backdate(committedAfterMs, apply);
+      this.#parts.local.state.auth.tokens.backdate(committedAfterMs, apply);
     } finally {
       // An entry could not be applied. The next start must read its batch again.
       if (this.#consumer.appliedIndex() !== last.index && this.#consumer.paused?.() === undefined)

@@ -49,15 +49,15 @@ interface Peers {
 }
 
 interface JournalParts extends JournalResources {
-  readonly member: MemberCore;
+  readonly core: MemberCore;
   readonly metrics: JournalMetrics;
   readonly journal: JournalLog;
 }
 
 /** Returns the replication of a journal server. */
 export function journalReplication(resources: JournalResources): CreateReplication {
-  return (member) => {
-    const inputs = { ...resources, member, metrics: declareJournalMetrics(member.ports.metrics) };
+  return (local) => {
+    const inputs = { ...resources, local, metrics: declareJournalMetrics(local.ports.metrics) };
     let peers: Peers;
     const journal = new JournalLog({
       ...inputs,
@@ -72,9 +72,9 @@ export function journalReplication(resources: JournalResources): CreateReplicati
       },
       onApplied: () => {},
       readEarlier: (wanted) => journal.readEarlier(wanted),
-      connect: () => {
-        const parts = { ...inputs, journal };
-        member.applier.startAt(readPosition(member.state.backend)?.index ?? 0, emptyConfState());
+      connect: (core) => {
+        const parts = { ...inputs, core, journal };
+        core.requests.applier.startAt(readPosition(core.state.backend)?.index ?? 0, emptyConfState());
         peers = createPeers(parts);
         return connect({ ...parts, ...peers });
       },
@@ -83,8 +83,8 @@ export function journalReplication(resources: JournalResources): CreateReplicati
 }
 
 function createPeers(parts: JournalParts): Peers {
-  const { member, database, journal, membership } = parts;
-  const { ports, options, memberId } = member;
+  const { core, database, journal, membership } = parts;
+  const { ports, options, memberId } = core.local;
   const { clock, random } = ports;
   const mailbox: Mailbox = new Mailbox({
     memberId,
@@ -96,7 +96,7 @@ function createPeers(parts: JournalParts): Peers {
     onAnnouncement: (from, body) => servers.onAnnouncement(from, body),
   });
   const servers = new LiveServers({
-    member,
+    core,
     database,
     journal,
     membership,
@@ -106,15 +106,15 @@ function createPeers(parts: JournalParts): Peers {
   });
   const timeoutMs = requestTimeoutMs(options);
   const tokenDigests = createTokenDigests(parts.openDigest, servers);
-  const cluster = new JournalCluster({ member, ports, journal, servers, mailbox, tokenDigests, timeoutMs });
+  const cluster = new JournalCluster({ core, ports, journal, servers, mailbox, tokenDigests, timeoutMs });
   return { mailbox, servers, cluster };
 }
 
 function connect(parts: JournalParts & Peers): Replication {
-  const { member, database, journal, servers, mailbox, cluster } = parts;
-  const { ports, events } = member;
+  const { core, database, journal, servers, mailbox, cluster } = parts;
+  const { ports, events } = core.local;
   const checkpointer = new Checkpointer({
-    member,
+    local: core.local,
     database,
     journal,
     servers,
@@ -124,7 +124,7 @@ function connect(parts: JournalParts & Peers): Replication {
   declareJournalGauges(ports.metrics, {
     head: () => journal.head,
     isWritable: () => journal.isWritable,
-    serverCount: () => member.membership.members.length,
+    serverCount: () => core.state.membership.members.length,
   });
   events.leaderChanged.subscribe(() => mailbox.failAll("the leader has changed"));
   events.backendCommitted.subscribe(() => {
@@ -135,7 +135,7 @@ function connect(parts: JournalParts & Peers): Replication {
     cluster,
     peerHashes: cluster.peerHashes,
     installSnapshot: () => loadCheckpoint(parts),
-    status: () => statusOf(member, journal),
+    status: () => statusOf(core, journal),
     start: () => {
       journal.poll();
       // The first heartbeat follows the first read, so that it can claim a vacant term, and a diverged clone displaces nobody.
@@ -143,11 +143,11 @@ function connect(parts: JournalParts & Peers): Replication {
     },
     publish: (clientUrls) => publish({ ...parts, clientUrls }),
     tick: () => {
-      if (member.failure === undefined) checkpointer.tick();
+      if (core.local.lifetime.failure === undefined) checkpointer.tick();
     },
     stop: async () => {
       cluster.stop();
-      if (member.failure === undefined) await leave(parts);
+      if (core.local.lifetime.failure === undefined) await leave(parts);
       servers.stop();
       journal.stop();
       mailbox.failAll("this server has stopped");
@@ -158,30 +158,30 @@ function connect(parts: JournalParts & Peers): Replication {
   };
 }
 
-function statusOf({ memberId, leaderId, term, isLeader, appliedIndex }: MemberCore, journal: JournalLog): BasicStatus {
-  const role = isLeader ? Role.leader : Role.follower;
-  const indexes = { commit: journal.committedIndex, applied: appliedIndex };
-  return { id: memberId, leader: leaderId, term, role, ...indexes, vote: noNode, transferee: noNode };
+function statusOf({ local, leader, requests }: MemberCore, journal: JournalLog): BasicStatus {
+  const role = leader.isSelf ? Role.leader : Role.follower;
+  const indexes = { commit: journal.committedIndex, applied: requests.appliedIndex };
+  return { id: local.memberId, leader: leader.id, term: leader.term, role, ...indexes, vote: noNode, transferee: noNode };
 }
 
 /** Waits for a leader and the cluster version, lists this server as a member, and applies everything up to that point. */
 async function publish(parts: JournalParts & Peers & { readonly clientUrls: readonly string[] }) {
-  const { member, journal, servers, clientUrls } = parts;
-  const { ports, options, lifetime } = member;
+  const { core, journal, servers, clientUrls } = parts;
+  const { ports, options, lifetime } = core.local;
   while (!lifetime.isOver) {
-    const isReady = member.leaderId !== 0n && member.membership.clusterVersion !== undefined;
+    const isReady = core.leader.id !== 0n && core.state.membership.clusterVersion !== undefined;
     if (isReady && (await servers.publish(clientUrls))) {
       await flushed(parts);
-      if ((await catchUp(member)) === undefined) return;
+      if ((await catchUp(core.requests)) === undefined) return;
     }
     await waitMs(ports.clock, isReady || !journal.leader.isCurrent ? options.heartbeatMs / 4 : startPollMs);
   }
-  throw member.failure ?? new Error("the server stopped before it had caught up with the journal");
+  throw core.local.lifetime.failure ?? new Error("the server stopped before it had caught up with the journal");
 }
 
 /** Notifies the other servers that this one is shutting down. It waits for the database for at most two election timeouts. */
 async function leave(parts: JournalParts & Peers): Promise<void> {
-  const { ports, options } = parts.member;
+  const { ports, options } = parts.core.local;
   await new Promise<void>((resolve) => {
     const timer = ports.clock.setTimer(options.electionMs, resolve);
     void parts.servers.leave().then(() => {
@@ -193,16 +193,17 @@ async function leave(parts: JournalParts & Peers): Promise<void> {
 }
 
 /** Resolves when this server's messages have been appended, or after an election timeout. */
-async function flushed({ member, journal }: JournalParts): Promise<void> {
-  const { clock } = member.ports;
-  const deadlineMs = clock.nowMs() + member.options.electionMs;
+async function flushed({ core, journal }: JournalParts): Promise<void> {
+  const { clock } = core.local.ports;
+  const deadlineMs = clock.nowMs() + core.local.options.electionMs;
   while (!journal.isFlushed && clock.nowMs() < deadlineMs) await waitMs(clock, startPollMs);
 }
 
 /** Replaces the state with the checkpoint that the journal's head names. If it rejects, the state is unchanged. */
 async function loadCheckpoint(parts: JournalParts): Promise<void> {
-  const { member, database, journal, metrics } = parts;
-  const { ports, state, counters, applier } = member;
+  const { core, database, journal, metrics } = parts;
+  const { ports, state, counters } = core.local;
+  const { applier } = core.requests;
   const { checkpoint } = journal.head;
   assert(checkpoint !== undefined, "a trimmed journal has a checkpoint");
   const { index, sizeBytes } = checkpoint;
@@ -224,9 +225,9 @@ async function loadCheckpoint(parts: JournalParts): Promise<void> {
     counters.snapshotApplying.dec();
   }
   assert(readPosition(state.backend)?.index === index, "a checkpoint contains its own position");
-  member.quotaUsage.reload();
+  core.local.backendQuota.usage.reload();
   metrics.checkpointsLoaded.inc();
-  member.reads.release(index);
+  core.requests.reads.release(index);
 }
 
 /** Every request with a token needs its digest, so the recent ones are cached. */

@@ -37,7 +37,7 @@ export interface ServerInfo {
 
 /** Dependencies and callbacks of `LiveServers`. */
 export interface LiveServersParts {
-  readonly member: MemberCore;
+  readonly core: MemberCore;
   readonly database: JournalDatabase;
   readonly journal: JournalLog;
   readonly membership: LiveMembership;
@@ -90,8 +90,8 @@ export class LiveServers {
 
   /** Stops the heartbeats, deletes this server's row and announces that. */
   async leave(): Promise<void> {
-    const { member, database, session, announce } = this.#parts;
-    const { memberId } = member;
+    const { core, database, session, announce } = this.#parts;
+    const { memberId } = core.local;
     this.stop();
     await this.#beating;
     // The row expires if it cannot be deleted.
@@ -101,7 +101,7 @@ export class LiveServers {
 
   /** Handles the announcement of a server: its description, or nothing if it is leaving. */
   onAnnouncement(from: bigint, body: Uint8Array): void {
-    if (from === this.#parts.member.memberId) return;
+    if (from === this.#parts.core.local.memberId) return;
     this.#announcementCount++;
     if (body.length === 0) this.#others.delete(from);
     else this.#others.set(from, JSON.parse(new TextDecoder().decode(body)) as ServerInfo);
@@ -109,9 +109,9 @@ export class LiveServers {
   }
 
   async #beatOnce(): Promise<boolean> {
-    const { clock } = this.#parts.member.ports;
-    const { member, ttlMs, journal } = this.#parts;
-    const { events } = member;
+    const { clock } = this.#parts.core.local.ports;
+    const { core, ttlMs, journal } = this.#parts;
+    const { events } = core.local;
     if (this.#isStopped) return false;
     this.#timer?.cancel();
     try {
@@ -129,8 +129,8 @@ export class LiveServers {
 
   async #exchange(): Promise<void> {
     const { database, journal, session, ttlMs } = this.#parts;
-    const { clock } = this.#parts.member.ports;
-    const { memberId: id } = this.#parts.member;
+    const { clock } = this.#parts.core.local.ports;
+    const { memberId: id } = this.#parts.core.local;
     const { term, id: leaderId, isCurrent } = journal.leader;
     const announcementCount = this.#announcementCount;
     const info = JSON.stringify(this.#self());
@@ -151,9 +151,9 @@ export class LiveServers {
 
   /** Of two processes with one ID, the established one takes its row back, and the one that has just taken it over stops. */
   #onTaken(): Promise<void> {
-    const { clock, log } = this.#parts.member.ports;
-    const { member, ttlMs } = this.#parts;
-    const { memberId } = member;
+    const { clock, log } = this.#parts.core.local.ports;
+    const { core, ttlMs } = this.#parts;
+    const { memberId } = core.local;
     const problem = `another server has started with this server's ID ${formatId(memberId)}, on a copy of its data directory`;
     if (clock.nowMs() - (this.#tookOverMs ?? 0) < ttlMs)
       throw new JournalError(`${problem}. Start each server with an empty data directory of its own`);
@@ -163,14 +163,14 @@ export class LiveServers {
   }
 
   #self(): ServerInfo {
-    const { member, journal } = this.#parts;
-    return { ...describe(member), clientUrls: this.#clientUrls, isBehind: !journal.leader.isCurrent };
+    const { core, journal } = this.#parts;
+    return { ...describe(core), clientUrls: this.#clientUrls, isBehind: !journal.leader.isCurrent };
   }
 
   #updateMembership(): void {
-    const { member, membership } = this.#parts;
-    const { memberId } = member;
-    const { log } = this.#parts.member.ports;
+    const { core, membership } = this.#parts;
+    const { memberId } = core.local;
+    const { log } = this.#parts.core.local.ports;
     const before = membership.members;
     const ready = [...this.#others].filter(([, { clientUrls }]) => clientUrls !== undefined);
     membership.setLive(
@@ -184,16 +184,16 @@ export class LiveServers {
   }
 }
 
-function describe(member: MemberCore): ServerInfo {
-  const { ports, options } = member;
+function describe(core: MemberCore): ServerInfo {
+  const { ports, options } = core.local;
   return {
     name: options.name,
     version: options.version,
     extensions: kindsOf(ports.extensions),
     knowsTokenDigests: true,
-    appliedIndex: member.appliedIndex,
-    revision: member.store.currentRevision,
-    dbBytes: member.sizes.sizeBytes,
-    dbInUseBytes: member.sizes.sizeInUseBytes,
+    appliedIndex: core.requests.appliedIndex,
+    revision: core.state.store.currentRevision,
+    dbBytes: core.state.backend.sizeBytes,
+    dbInUseBytes: core.state.backend.sizeInUseBytes,
   };
 }

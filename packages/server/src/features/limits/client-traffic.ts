@@ -2,7 +2,7 @@
 
 import type { quotapb } from "@etcd-ts/proto";
 import { PutRequest, services, TxnRequest } from "@etcd-ts/proto";
-import type { ClientRequest, Member } from "../../member/index.ts";
+import type { ClientRequest, MemberCore } from "../../member/index.ts";
 import { rootName } from "../../state/auth/index.ts";
 import type { MvccStore } from "../../state/mvcc/index.ts";
 import { ClientStats } from "./client-stats.ts";
@@ -16,8 +16,11 @@ export interface ClientTraffic extends Pick<RateLimiter, "watches" | "refusalOfW
 }
 
 /** Adds the rate limiter and the client statistics to the member's admission. Delayed requests wait in `queue`. */
-export function trackTraffic({ admission, quotas, auth, store, ports }: Member, queue: WaitQueue): ClientTraffic {
-  const { clock, metrics } = ports;
+export function trackTraffic({ local, requests }: MemberCore, queue: WaitQueue): ClientTraffic {
+  const { quotas, auth, store } = local.state;
+  const { clock, metrics } = local.ports;
+  const { admission } = requests;
+
   // The v2 API has a root user of its own.
   const isRoot = (user: string) => user === rootName || auth.store.permissionsOf(user)?.isRoot === true;
   const limiter = new RateLimiter({

@@ -1,5 +1,5 @@
 /** Creates the components that protect a member from overload, and declares the scheduler's metrics. */
-import type { Member } from "../../member/index.ts";
+import type { MemberCore } from "../../member/index.ts";
 import { FairScheduler } from "./fair-scheduler.ts";
 import { MemoryGuard } from "./memory-guard.ts";
 
@@ -10,14 +10,16 @@ export interface Overload {
 }
 
 /** Creates the read scheduler and the memory guard of a member. */
-export function createOverload(member: Member): Overload {
-  const { ports, store, v2, replicatedLog } = member;
+export function createOverload({ local, log, requests }: MemberCore): Overload {
+  const { ports } = local;
+  const { store, v2 } = local.state;
+  const { replicatedLog } = log;
   const { clock, metrics } = ports;
   const memory = new MemoryGuard(ports);
   const scheduler = new FairScheduler({
     clock,
     writeCount: () => store.currentRevision + v2.index,
-    isWriteInFlight: () => member.pendingCount > 0 || replicatedLog.hasUnapplied === true,
+    isWriteInFlight: () => requests.pendingCount > 0 || replicatedLog.hasUnapplied === true,
     onWorked: (ms) => memory.worked(ms),
   });
   metrics.gaugeOf(

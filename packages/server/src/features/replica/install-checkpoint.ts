@@ -7,7 +7,7 @@ import { etcdError, replicapb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { compareBytes, equalBytes } from "../../lib/bytes.ts";
 import { keyString } from "../../lib/key-string.ts";
-import { decodeContent, type Member, reloadState } from "../../member/index.ts";
+import { decodeContent, type LocalState, reloadState } from "../../member/index.ts";
 import {
   type BackendEntry,
   type BackendView,
@@ -29,8 +29,8 @@ const partsPerTurn = 32;
 const pageEntries = 1_000;
 
 /** Installs the checkpoint and reloads the state. No entry may be applied until it resolves. Rejects if the member stops first. */
-export async function installCheckpoint(member: Member): Promise<void> {
-  const { state, commitScheduler, lifetime, quotaUsage, ports } = member;
+export async function installCheckpoint(local: LocalState): Promise<void> {
+  const { state, commitScheduler, lifetime, backendQuota, ports } = local;
   const { record } = state.extensions.stateOf(replicaExtension);
   assert(record?.loading !== undefined, "an install follows a load");
   const { loading: source, partCount, checkCount } = record;
@@ -51,7 +51,7 @@ export async function installCheckpoint(member: Member): Promise<void> {
     await state.backend.replace(new SlicedPairs(merged(content(), { view, installed, own })), () => {
       if (lifetime.isOver) return;
       reloadState(state);
-      quotaUsage.reload();
+      backendQuota.usage.reload();
     });
   } finally {
     view.close();

@@ -1,5 +1,6 @@
 /** A member's role in a replica cluster: startup, following the archive as leader, status, promotion, and the refusal of client requests. */
 
+import { installCheckpoint } from "./install-checkpoint.ts";
 import { type EtcdError, etcdError, replicapb, wrapInternalRequest } from "@etcd-ts/proto";
 import { ended } from "../../lib/ended.ts";
 import { waitMs } from "../../lib/wait.ts";
@@ -41,6 +42,11 @@ export class Replica implements Service {
   get isReadOnly(): boolean {
     const { record } = this.#machine;
     return record === undefined ? this.#source !== undefined : !record.isPromoted;
+  }
+
+  /** Installs a checkpoint of the primary once all its parts are applied. */
+  beforeEntry(): Promise<void> | undefined {
+    return this.#machine.blocksEntries ? installCheckpoint(this.#member.local) : undefined;
   }
 
   /**
@@ -121,7 +127,7 @@ export class Replica implements Service {
   /** Makes the cluster writable; unless `force` is set, only after it has everything in the archive. Has no effect a second time. */
   async promote(by: Requester, { force, bumpRevision }: replicapb.ReplicaPromoteRequest): Promise<void> {
     const replica = this.#machine;
-    await ended((done) => this.#member.reads.add(done));
+    await ended((done) => this.#member.requests.reads.add(done));
     if (replica.record === undefined) throw etcdError("notReplica");
     if (!force) await this.#drained();
     // Members that cannot apply the command may have joined since the promotion.
@@ -158,7 +164,7 @@ export class Replica implements Service {
     command: Command,
     { by, isWanted }: { readonly by?: Requester; readonly isWanted?: () => boolean } = {},
   ): Promise<void> {
-    const { ids, proposer } = this.#member;
+    const { ids, proposer } = this.#member.requests;
     const raw = encodeExtension("replica", replicapb.ReplicaCommand.encode(replicapb.ReplicaCommand.create(command)));
     const id = ids.next();
     const data = wrapInternalRequest({ headerId: id, ...by, field: "extension", raw });

@@ -16,7 +16,7 @@ const releases = new Map<bigint, PeerRelease>([
 ]);
 
 function fixture() {
-  const member = { memberId: 1n, term: 7, isLeader: true };
+  const leader = { term: 7, isSelf: true };
   const state = { quotas: { isEmpty: false }, replica: { readOnlyRefusal: undefined as Error | undefined } };
   const clock = new FakeClock();
   const sent = [] as Message[];
@@ -24,8 +24,8 @@ function fixture() {
   const network = { releaseOf: (id: bigint) => releases.get(id) };
   const replica = { ...replicaExtension, open: () => state.replica as ReplicaMachine };
   const extensions = new Extensions([replica, quotaExtension], state as unknown as CoreState);
-  const fence = new ExtensionFence({ member, extensions, network, snapshots, clock, log: silentLogger });
-  return { member, state, clock, sent, fence };
+  const fence = new ExtensionFence({ memberId: 1n, leader, extensions, network, snapshots, clock, log: silentLogger });
+  return { leader, state, clock, sent, fence };
 }
 
 test("while a rule exists, only members that are known to enforce it are heard", () => {
@@ -37,13 +37,13 @@ test("while a rule exists, only members that are known to enforce it are heard",
 });
 
 test("a paused member is sent a snapshot only by the leader, after the last rule is gone, and not twice in a row", () => {
-  const { member, state, clock, sent, fence } = fixture();
+  const { leader, state, clock, sent, fence } = fixture();
   fence.paused(4n);
-  member.isLeader = false;
+  leader.isSelf = false;
   state.quotas.isEmpty = true;
   fence.paused(4n);
   assert.equal(sent.length, 0);
-  member.isLeader = true;
+  leader.isSelf = true;
   fence.paused(4n);
   fence.paused(4n);
   assert.deepEqual(sent, [{ ...newMessage(MessageType.snap, 4n), from: 1n, term: 7 }]);

@@ -13,21 +13,22 @@ type PendingChange = ProposedChange & { readonly id: bigint };
 
 /** Proposes membership changes, and retries those that were lost, for example in a leader change. */
 export class ChangeProposals {
-  readonly #member: MemberCore;
+  readonly #core: MemberCore;
   readonly #raft: RaftControl;
   /** Changes that were accepted or forwarded to the leader, but are not applied yet. */
   readonly #underWay = new Map<bigint, PendingChange>();
 
-  constructor(member: MemberCore, raft: RaftControl) {
-    this.#member = member;
+  constructor(core: MemberCore, raft: RaftControl) {
+    this.#core = core;
     this.#raft = raft;
   }
 
   /** Proposes a membership change and waits until it is applied locally, which is after its commit index is durable. */
   configure(change: ProposedChange): Promise<ChangeOutcome> {
-    const { pending } = this.#member.proposer;
-    const { ids, lifetime } = this.#member;
-    const { clock } = this.#member.ports;
+    const { pending } = this.#core.requests.proposer;
+    const { ids } = this.#core.requests;
+    const { lifetime } = this.#core.local;
+    const { clock } = this.#core.local.ports;
     if (lifetime.isOver) return Promise.resolve(etcdError("stopped"));
     const id = ids.next();
     return new Promise((resolve) => {
@@ -51,15 +52,15 @@ export class ChangeProposals {
     const changes = [...this.#underWay.values()];
     this.#underWay.clear();
     // By the end of the turn the Raft core has marked the entry as applied, so a leader accepts the next change.
-    this.#member.ports.clock.endOfTurn(() => {
+    this.#core.local.ports.clock.endOfTurn(() => {
       for (const change of changes) this.#propose(change);
     });
   }
 
   /** Retries the proposal until the Raft core accepts it or the request times out. */
   #propose(change: PendingChange): void {
-    const { pending } = this.#member.proposer;
-    const { clock } = this.#member.ports;
+    const { pending } = this.#core.requests.proposer;
+    const { clock } = this.#core.local.ports;
     if (!pending.has(change.id)) return;
     const { isWanted, ...confChange } = change;
     if (isWanted?.() === false) {
@@ -70,6 +71,6 @@ export class ChangeProposals {
     this.#underWay.set(change.id, change);
     if (this.#raft.proposeConfChange(confChange) === "accepted") return;
     this.#underWay.delete(change.id);
-    clock.setTimer(this.#member.options.heartbeatMs, () => this.#propose(change));
+    clock.setTimer(this.#core.local.options.heartbeatMs, () => this.#propose(change));
   }
 }

@@ -1,20 +1,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { MemberCore } from "../member-core.ts";
 import type { ReadDone } from "../requests/read-queue.ts";
 import { confirmLeadership } from "./confirm-leadership.ts";
 
 /** Confirms a leader of term 2, whose state changes as given while the read is in flight. */
-function confirmAfter(change: { isLeader?: boolean; term?: number }): Promise<boolean> {
+function confirmAfter(change: { isSelf?: boolean; term?: number }): Promise<boolean> {
   const read = (done: ReadDone) => {
-    Object.assign(member, change);
+    Object.assign(leader, change);
     done(undefined);
   };
-  const member = { isLeader: true, term: 2, linearizableRead: read, confirmQuorum: read };
-  return confirmLeadership(member);
+  const leader = { isSelf: true, term: 2 };
+  return confirmLeadership({ leader, requests: { linearizableRead: read } } as MemberCore);
 }
 
 test("leadership is confirmed only if the member leads the same term after the read", async () => {
   assert.equal(await confirmAfter({}), true);
-  assert.equal(await confirmAfter({ isLeader: false }), false);
+  assert.equal(await confirmAfter({ isSelf: false }), false);
   assert.equal(await confirmAfter({ term: 4 }), false);
 });

@@ -8,12 +8,12 @@ type Barrier = "linearizableRead" | "confirmQuorum";
  * would confirm the read too. After the default barrier, the member has also applied all that was committed.
  */
 export async function confirmLeadership(
-  member: Pick<MemberCore, "isLeader" | "term" | Barrier>,
+  { leader, requests }: MemberCore,
   barrier: Barrier = "linearizableRead",
 ): Promise<boolean> {
-  const { isLeader, term } = member;
-  if (!isLeader) return false;
+  const { isSelf, term } = leader;
+  if (!isSelf) return false;
 
-  const error = await new Promise((resolve) => member[barrier](resolve));
-  return error === undefined && member.isLeader && member.term === term;
+  const error = await new Promise((resolve) => requests[barrier](resolve));
+  return error === undefined && leader.isSelf && leader.term === term;
 }

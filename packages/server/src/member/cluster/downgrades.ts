@@ -10,19 +10,19 @@ import { catchUp } from "../requests/catch-up.ts";
 
 /** Enables and cancels downgrades. Every method resolves with an error if the request is rejected. */
 export class Downgrades {
-  readonly #member: MemberCore;
+  readonly #core: MemberCore;
 
-  constructor(member: MemberCore) {
-    this.#member = member;
+  constructor(core: MemberCore) {
+    this.#core = core;
   }
 
   /** Checks whether the cluster could be downgraded to a version, `3.6` or `3.6.0`. */
   async validate(version: string): Promise<Error | undefined> {
-    const { membership } = this.#member;
+    const { membership } = this.#core.state;
     const [, major, minor] = /^(\d+)\.(\d+)(?:\.\d+(?:[-+].+)?)?$/.exec(version) ?? [];
     if (minor === undefined) return etcdError("wrongDowngradeVersionFormat");
     if (membership.clusterVersion === undefined) return etcdError("clusterVersionUnavailable");
-    const failure = await catchUp(this.#member);
+    const failure = await catchUp(this.#core.requests);
     if (failure !== undefined) return failure;
     if (`${Number(major)}.${Number(minor)}.0` !== minorBefore(membership.clusterVersion))
       return etcdError("invalidDowngradeTargetVersion");
@@ -33,17 +33,17 @@ export class Downgrades {
   async enable(version: string): Promise<Error | undefined> {
     const failure = await this.validate(version);
     if (failure !== undefined) {
-      this.#member.ports.log.warn("reject downgrade request", { error: failure.message });
+      this.#core.local.ports.log.warn("reject downgrade request", { error: failure.message });
       return failure;
     }
-    return this.#propose({ enabled: true, ver: minorBefore(this.#member.membership.clusterVersion!) });
+    return this.#propose({ enabled: true, ver: minorBefore(this.#core.state.membership.clusterVersion!) });
   }
 
   /** Cancels the downgrade in progress. If there is none, it only logs a warning, as etcd does. */
   async cancel(): Promise<Error | undefined> {
-    const { membership } = this.#member;
-    const { log } = this.#member.ports;
-    const failure = await catchUp(this.#member);
+    const { membership } = this.#core.state;
+    const { log } = this.#core.local.ports;
+    const failure = await catchUp(this.#core.requests);
     if (failure !== undefined) return failure;
     if (membership.downgrade.enabled) return this.#propose({ enabled: false, ver: "" });
     log.warn("failed to cancel downgrade", { error: etcdError("noInflightDowngrade").message });
@@ -52,6 +52,6 @@ export class Downgrades {
 
   #propose(request: membershippb.DowngradeInfoSetRequest): Promise<Error | undefined> {
     const raw = membershippb.DowngradeInfoSetRequest.encode(request);
-    return new Promise((resolve) => this.#member.propose("downgradeInfoSet", raw, resolve));
+    return new Promise((resolve) => this.#core.requests.propose("downgradeInfoSet", raw, resolve));
   }
 }

@@ -3,6 +3,7 @@
  * rejects. While such an extension is in use, their Raft messages are dropped, so they neither lead this member
  * nor count toward its quorum. Afterwards they catch up by a snapshot, because they cannot replay the log of that time.
  */
+import type { LeaderView } from "../replicated-log.ts";
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
 import type { Clock, Logger, PeerNetwork } from "../../ports/index.ts";
 import type { Extensions } from "../../state/apply/index.ts";
@@ -10,7 +11,8 @@ import { formatId } from "../../state/membership/index.ts";
 
 /** Dependencies of `ExtensionFence`: this member's state, the peers' releases and the snapshot sender. */
 export interface ExtensionFenceParts {
-  readonly member: { readonly memberId: bigint; readonly term: number; readonly isLeader: boolean };
+  readonly memberId: bigint;
+  readonly leader: Pick<LeaderView, "isSelf" | "term">;
   readonly extensions: Extensions;
   readonly network: Pick<PeerNetwork, "releaseOf">;
   readonly snapshots: { isSendingTo(id: bigint): boolean; send(message: Message): void };
@@ -43,14 +45,14 @@ export class ExtensionFence {
 
   /** Sends a snapshot to a peer whose replication has paused before an extension entry, unless it lacks one that is still in use. */
   paused(to: bigint): void {
-    const { member, snapshots, clock } = this.#parts;
-    if (!member.isLeader || this.#missingAt(to) !== undefined) return;
+    const { memberId, leader, snapshots, clock } = this.#parts;
+    if (!leader.isSelf || this.#missingAt(to) !== undefined) return;
     const isSending = snapshots.isSendingTo(to);
     // The peer needs time to install the last one.
     if (!isSending && clock.nowMs() - (this.#sendingMs.get(to) ?? Number.NEGATIVE_INFINITY) < snapshotIntervalMs)
       return;
     this.#sendingMs.set(to, clock.nowMs());
-    if (!isSending) snapshots.send({ ...newMessage(MessageType.snap, to), from: member.memberId, term: member.term });
+    if (!isSending) snapshots.send({ ...newMessage(MessageType.snap, to), from: memberId, term: leader.term });
   }
 
   readonly #isFenced = ({ from }: Message): boolean => this.#missingAt(from) !== undefined;

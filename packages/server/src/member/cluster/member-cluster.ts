@@ -1,6 +1,6 @@
 /**
  * The operations of a member that involve its peers: incoming messages and requests, membership changes, lease forwarding,
- * leadership transfer and the cluster version. The replicated state itself belongs to `MemberCore`.
+ * leadership transfer and the cluster version. The replicated state itself belongs to `LocalState`.
  */
 
 import { compareMinor } from "../../lib/compare-minor.ts";
@@ -41,7 +41,7 @@ const removalDelayMs = 1_000;
 
 /** Dependencies of `MemberCluster`: the member, the peer network, and Raft. */
 export interface MemberClusterParts {
-  readonly member: MemberCore;
+  readonly core: MemberCore;
   readonly network: PeerNetwork;
   readonly raftLog: IsolationParts["raftLog"];
   readonly wal: Wal;
@@ -85,12 +85,12 @@ export class MemberCluster {
   constructor(parts: MemberClusterParts) {
     this.#parts = parts;
     this.network = parts.network;
-    const { member, raft } = parts;
-    const { options } = member;
+    const { core, raft } = parts;
+    const { options } = core.local;
     const { unknownDeadlines } = options;
     const shared = sharedInputsOf(parts);
-    this.isolation = new Isolation({ ...shared, appliedIndex: () => member.appliedIndex });
-    this.#changeProposals = new ChangeProposals(member, raft);
+    this.isolation = new Isolation({ ...shared, appliedIndex: () => core.requests.appliedIndex });
+    this.#changeProposals = new ChangeProposals(core, raft);
     this.changes = new MembershipChanges({
       ...shared,
       strict: options.strictReconfigCheck,
@@ -100,42 +100,42 @@ export class MemberCluster {
     this.witness = new WitnessLink({ ...shared, raft, configure: (change) => this.#changeProposals.configure(change) });
     this.leases = new LeaseCalls({
       ...shared,
-      lessor: member.lessor,
-      store: member.store,
-      confirmLeadership: () => confirmLeadership(member),
-      confirmQuorum: () => confirmLeadership(member, "confirmQuorum"),
-      proposeCheckpoint: (request, done) => member.proposeWhileLeading("leaseCheckpoint", request, done),
+      lessor: core.state.lessor,
+      store: core.state.store,
+      confirmLeadership: () => confirmLeadership(core),
+      confirmQuorum: () => confirmLeadership(core, "confirmQuorum"),
+      proposeCheckpoint: (request, done) => core.requests.proposeWhileLeading("leaseCheckpoint", request, done),
     });
-    this.downgrades = new Downgrades(member);
-    this.leadership = new Leadership({ ...shared, transfer: (target) => raft.transferLeader(target) });
+    this.downgrades = new Downgrades(core);
+    this.leadership = new Leadership({ ...shared, transfer: (target) => raft.transferLeader(target), rankOf: (id) => core.local.services.rankSuccessor(id) });
     this.leaders = new LeaderHistory({ ...shared, unknownDeadlines });
     this.#versions = new VersionMonitor({
       ...shared,
       version: options.version,
       downgradeCheckMs: options.downgradeCheckMs,
-      propose: (version) => proposeVersion(member, version),
+      propose: (version) => proposeVersion(core.requests, version),
       endDowngrade: () => this.downgrades.cancel().then(() => {}),
     });
     this.#earlyElection = new EarlyElection({
       ...shared,
       forgetLeader: () => raft.forgetLeader(),
     });
-    this.#electionRetry = new ElectionRetry({ ...shared, mayStand: () => isVoter(member) });
+    this.#electionRetry = new ElectionRetry({ ...shared, mayStand: () => isVoter(core) });
     this.#firstElection = new FirstElection({
       ...shared,
-      term: () => member.term,
+      term: () => core.leader.term,
       tick: () => raft.advanceTick(),
     });
     this.#peers = new MemberPeers({
       ...shared,
-      store: member.store,
-      v2: member.v2,
+      store: core.state.store,
+      v2: core.state.v2,
       version: options.version,
       leases: this.leases,
       changes: this.changes,
       earlyElection: this.#earlyElection,
       witness: this.witness,
-      fence: new ExtensionFence({ ...shared, extensions: member.state.extensions }),
+      fence: new ExtensionFence({ ...shared, leader: core.leader, extensions: core.state.extensions }),
       onRemoved: () => this.#removed("peers report that this member has been permanently removed from the cluster"),
     });
   }
@@ -146,7 +146,7 @@ export class MemberCluster {
     this.#peers.start(known);
     this.#versions.look();
     this.#firstElection.start();
-    if (this.#parts.member.options.forceNewCluster !== true) this.#leaveIfRemoved();
+    if (this.#parts.core.local.options.forceNewCluster !== true) this.#leaveIfRemoved();
   }
 
   /** Cancels the election, version and removal timers. Messages still arrive until the network is closed. */
@@ -187,9 +187,10 @@ export class MemberCluster {
 
   /** Logs a membership change and updates the peer connections. `before` is the previous member list. */
   follow(before: readonly ReadonlyMember[]): void {
-    const { member } = this.#parts;
-    const { clusterId, memberId, membership } = member;
-    logMembershipChanges({ log: member.ports.log, clusterId, memberId }, { before, now: membership.members });
+    const { core } = this.#parts;
+    const { clusterId, memberId } = core.local;
+    const { membership } = core.state;
+    logMembershipChanges({ log: core.local.ports.log, clusterId, memberId }, { before, now: membership.members });
     this.#peers.follow(before);
     this.#leaveIfRemoved();
   }
@@ -213,8 +214,8 @@ export class MemberCluster {
 
   /** Returns whether any member is known to run a Go etcd older than `release`. Members running this implementation are ignored. */
   hasEtcdBefore(release: string): boolean {
-    const { member, network } = this.#parts;
-    return member.membership.members.some(({ id }) => {
+    const { core, network } = this.#parts;
+    return core.state.membership.members.some(({ id }) => {
       const peer = network.releaseOf(id);
       return peer !== undefined && !peer.isOurs && compareMinor(peer.version, release) < 0;
     });
@@ -222,64 +223,66 @@ export class MemberCluster {
 
   /** Throws if this member is bootstrapping and Go etcd members started with data that is not in the log, such as a restored snapshot. */
   async checkBootstrapData(): Promise<void> {
-    const { member, network } = this.#parts;
-    const { store, membership, memberId } = member;
+    const { core, network } = this.#parts;
+    const { store, membership } = core.state;
+    const { memberId } = core.local;
     const others = this.#known.filter(({ id }) => id !== memberId);
     const hasServed = (membership.member(memberId)?.clientUrls.length ?? 0) > 0;
     // A joining member receives all data anyway. Avoid needless hash requests: etcd reads its whole store for each.
-    if (hasServed || member.options.initialClusterState === "existing") return;
+    if (hasServed || core.local.options.initialClusterState === "existing") return;
     if (others.every(({ id }) => network.releaseOf(id)?.isOurs === true)) return;
     await this.#caughtUp();
     const members = membership.members.filter(({ id }) => network.releaseOf(id)?.isOurs === false);
-    const peers = new PeerHashes({ memberId, membership: { members }, network, log: member.ports.log });
+    const peers = new PeerHashes({ memberId, membership: { members }, network, log: core.local.ports.log });
     await checkBootstrapData({ store, peers, catchUp: () => this.#caughtUp() });
   }
 
   /** Resolves when all entries committed before this call are applied, or when this member stops. */
   async #caughtUp(): Promise<void> {
-    const { member } = this.#parts;
-    while ((await catchUp(member)) !== undefined && !member.lifetime.isOver) {
-      await waitMs(member.ports.clock, member.options.heartbeatMs);
+    const { core } = this.#parts;
+    while ((await catchUp(core.requests)) !== undefined && !core.local.lifetime.isOver) {
+      await waitMs(core.local.ports.clock, core.local.options.heartbeatMs);
     }
   }
 
   /** Resolves when the cluster version is set, or when this member stops. */
   async versionDecided(): Promise<void> {
-    const { member } = this.#parts;
-    while (member.membership.clusterVersion === undefined && !member.lifetime.isOver) {
-      await waitMs(member.ports.clock, versionPollMs);
+    const { core } = this.#parts;
+    while (core.state.membership.clusterVersion === undefined && !core.local.lifetime.isOver) {
+      await waitMs(core.local.ports.clock, versionPollMs);
     }
   }
 
   #leaveIfRemoved(): void {
-    const { member } = this.#parts;
-    if (member.membership.isRemoved(member.memberId)) {
+    const { core } = this.#parts;
+    if (core.state.membership.isRemoved(core.local.memberId)) {
       this.#removed("the member has been permanently removed from the cluster");
     }
   }
 
   #removed(reason: string): void {
     if (this.#removal !== undefined) return;
-    const { member, onRemoved } = this.#parts;
+    const { core, onRemoved } = this.#parts;
     // With --join, the next log lines say what becomes of the data.
-    const advice = member.options.wantsPromotion ? {} : { advice: "remove the data directory" };
-    member.ports.log.warn(reason, { "data-dir": member.options.dataDir, ...advice });
-    this.#removal = member.ports.clock.setTimer(removalDelayMs, onRemoved);
+    const advice = core.local.options.wantsPromotion ? {} : { advice: "remove the data directory" };
+    core.local.ports.log.warn(reason, { "data-dir": core.local.options.dataDir, ...advice });
+    this.#removal = core.local.ports.clock.setTimer(removalDelayMs, onRemoved);
   }
 }
 
-function isVoter({ membership, memberId }: MemberCore): boolean {
-  return membership.voters.some(({ id }) => id === memberId);
+function isVoter({ local }: MemberCore): boolean {
+  return local.state.membership.voters.some(({ id }) => id === local.memberId);
 }
 
 /** Returns the inputs that most components of `MemberCluster` have in common. */
 function sharedInputsOf(parts: MemberClusterParts) {
-  const { member, raft } = parts;
-  const { memberId, membership, options, counters } = member;
+  const { core, raft } = parts;
+  const { memberId, options, counters } = core.local;
+  const { membership } = core.state;
   const { heartbeatMs, electionMs } = options;
   return {
     ...parts,
-    ...member.ports,
+    ...core.local.ports,
     counters,
     timeoutMs: requestTimeoutMs(options),
     memberId,
@@ -287,9 +290,9 @@ function sharedInputsOf(parts: MemberClusterParts) {
     options,
     heartbeatMs,
     electionMs,
-    leaderId: () => member.leaderId,
-    isLeader: () => member.isLeader,
-    linearizableRead: (done: ReadDone) => member.linearizableRead(done),
+    leaderId: () => core.leader.id,
+    isLeader: () => core.leader.isSelf,
+    linearizableRead: (done: ReadDone) => core.requests.linearizableRead(done),
     status: () => raft.status(),
     // A member of priority 0 skips all early campaigns, and waits for its own longer election timeout.
     campaign: () => (options.leaderPriority === 0 ? undefined : raft.campaign()),

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeClock } from "../../ports/testing/index.ts";
-import { type PublishingMember, publishSelf } from "./publish.ts";
+import { Lifetime } from "../lifetime.ts";
+import type { MemberCore } from "../member-core.ts";
+import { publishSelf } from "./publish.ts";
 
 const clientUrls = ["http://127.0.0.1:2379"];
 
@@ -10,19 +12,19 @@ function fixture(clusterVersion: string | undefined) {
   const log: string[] = [];
   const clock = new FakeClock();
   const state = { decided: clusterVersion !== undefined, hasLeader: true, isLost: false };
-  const membership = { clusterVersion };
-  const member = {
+  const local = {
     memberId: 0x8en,
     options: { name: "m1", heartbeatMs: 100, electionMs: 1_000 },
-    membership,
-    failure: undefined,
-    stopping: false,
+    lifetime: new Lifetime(),
+  };
+  const requests = {
     propose: (field: string, _raw: Uint8Array, done: (error: Error | undefined, response: undefined) => void) => {
       log.push(field);
       if (state.isLost) return;
       done(state.hasLeader ? undefined : new Error("no leader"), undefined);
     },
-  } as unknown as PublishingMember;
+  };
+  const member = { local, requests } as unknown as MemberCore;
   const cluster = { versionDecided: () => (state.decided ? Promise.resolve() : new Promise<void>(() => {})) };
   return { member, log, clock, state, cluster };
 }

@@ -6,17 +6,8 @@
 import { membershippb } from "@etcd-ts/proto";
 import { waitMs } from "../../lib/wait.ts";
 import type { Clock } from "../../ports/index.ts";
-import type { MemberOptions } from "../member-options.ts";
-import type { Propose } from "../requests/proposer.ts";
-
-/** The subset of `Member` that publishing uses. */
-export interface PublishingMember {
-  readonly memberId: bigint;
-  readonly options: Pick<MemberOptions, "name" | "heartbeatMs" | "electionMs">;
-  readonly failure: Error | undefined;
-  readonly stopping: boolean;
-  readonly propose: Propose;
-}
+import type { MemberCore } from "../member-core.ts";
+import type { RequestPath } from "../requests/request-path.ts";
 
 /** The client URLs to publish, the retry clock, and a way to wait for the cluster version. */
 export interface PublishOptions {
@@ -36,20 +27,20 @@ export interface PublishOptions {
  * request timeout. Applying a duplicate is harmless.
  */
 export async function publishSelf(
-  member: PublishingMember,
+  { local, requests }: MemberCore,
   { clock, clientUrls, cluster }: PublishOptions,
 ): Promise<void> {
   await cluster?.versionDecided();
-  const { name, electionMs, heartbeatMs } = member.options;
+  const { name, electionMs, heartbeatMs } = local.options;
   const request = membershippb.ClusterMemberAttrSetRequest.encode({
-    memberId: member.memberId,
+    memberId: local.memberId,
     memberAttributes: { name, clientUrls: [...clientUrls] },
   });
   let isPublished = false;
-  for (let timeoutMs = 2 * heartbeatMs; member.failure === undefined && !member.stopping; timeoutMs *= 2) {
+  for (let timeoutMs = 2 * heartbeatMs; !local.lifetime.isOver; timeoutMs *= 2) {
     await new Promise<void>((resolve) => {
       const timer = clock.setTimer(Math.min(timeoutMs, electionMs), resolve);
-      member.propose("clusterMemberAttrSet", request, (error) => {
+      requests.propose("clusterMemberAttrSet", request, (error) => {
         isPublished ||= error === undefined;
         timer.cancel();
         resolve();
@@ -58,11 +49,11 @@ export async function publishSelf(
     if (isPublished) return;
     await waitMs(clock, heartbeatMs);
   }
-  throw member.failure ?? new Error("the member stopped before it was published");
+  throw local.lifetime.failure ?? new Error("the member stopped before it was published");
 }
 
 /** Proposes a cluster version. Resolves when the proposal is applied or fails. */
-export async function proposeVersion(member: Pick<PublishingMember, "propose">, version: string): Promise<void> {
+export async function proposeVersion(requests: RequestPath, version: string): Promise<void> {
   const request = membershippb.ClusterVersionSetRequest.encode({ ver: version });
-  await new Promise<void>((resolve) => member.propose("clusterVersionSet", request, () => resolve()));
+  await new Promise<void>((resolve) => requests.propose("clusterVersionSet", request, () => resolve()));
 }

@@ -3,7 +3,7 @@
 import { Role, type SoftState } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
 import { formatId } from "../../state/membership/index.ts";
-import type { MemberCore } from "../member-core.ts";
+import type { LocalState } from "../local-state.ts";
 
 /** Describes a leader change in the wording of etcd's Raft library, which operators search logs for. */
 function changeOfLeader(before: bigint, now: bigint): string {
@@ -14,14 +14,14 @@ function changeOfLeader(before: bigint, now: bigint): string {
 
 /** Tracks the current leader. Without one, `id` is 0n and `isSelf` is false. */
 export class CurrentLeader {
-  readonly #member: MemberCore;
+  readonly #local: LocalState;
   #soft: SoftState = { leader: 0n, role: Role.follower };
   #term: number;
   #sinceMs = 0;
 
   /** `term` is that of the persisted HardState. */
-  constructor(member: MemberCore, term: number) {
-    this.#member = member;
+  constructor(local: LocalState, term: number) {
+    this.#local = local;
     this.#term = term;
   }
 
@@ -47,8 +47,8 @@ export class CurrentLeader {
 
   /** Updates the leader and role from the Raft core's SoftState. */
   update(soft: SoftState): void {
-    const { memberId, counters, events } = this.#member;
-    const { clock, log } = this.#member.ports;
+    const { memberId, counters, events } = this.#local;
+    const { clock, log } = this.#local.ports;
     assert(soft.role !== Role.leader || soft.leader === memberId, "a leader follows no other member");
     if (soft.leader !== this.#soft.leader) {
       this.#sinceMs = clock.wallMs();
@@ -68,6 +68,6 @@ export class CurrentLeader {
     if (term === this.#term) return;
     assert(term > this.#term, "a term never decreases");
     this.#term = term;
-    this.#member.events.termChanged.emit();
+    this.#local.events.termChanged.emit();
   }
 }

@@ -10,7 +10,7 @@ import { Leadership } from "./leadership.ts";
 function fixture() {
   const clock = new FakeClock();
   clock.advance(1_000);
-  const state = { leader: 1n, commit: 100, transfers: [] as bigint[] };
+  const state = { leader: 1n, commit: 100, transfers: [] as bigint[], rankOf: (_id: bigint): number => 1 };
   const matches = new Map([
     [1n, 100],
     [2n, 100],
@@ -40,6 +40,7 @@ function fixture() {
     timeoutMs: 7_000,
     electionMs: 1_000,
     leaderId: () => state.leader,
+    rankOf: (id) => state.rankOf(id),
     status: () => ({
       commit: state.commit,
       progress: new Map([...matches].map(([id, match]) => [id, { match } as ProgressStatus])),
@@ -137,11 +138,11 @@ test("a higher rank breaks a tie, and rank 0 is chosen only if no other voter is
     await finish(leadership.transferToSuccessor());
     return state.leader;
   };
-  leadership.rankOf = (id) => (id === 3n ? 5 : 1);
+  state.rankOf = (id) => (id === 3n ? 5 : 1);
   assert.equal(await handOver(), 3n);
   matches.set(3n, 99);
   assert.equal(await handOver(), 2n);
-  leadership.rankOf = (id) => (id === 3n ? 1 : 0);
+  state.rankOf = (id) => (id === 3n ? 1 : 0);
   assert.equal(await handOver(), 3n);
   since.delete(3n);
   assert.equal(await handOver(), 2n);

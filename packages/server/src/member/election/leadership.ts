@@ -25,12 +25,12 @@ export interface LeadershipParts {
   /** Returns the Raft core's status, which on the leader includes each member's replication progress. */
   status(): Pick<Status, "commit" | "progress">;
   transfer(target: bigint): void;
+  /** Ranks a voter as this leader's successor; higher is better. Rank 0 is chosen only if there is no other candidate. */
+  rankOf(id: bigint): number;
 }
 
 /** Transfers leadership to another member and waits for the transfer to complete. */
 export class Leadership {
-  /** Ranks a voter as this leader's successor; higher is better. Rank 0 is chosen only if there is no other candidate. */
-  rankOf: (id: bigint) => number = () => 1;
   /** The last transfer that an operator requested from this member, with its `Clock.nowMs` time. */
   lastRequested: { readonly target: bigint; readonly atMs: number } | undefined;
   readonly #parts: LeadershipParts;
@@ -111,14 +111,14 @@ export class Leadership {
   }
 
   #successor(): bigint | undefined {
-    const { membership, memberId, network, status } = this.#parts;
+    const { membership, memberId, network, status, rankOf } = this.#parts;
     const { commit, progress } = status();
     const candidates: Candidate[] = [];
     for (const { id } of membership.voters) {
       const sinceMs = id === memberId ? undefined : network.activeSinceMs(id);
       const match = progress.get(id)?.match;
       if (sinceMs !== undefined && match !== undefined)
-        candidates.push({ id, sinceMs, rank: this.rankOf(id), heldIndex: Math.min(match, commit) });
+        candidates.push({ id, sinceMs, rank: rankOf(id), heldIndex: Math.min(match, commit) });
     }
     candidates.sort(byFitness);
     // After a failed attempt, prefer a different candidate.

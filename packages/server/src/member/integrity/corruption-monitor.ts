@@ -17,19 +17,20 @@ import { checkPeriodically } from "./periodic-check.ts";
 
 /** Runs the periodic corruption checks while this member is the leader. */
 export class CorruptionMonitor {
-  readonly #member: MemberCore;
+  readonly #core: MemberCore;
   readonly #peers: PeerHashes;
   /** The pending timer of each check, keyed by the check function. */
   readonly #timers = new Map<() => Promise<void>, Timer>();
 
-  constructor(member: MemberCore, peers: PeerHashes) {
-    this.#member = member;
+  constructor(core: MemberCore, peers: PeerHashes) {
+    this.#core = core;
     this.#peers = peers;
   }
 
   /** Starts the timers of the enabled checks. Call it once. */
   start(): void {
-    const { memberId, store, options, ports } = this.#member;
+    const { memberId, options, ports } = this.#core.local;
+    const { store } = this.#core.state;
     const { corruptCheckMs = 0, compactHashCheckMs = 0 } = options;
     const { clock, log } = ports;
     const raise = (id: bigint) => this.#raise(id);
@@ -52,13 +53,13 @@ export class CorruptionMonitor {
 
   /** Runs `check` at a fixed interval while this member is the leader, skipping a run if the previous one has not finished. */
   #every(pauseMs: number, check: () => Promise<void>): void {
-    const member = this.#member;
-    const { clock, log } = member.ports;
+    const core = this.#core;
+    const { clock, log } = core.local.ports;
     let isChecking = false;
     const wait = () => {
       const timer = clock.setTimer(pauseMs, () => {
         wait();
-        if (isChecking || !member.isLeader) return;
+        if (isChecking || !core.leader.isSelf) return;
         isChecking = true;
         check()
           .catch((error: Error) => log.warn("failed to check hash KV", { error: error.message }))
@@ -72,15 +73,15 @@ export class CorruptionMonitor {
   }
 
   #confirmRead(): Promise<void> {
-    return ended((done) => this.#member.linearizableRead(done));
+    return ended((done) => this.#core.requests.linearizableRead(done));
   }
 
   /** Proposes the CORRUPT alarm unless it is already active. It stays active until an operator disarms it. */
   #raise(memberId: bigint): void {
-    const member = this.#member;
+    const core = this.#core;
     const alarm = AlarmType.CORRUPT;
-    if (member.alarms.get(alarm).some((one) => one.memberId === memberId)) return;
+    if (core.state.alarms.get(alarm).some((one) => one.memberId === memberId)) return;
     const request = AlarmRequest.create({ action: AlarmAction.ACTIVATE, memberId, alarm });
-    member.propose("alarm", AlarmRequest.encode(request), () => {});
+    core.requests.propose("alarm", AlarmRequest.encode(request), () => {});
   }
 }

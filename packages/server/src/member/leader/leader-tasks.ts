@@ -10,35 +10,35 @@ import { V2Expiry } from "./v2-expiry.ts";
 
 /** Starts and stops the leader-only tasks when leadership changes. */
 export class LeaderTasks {
-  readonly #member: MemberCore;
+  readonly #core: MemberCore;
   readonly #cluster: ClusterOperations;
   readonly #leases: LeaseExpiry;
   readonly #v2: V2Expiry;
 
-  constructor(member: MemberCore, cluster: ClusterOperations) {
-    const { clock } = member.ports;
-    this.#member = member;
+  constructor(core: MemberCore, cluster: ClusterOperations) {
+    const { clock } = core.local.ports;
+    this.#core = core;
     this.#cluster = cluster;
     this.#leases = new LeaseExpiry({
       clock,
-      lessor: member.lessor,
-      confirmLeadership: (done) => member.linearizableRead((error) => done(error === undefined && member.isLeader)),
+      lessor: core.state.lessor,
+      confirmLeadership: (done) => core.requests.linearizableRead((error) => done(error === undefined && core.leader.isSelf)),
       hasGoMember: () => this.#hasGoMember(),
-      proposeRevoke: (request) => member.proposeWhileLeading("leaseRevoke", request),
-      proposeCheckpoint: (request) => member.proposeWhileLeading("leaseCheckpoint", request),
+      proposeRevoke: (request) => core.requests.proposeWhileLeading("leaseRevoke", request),
+      proposeCheckpoint: (request) => core.requests.proposeWhileLeading("leaseCheckpoint", request),
     });
-    this.#v2 = new V2Expiry({ clock, v2: member.v2, propose: (request, done) => member.proposeV2(request, done) });
-    member.events.leaderChanged.subscribe(() => (member.isLeader ? this.#lead() : this.#follow()));
-    member.events.readOnlyChanged.subscribe(() => {
-      if (member.isLeader) this.#lead();
+    this.#v2 = new V2Expiry({ clock, v2: core.state.v2, propose: (request, done) => core.requests.proposeV2(request, done) });
+    core.local.events.leaderChanged.subscribe(() => (core.leader.isSelf ? this.#lead() : this.#follow()));
+    core.local.events.readOnlyChanged.subscribe(() => {
+      if (core.leader.isSelf) this.#lead();
     });
   }
 
   /** Starts the tasks; running timers are not restarted. A read-only cluster replicates expiry from its primary instead. */
   #lead(): void {
-    if (this.#member.isReadOnly) this.stop();
+    if (this.#core.local.services.isReadOnly) this.stop();
     else {
-      this.#leases.lead(this.#member.options.electionMs);
+      this.#leases.lead(this.#core.local.options.electionMs);
       this.#v2.lead();
     }
     this.#cluster.lead();
@@ -47,16 +47,17 @@ export class LeaderTasks {
   /** Stops the tasks, except v2 expiry under a leader without a v2 store. */
   #follow(): void {
     this.#leases.follow();
-    const leader = this.#member.network.releaseOf(this.#member.leaderId);
+    const leader = this.#core.log.network.releaseOf(this.#core.leader.id);
     if (leader === undefined || keepsV2(leader)) this.#v2.follow();
     else this.#v2.lead();
   }
 
   #hasGoMember(): boolean | undefined {
-    const { membership, memberId } = this.#member;
+    const { membership } = this.#core.state;
+    const { memberId } = this.#core.local;
     const releases = membership.members
       .filter(({ id }) => id !== memberId)
-      .map(({ id }) => this.#member.network.releaseOf(id));
+      .map(({ id }) => this.#core.log.network.releaseOf(id));
     if (releases.some((release) => release?.isOurs === false)) return true;
     return releases.includes(undefined) ? undefined : false;
   }

@@ -27,7 +27,7 @@ async function fixture(t: TestContext, options: Partial<MemberOptions> = {}) {
     wire.sent.push(message);
     return wire.drops(message) || carry(message);
   };
-  const repeats = t.mock.method(follower.counters.proposalsRepeated, "inc");
+  const repeats = t.mock.method(follower.local.counters.proposalsRepeated, "inc");
 
   return {
     cluster,

@@ -10,6 +10,7 @@ import { CurrentLeader } from "../election/current-leader.ts";
 import { HeartbeatMonitor } from "../election/heartbeat-monitor.ts";
 import { StallGuard } from "../election/stall-guard.ts";
 import { PeerHashes } from "../integrity/peer-hashes.ts";
+import type { LocalState } from "../local-state.ts";
 import type { MemberCore } from "../member-core.ts";
 import { memberPaths } from "../member-options.ts";
 import { memoryBudgets } from "../memory-budgets.ts";
@@ -36,14 +37,14 @@ export interface RaftResources {
 }
 
 /** The Raft core and the components that monitor leadership. */
-interface RaftCore {
+interface RaftNode {
   readonly raft: RaftReplica;
   readonly stalls: StallGuard;
   readonly heartbeats: HeartbeatMonitor;
 }
 
 /** The components that exist only under Raft. */
-interface RaftParts extends RaftResources, RaftCore {
+interface RaftParts extends RaftResources, RaftNode {
   readonly snapshotter: Snapshotter;
   readonly trimmer: LogTrimmer;
   readonly catchUps: CatchUps;
@@ -51,32 +52,32 @@ interface RaftParts extends RaftResources, RaftCore {
 
 /** Returns the Raft-based replication layer of a member. */
 export function raftReplication(resources: RaftResources): CreateReplication {
-  return (member, { onRemoved }) => {
-    const core = createCore(member, resources);
+  return (local, { onRemoved }) => {
+    const node = createNode(local, resources);
     let snapshots: SnapshotExchange | undefined;
     const catchUps = new CatchUps({
-      clock: member.ports.clock,
+      clock: local.ports.clock,
       isSendingTo: (id) => snapshots?.isSendingTo(id) === true,
       isFarBehind: (id) => {
-        const match = core.raft.status().progress.get(id)?.match ?? Number.POSITIVE_INFINITY;
-        return match < member.state.store.appliedIndex - member.options.snapshotCatchupEntries;
+        const match = node.raft.status().progress.get(id)?.match ?? Number.POSITIVE_INFINITY;
+        return match < local.state.store.appliedIndex - local.options.snapshotCatchupEntries;
       },
     });
     const isSending = () => snapshots?.isSending === true || catchUps.needsLog;
-    const snapshotter = createSnapshotter(member, resources, isSending);
+    const snapshotter = createSnapshotter(local, resources, isSending);
     const trimmer = new LogTrimmer({
       raftLog: resources.storage.raftLog,
-      replicatedIndex: () => Math.min(...Array.from(core.raft.status().progress.values(), ({ match }) => match)),
-      storeBytes: () => member.state.backend.sizeBytes,
-      bytesMax: memoryBudgets(member.ports.memory?.limitBytes).logBytes,
+      replicatedIndex: () => Math.min(...Array.from(node.raft.status().progress.values(), ({ match }) => match)),
+      storeBytes: () => local.state.backend.sizeBytes,
+      bytesMax: memoryBudgets(local.ports.memory?.limitBytes).logBytes,
       isSnapshotting: () => snapshotter.isRunning || isSending(),
     });
     return {
-      replicatedLog: core.raft,
+      replicatedLog: node.raft,
       network: resources.network,
       applyConfChange: (change) => {
-        const confState = core.raft.applyConfChange(change);
-        followWitness(member, core.raft);
+        const confState = node.raft.applyConfChange(change);
+        followWitness(local, node.raft);
         return confState;
       },
       onApplied: (index, confState) => {
@@ -84,27 +85,28 @@ export function raftReplication(resources: RaftResources): CreateReplication {
         snapshotter.applied(index, confState);
         trimmer.trim();
       },
-      readEarlier: (wanted) => readCommittedEntries(member.ports.disk, memberPaths(member.options).wal, wanted),
-      connect: () => {
-        const parts = { ...resources, ...core, snapshotter, trimmer, catchUps };
+      readEarlier: (wanted) => readCommittedEntries(local.ports.disk, memberPaths(local.options).wal, wanted),
+      connect: (core) => {
+        const parts = { ...resources, ...node, snapshotter, trimmer, catchUps };
         const { raftLog } = resources.storage;
-        member.applier.startAt(raftLog.firstIndex() - 1, raftLog.initialState().confState);
-        snapshots = createSnapshotExchange(member, parts);
-        return connect(member, { ...parts, snapshots, onRemoved });
+        core.requests.applier.startAt(raftLog.firstIndex() - 1, raftLog.initialState().confState);
+        snapshots = createSnapshotExchange(core, parts);
+        return connect(core, { ...parts, snapshots, onRemoved });
       },
     };
   };
 }
 
 function connect(
-  member: MemberCore,
+  core: MemberCore,
   parts: RaftParts & Pick<MemberClusterParts, "snapshots" | "onRemoved">,
 ): Replication {
   const { storage, network, raft, snapshots } = parts;
-  const { ports, options, events, memberId, membership } = member;
-  const cluster = new MemberCluster({ ...parts, member, raftLog: storage.raftLog, wal: storage.wal });
+  const { ports, options, events, memberId } = core.local;
+  const { membership } = core.state;
+  const cluster = new MemberCluster({ ...parts, core, raftLog: storage.raftLog, wal: storage.wal });
   // The leader of the previous term will not confirm them.
-  events.leaderElected.subscribe(() => member.reads.leaderChanged());
+  events.leaderElected.subscribe(() => core.requests.reads.leaderChanged());
   events.leaderChanged.subscribe(() => cluster.leaderChanged());
   events.termChanged.subscribe(() => cluster.leaderChanged());
   events.leaderStalled.subscribe(() => void cluster.leadership.transferToSuccessor());
@@ -121,7 +123,7 @@ function connect(
     installSnapshot: (snapshot, hardState) => snapshots.install(snapshot, hardState),
     status: () => raft.basicStatus(),
     start: () => {
-      followWitness(member, raft);
+      followWitness(core.local, raft);
       cluster.start(parts.known);
       raft.start(bootstrapPeers(parts.bootstrapMembers, options));
       const { voters } = raft.status().confState;
@@ -129,7 +131,7 @@ function connect(
     },
     publish: async (clientUrls) => {
       await cluster.checkBootstrapData();
-      await publishSelf(member, { clock: ports.clock, clientUrls, cluster });
+      await publishSelf(core, { clock: ports.clock, clientUrls, cluster });
     },
     tick: () => {
       parts.stalls.tick();
@@ -148,12 +150,12 @@ function connect(
 }
 
 /** Gives the Raft core the witness of the applied membership. */
-function followWitness({ membership }: MemberCore, raft: RaftReplica): void {
-  raft.setWitness(membership.witness?.epoch ?? 0);
+function followWitness({ state }: LocalState, raft: RaftReplica): void {
+  raft.setWitness(state.membership.witness?.epoch ?? 0);
 }
 
-function createCore(member: MemberCore, { storage, network }: RaftResources): RaftCore {
-  const { ports, options, state, counters, events } = member;
+function createNode(local: LocalState, { storage, network }: RaftResources): RaftNode {
+  const { ports, options, state, counters, events } = local;
   const { clock, log } = ports;
   const { raftLog, wal, identity } = storage;
   const { memberId } = identity;
@@ -164,7 +166,7 @@ function createCore(member: MemberCore, { storage, network }: RaftResources): Ra
   if (options.walTuning?.syncMode !== "direct") wal.mayBlock = isDispensable;
 
   const { term } = raftLog.initialState().hardState;
-  const leader = new CurrentLeader(member, term);
+  const leader = new CurrentLeader(local, term);
   const stalls = new StallGuard({
     clock,
     log,
@@ -179,7 +181,7 @@ function createCore(member: MemberCore, { storage, network }: RaftResources): Ra
   const raft = new RaftReplica(
     {
       memberId,
-      session: member.session,
+      session: local.session,
       raftLog,
       wal,
       network,
@@ -196,8 +198,8 @@ function createCore(member: MemberCore, { storage, network }: RaftResources): Ra
 }
 
 /** Creates the component for local snapshots. `isSending` returns whether a peer is catching up from a snapshot. */
-function createSnapshotter(member: MemberCore, { storage }: RaftResources, isSending: () => boolean): Snapshotter {
-  const { ports, options, state, counters, events } = member;
+function createSnapshotter(local: LocalState, { storage }: RaftResources, isSending: () => boolean): Snapshotter {
+  const { ports, options, state, counters, events } = local;
   const { raftLog, wal, snapshots: files } = storage;
   return new Snapshotter(
     {
@@ -207,7 +209,7 @@ function createSnapshotter(member: MemberCore, { storage }: RaftResources, isSen
       clock: ports.clock,
       log: ports.log,
       onFatal: events.failed.emit,
-      reader: member.stateReader,
+      reader: local.stateReader,
       durationSeconds: counters.snapshotSaveSeconds,
       storeIndex: () => state.store.appliedIndex,
       isSending,
@@ -218,11 +220,12 @@ function createSnapshotter(member: MemberCore, { storage }: RaftResources, isSen
 
 /** Creates the component that sends snapshots to peers and installs those from the leader. */
 function createSnapshotExchange(
-  member: MemberCore,
+  core: MemberCore,
   { storage, network, inbox, raft, snapshotter }: RaftParts,
 ): SnapshotExchange {
-  const { state, counters, events, commitScheduler, applier, reads } = member;
-  const { clock, log } = member.ports;
+  const { state, counters, events, commitScheduler } = core.local;
+  const { applier, reads } = core.requests;
+  const { clock, log } = core.local.ports;
   return new SnapshotExchange({
     state,
     storage,
@@ -238,8 +241,8 @@ function createSnapshotExchange(
     onNotSent: (to) => raft.reportSnapshot(to, false),
     onInstalled: ({ metadata: { index, confState } }, before) => {
       applier.startAt(index, confState);
-      followWitness(member, raft);
-      member.quotaUsage.reload();
+      followWitness(core.local, raft);
+      core.local.backendQuota.usage.reload();
       snapshotter.installed(index, confState);
       events.membersChanged.emit(before);
       reads.release(index);

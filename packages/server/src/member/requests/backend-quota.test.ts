@@ -1,23 +1,24 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
-import { putCostBytes, Quota, txnCostBytes } from "./backend-quota.ts";
+import { BackendQuota, putCostBytes, txnCostBytes } from "./backend-quota.ts";
+import type { QuotaUsage } from "./quota-usage.ts";
 
 const put = (valueBytes: number) => PutRequest.create({ key: Uint8Array.of(1), value: new Uint8Array(valueBytes) });
 const putOp = (valueBytes: number) => RequestOp.create({ requestPut: put(valueBytes) });
 
 test("admits() weighs what is used and what is asked for against the quota", () => {
-  let usedBytes = 0;
-  const quota = new Quota({ quotaBytes: 1000, usedBytes: () => usedBytes });
+  const usage = { bytes: 0 };
+  const quota = new BackendQuota(1000, usage as QuotaUsage);
   assert.equal(quota.admits(999), true);
   assert.equal(quota.admits(1000), false);
-  usedBytes = 900;
+  usage.bytes = 900;
   assert.equal(quota.admits(100), false);
   assert.equal(quota.admits(0), true, "what costs nothing is the way out");
 });
 
 test("admits() lets everything pass without a quota", () => {
-  const quota = new Quota({ quotaBytes: undefined, usedBytes: () => Number.MAX_SAFE_INTEGER });
+  const quota = new BackendQuota(undefined, { bytes: Number.MAX_SAFE_INTEGER } as QuotaUsage);
   assert.equal(quota.admits(1), true);
 });
 

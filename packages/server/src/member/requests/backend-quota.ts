@@ -4,25 +4,27 @@
  * compactions and lease revocations are always admitted, because they are needed to free space.
  */
 import type { LeaseGrantRequest, PutRequest, TxnRequest } from "@etcd-ts/proto";
+import type { QuotaUsage } from "./quota-usage.ts";
 
 const keyOverheadBytes = 256;
 const leaseOverheadBytes = 64;
 
 /** Checks whether a request fits within the storage quota. */
-export class Quota {
+export class BackendQuota {
   /** Maximum size of the store in bytes; undefined means no limit. */
   readonly quotaBytes: number | undefined;
-  readonly #usedBytes: () => number;
+  /** The bytes that count against the quota. */
+  readonly usage: QuotaUsage;
 
-  constructor(options: { quotaBytes: number | undefined; usedBytes: () => number }) {
-    this.quotaBytes = options.quotaBytes;
-    this.#usedBytes = options.usedBytes;
+  constructor(quotaBytes: number | undefined, usage: QuotaUsage) {
+    this.quotaBytes = quotaBytes;
+    this.usage = usage;
   }
 
   /** Returns whether a request of this cost fits within the quota. */
   admits(costBytes: number): boolean {
     if (this.quotaBytes === undefined || costBytes === 0) return true;
-    return this.#usedBytes() + costBytes < this.quotaBytes;
+    return this.usage.bytes + costBytes < this.quotaBytes;
   }
 }
 

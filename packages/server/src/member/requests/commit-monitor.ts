@@ -12,21 +12,21 @@ const stallElections = 3;
 
 /** Reports a member whose entries have waited for a commit for three election timeouts. */
 export class CommitMonitor {
-  readonly #member: MemberCore;
+  readonly #core: MemberCore;
   readonly #cluster: ClusterOperations;
   readonly #ticksMax: number;
   #appliedIndex = 0;
   #stalledTicks = 0;
 
-  constructor(member: MemberCore, cluster: ClusterOperations) {
-    this.#member = member;
+  constructor(core: MemberCore, cluster: ClusterOperations) {
+    this.#core = core;
     this.#cluster = cluster;
-    this.#ticksMax = stallElections * electionTicks(member.options);
+    this.#ticksMax = stallElections * electionTicks(core.local.options);
   }
 
   /** Why no entry commits; undefined unless the member is stalled. The next applied entry ends a stall at once. */
   get stall(): string | undefined {
-    if (this.#stalledTicks < this.#ticksMax || this.#member.appliedIndex !== this.#appliedIndex) return undefined;
+    if (this.#stalledTicks < this.#ticksMax || this.#core.requests.appliedIndex !== this.#appliedIndex) return undefined;
 
     return this.#cluster.isWritingLog?.() === true
       ? "writes do not commit: a WAL write of this member hangs; check its disk"
@@ -34,7 +34,10 @@ export class CommitMonitor {
   }
 
   tick(): void {
-    const { appliedIndex, replicatedLog, leaderId, ports } = this.#member;
+    const { appliedIndex } = this.#core.requests;
+    const { replicatedLog } = this.#core.log;
+    const { id: leaderId } = this.#core.leader;
+    const { ports } = this.#core.local;
     const hasEntries = replicatedLog.hasUnapplied === true || this.#cluster.isWritingLog?.() === true;
     const isWaiting = hasEntries && replicatedLog.applyLag <= 0;
 

@@ -16,16 +16,16 @@ const reasons = {
 
 /** Disarms the NOSPACE alarms of all members, including removed ones. */
 export class AutoDisarm {
-  readonly #member: MemberCore;
+  readonly #core: MemberCore;
   readonly #requestPeers: () => Promise<readonly PeerSpace[]>;
   readonly #disarmed: Counter;
   #isChecking = false;
   #loggedReason: string | undefined;
 
-  constructor(member: MemberCore, requestPeers: () => Promise<readonly PeerSpace[]>) {
-    this.#member = member;
+  constructor(core: MemberCore, requestPeers: () => Promise<readonly PeerSpace[]>) {
+    this.#core = core;
     this.#requestPeers = requestPeers;
-    this.#disarmed = member.ports.metrics.counter({
+    this.#disarmed = core.local.ports.metrics.counter({
       name: "etcd_server_auto_disarm_total",
       help: "NOSPACE alarms that this member cleared automatically.",
     });
@@ -33,8 +33,9 @@ export class AutoDisarm {
 
   /** Disarms an active NOSPACE alarm if every member is well below its quota. Call it about once a second; it never rejects. */
   async check(own: SpaceReport): Promise<void> {
-    const { alarms, isLeader } = this.#member;
-    const { log } = this.#member.ports;
+    const { alarms } = this.#core.state;
+    const isLeader = this.#core.leader.isSelf;
+    const { log } = this.#core.local.ports;
     const active = alarms.get(AlarmType.NOSPACE);
     if (active.length === 0) this.#loggedReason = undefined;
     if (active.length === 0 || this.#isChecking || !isLeader || !own.hasRoom) return;
@@ -47,10 +48,10 @@ export class AutoDisarm {
   }
 
   #disarm(memberId: bigint): Promise<void> {
-    const { log } = this.#member.ports;
+    const { log } = this.#core.local.ports;
     const request = AlarmRequest.create({ action: AlarmAction.DEACTIVATE, memberId, alarm: AlarmType.NOSPACE });
     return new Promise((resolve) => {
-      this.#member.propose("alarm", AlarmRequest.encode(request), (error) => {
+      this.#core.requests.propose("alarm", AlarmRequest.encode(request), (error) => {
         resolve();
         if (error !== undefined) return;
         this.#disarmed.inc();

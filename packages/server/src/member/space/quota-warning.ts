@@ -1,5 +1,5 @@
 /** Logs a warning with the largest key prefixes when the store reaches 80 % of its quota, and hourly while it stays there. */
-import type { MemberCore } from "../member-core.ts";
+import type { LocalState } from "../local-state.ts";
 
 const warningShare = 0.8;
 /** The warning is cleared below this fraction of the quota, so that a store that hovers at the threshold does not repeat it. */
@@ -24,19 +24,19 @@ export class QuotaWarning {
   isActive = false;
   /** The largest prefixes at the last warning, largest first; empty while there is no warning. */
   largest: readonly PrefixSize[] = [];
-  readonly #member: MemberCore;
+  readonly #local: LocalState;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
   #pauseMs = intervalMsMin;
 
-  constructor(member: MemberCore) {
-    this.#member = member;
+  constructor(local: LocalState) {
+    this.#local = local;
   }
 
   /** Logs the quota warning if it is due. Call it about once a second; it never rejects. */
   async check(): Promise<void> {
-    const { clock, log } = this.#member.ports;
-    const quotaBytes = this.#member.options.quotaBackendBytes ?? Number.POSITIVE_INFINITY;
-    const usedBytes = this.#member.quotaUsage.bytes;
+    const { clock, log } = this.#local.ports;
+    const quotaBytes = this.#local.options.quotaBackendBytes ?? Number.POSITIVE_INFINITY;
+    const usedBytes = this.#local.backendQuota.usage.bytes;
     this.isActive = usedBytes >= (this.isActive ? clearedShare : warningShare) * quotaBytes;
     if (!this.isActive) [this.largest, this.#pauseMs] = [[], intervalMsMin];
     if (!this.isActive || clock.nowMs() < this.#warnedAtMs + this.#pauseMs) return;
@@ -57,7 +57,7 @@ export class QuotaWarning {
 
   /** Returns the largest key prefixes, two levels deep because one top directory often holds everything. Flat keys share the empty prefix. */
   async #largestPrefixes(): Promise<PrefixSize[]> {
-    const { total, rows } = await this.#member.usage.scan({ prefix: new Uint8Array(0), depth: 2, limit: prefixesMax });
+    const { total, rows } = await this.#local.prefixUsage.scan({ prefix: new Uint8Array(0), depth: 2, limit: prefixesMax });
     return (rows.length > 0 ? rows : [total]).map((row) => ({
       ...row,
       prefix: new TextDecoder().decode(row.prefix.subarray(0, prefixBytesMax)),

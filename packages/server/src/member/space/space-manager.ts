@@ -27,7 +27,7 @@ export interface SpaceState {
 
 /** Runs the periodic checks of disk space, and every defragmentation of this member. */
 export class SpaceManager {
-  readonly #member: MemberCore;
+  readonly #core: MemberCore;
   readonly #warning: QuotaWarning;
   readonly #defrag: AutoDefrag;
   readonly #disarm: AutoDisarm;
@@ -35,22 +35,23 @@ export class SpaceManager {
   #runningCount = 0;
   #timer: Timer | undefined;
 
-  constructor(member: MemberCore) {
-    const { ports, options, state, quotaUsage: usage, lifetime } = member;
-    this.#member = member;
+  constructor(core: MemberCore) {
+    const { ports, options, state, lifetime } = core.local;
+    const { usage } = core.local.backendQuota;
+    this.#core = core;
     const shared = { ...ports, quotaBytes: options.quotaBackendBytes, requestPeers: () => this.#requestPeers() };
-    this.#warning = new QuotaWarning(member);
+    this.#warning = new QuotaWarning(core.local);
     this.#grace = new CompactionGrace({ ...shared, usage, isCompacting: () => state.store.isCompacting });
     this.#defrag = new AutoDefrag({
       ...shared,
-      sizes: () => member.sizes,
+      sizes: () => ({ sizeBytes: state.backend.sizeBytes, sizeInUseBytes: state.backend.sizeInUseBytes }),
       isRead: () => (state.backend.openViews ?? 0) > 0,
       freeDiskBytes: () => this.#freeDiskBytes(),
-      rank: () => state.membership.members.findIndex(({ id }) => id === member.memberId),
+      rank: () => state.membership.members.findIndex(({ id }) => id === core.local.memberId),
       isStopped: () => lifetime.isOver,
       defragment: () => this.#grace.during(() => this.defragment()),
     });
-    this.#disarm = new AutoDisarm(member, shared.requestPeers);
+    this.#disarm = new AutoDisarm(core, shared.requestPeers);
     const name = "etcd_server_quota_backend";
     ports.metrics.gaugeOf({ name: `${name}_used_bytes`, help: "Bytes that count against the quota." }, () =>
       lifetime.isOver ? 0 : usage.bytes,
@@ -62,7 +63,8 @@ export class SpaceManager {
 
   /** The disk space report that this member serves to its peers. */
   get report(): SpaceReport {
-    const { quotaUsage: usage, options } = this.#member;
+    const { usage } = this.#core.local.backendQuota;
+    const { options } = this.#core.local;
     return {
       isDefragmenting: this.#defrag.isClaimed || this.#runningCount > 0,
       hasRoom: usage.bytes < roomShare * (options.quotaBackendBytes ?? Number.POSITIVE_INFINITY),
@@ -72,7 +74,7 @@ export class SpaceManager {
   /** The current disk space state, for the dashboard. */
   get state(): SpaceState {
     return {
-      usedBytes: this.#member.quotaUsage.bytes,
+      usedBytes: this.#core.local.backendQuota.usage.bytes,
       isNearQuota: this.#warning.isActive,
       largestPrefixes: this.#warning.largest,
       isDefragmenting: this.#runningCount > 0,
@@ -82,7 +84,7 @@ export class SpaceManager {
 
   /** Starts the periodic checks. They stop automatically when the member fails. */
   start(): void {
-    const { ports, options, lifetime } = this.#member;
+    const { ports, options, lifetime } = this.#core.local;
     this.#timer = ports.clock.setTimer(checkMs, () => {
       if (lifetime.isOver) return;
       this.start();
@@ -99,7 +101,7 @@ export class SpaceManager {
 
   /** Defragments the store now, and resolves when the new file has replaced the old one. */
   async defragment(): Promise<void> {
-    const { ports, state, commitScheduler, counters } = this.#member;
+    const { ports, state, commitScheduler, counters } = this.#core.local;
     const startedMs = ports.clock.nowMs();
     this.#runningCount++;
     counters.defragInflight.inc();
@@ -115,22 +117,24 @@ export class SpaceManager {
 
   /** Counts free pages against the quota when disk space is low: an open snapshot blocks their reuse, so the file could fill the disk. */
   async #checkDisk(): Promise<void> {
-    const { quotaUsage: usage, options } = this.#member;
-    const isLarge = this.#member.sizes.sizeBytes > (options.quotaBackendBytes ?? Number.POSITIVE_INFINITY) / 2;
+    const { usage } = this.#core.local.backendQuota;
+    const { options } = this.#core.local;
+    const isLarge = this.#core.state.backend.sizeBytes > (options.quotaBackendBytes ?? Number.POSITIVE_INFINITY) / 2;
     usage.countsFreePages = isLarge && (await this.#freeDiskBytes().catch(() => lowDiskBytes)) < lowDiskBytes;
   }
 
   #freeDiskBytes(): Promise<number> {
-    const { ports, options } = this.#member;
+    const { ports, options } = this.#core.local;
     return ports.disk.freeBytes(memberPaths(options).member);
   }
 
   /** Requests the peers' space reports. Returns none if there is no peer network; each member then decides alone. */
   async #requestPeers(): Promise<PeerSpace[]> {
-    const { network, state, clusterId } = this.#member;
+    const { network } = this.#core.log;
+    const { state, clusterId } = this.#core.local;
     const request = network.request?.bind(network);
     if (request === undefined) return [];
-    const others = state.membership.members.filter(({ id }) => id !== this.#member.memberId);
+    const others = state.membership.members.filter(({ id }) => id !== this.#core.local.memberId);
     return Promise.all(
       others.map(({ id }) => requestSpaceReport({ clusterId, memberId: id, send: (sent) => request(id, sent) })),
     );

@@ -7,7 +7,8 @@ import type { PeerNetwork } from "../../ports/index.ts";
 import { formatId, type Membership } from "../../state/membership/index.ts";
 import { checkBeforeServing } from "../integrity/initial-check.ts";
 import { PeerHashes } from "../integrity/peer-hashes.ts";
-import type { CreateMember, Member } from "../member.ts";
+import type { CreateMember } from "../create-member.ts";
+import type { Member } from "../member.ts";
 import {
   type LocalPorts,
   type MemberOptions,

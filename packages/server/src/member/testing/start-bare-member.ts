@@ -1,5 +1,6 @@
 /** Starts a member without the optional features, which tests of this folder cannot import. */
-import { Member } from "../member.ts";
+import { createMember } from "../create-member.ts";
+import type { Member } from "../member.ts";
 import type { MemberOptions, MemberPorts } from "../member-options.ts";
 import { type MemberCallbacks, startRaftMember } from "../start/start-member.ts";
 
@@ -14,5 +15,5 @@ export type StartMember<Started extends Member> = (
 export const startBareMember: StartMember<Member> = (ports, options, callbacks) =>
   startRaftMember({ extensions: [], ...ports }, options, {
     ...callbacks,
-    create: (start, replication) => new Member(start, replication),
+    create: createMember,
   });

@@ -1,6 +1,5 @@
 /** Puts whose outcome and effect a test can inspect while it controls the time. */
 import { PutRequest } from "@etcd-ts/proto";
-import { nobody } from "../../state/auth/index.ts";
 import type { MemberCore } from "../member-core.ts";
 
 /** The state of a put that was proposed. */
@@ -19,6 +18,6 @@ export function trackedPut(member: MemberCore): TrackedPut {
   };
 
   const request = PutRequest.encode(PutRequest.create({ key: Uint8Array.of(1) }));
-  member.propose("put", request, done, nobody, () => put.isAwaited);
+  member.requests.propose("put", request, done, { isAwaited: () => put.isAwaited });
   return put;
 }
