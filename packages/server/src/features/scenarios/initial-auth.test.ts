@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { EMPTY_BYTES } from "@etcd-ts/proto";
 import type { FullMember } from "../index.ts";
 import { type ClusterHost, FakeCluster, FakeJournalCluster } from "../testing/index.ts";
-import type { InitialRoot } from "./initial-auth.ts";
+import type { InitialRoot } from "../initial-auth/index.ts";
 
 const withHash = (hash: string): InitialRoot => ({ hashPassword: () => Promise.resolve(hash) });
 
