@@ -19,13 +19,12 @@ export {
   type SectionResult,
 } from "./cluster/peer-report.ts";
 export { servePeer } from "./cluster/peer-requests.ts";
+export { type CreateMember, createMember } from "./create-member.ts";
 export { LeaderHistory } from "./election/leader-history.ts";
 export { PeerHashes } from "./integrity/peer-hashes.ts";
 export { VersionMonitor } from "./leader/version-monitor.ts";
-export { type CreateMember, createMember } from "./create-member.ts";
-export type { Service } from "./services.ts";
-export { Member } from "./member.ts";
 export type { LocalState, MemberStart } from "./local-state.ts";
+export { Member } from "./member.ts";
 export type { MemberCore } from "./member-core.ts";
 export type { AutomaticAction, MemberEvents } from "./member-events.ts";
 export type { AutopilotSettings, LocalPorts, MemberOptions, MemberPorts, RecoveryTerms } from "./member-options.ts";
@@ -52,13 +51,14 @@ export {
   type WatchCreation,
 } from "./requests/admission.ts";
 export { ApplyMonitor } from "./requests/apply-monitor.ts";
+export { BackendQuota, leaseGrantCostBytes, putCostBytes, txnCostBytes } from "./requests/backend-quota.ts";
 export { catchUp } from "./requests/catch-up.ts";
 export { EntryApplier } from "./requests/entry-applier.ts";
 export { RequestIds } from "./requests/pending-requests.ts";
 export type { IsAwaited, RequestDone } from "./requests/proposer.ts";
-export { leaseGrantCostBytes, putCostBytes, BackendQuota, txnCostBytes } from "./requests/backend-quota.ts";
 export { forgetRefused } from "./requests/refused-changes.ts";
 export { declareResponseTimes, type RequestTimes } from "./requests/request-times.ts";
+export type { Service } from "./services.ts";
 export { decodeContent, encodeContent, encodePairs, StoreContentError } from "./snapshot/store-content.ts";
 export { SpaceManager } from "./space/space-manager.ts";
 export { backUpV2 } from "./start/back-up-v2.ts";

@@ -76,7 +76,12 @@ export function createLocalState({ ports, options, identity, state }: MemberStar
     },
     { ...commitSchedule, stagedBytesMax },
   );
-  const stateReader = new StateReader({ ...state, commitScheduler, clock, snapshotSeconds: counters.snapshotSendSeconds });
+  const stateReader = new StateReader({
+    ...state,
+    commitScheduler,
+    clock,
+    snapshotSeconds: counters.snapshotSendSeconds,
+  });
 
   return {
     ports,

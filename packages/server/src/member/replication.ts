@@ -78,4 +78,7 @@ export interface Replication {
 }
 
 /** Opens a member's log. `connect` is called once the request path exists, and creates the rest of the replication. */
-export type CreateReplication = (local: LocalState, start: MemberStart) => OpenedLog & { connect(core: MemberCore): Replication };
+export type CreateReplication = (
+  local: LocalState,
+  start: MemberStart,
+) => OpenedLog & { connect(core: MemberCore): Replication };

@@ -106,12 +106,10 @@ class AuthService {
   ): Promise<AppliedResponses[Field]> {
     const by = this.#router.callers.of(call);
     return new Promise((resolve, reject) => {
-      this.#member.propose(
-        field,
-        raw,
-        (error, response) => (response ? resolve(response) : reject(error)),
-        { by, isAwaited: clientWaitOf(call) },
-      );
+      this.#member.propose(field, raw, (error, response) => (response ? resolve(response) : reject(error)), {
+        by,
+        isAwaited: clientWaitOf(call),
+      });
     });
   }
 

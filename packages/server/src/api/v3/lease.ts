@@ -29,7 +29,10 @@ export function leaseHandlers(router: V3Router, member: V3Member): Handlers<"Lea
   return {
     LeaseGrant: unary((request, reply, call) => grant(member, { request, isAwaited: clientWaitOf(call) }, reply)),
     LeaseRevoke: unary((_request, reply, call) => {
-      member.propose("leaseRevoke", call.message, completed(member, reply), { by: callers.of(call), isAwaited: clientWaitOf(call) });
+      member.propose("leaseRevoke", call.message, completed(member, reply), {
+        by: callers.of(call),
+        isAwaited: clientWaitOf(call),
+      });
     }),
     LeaseTimeToLive: unary((request, reply, call) => {
       const judged = judging<LeaseTimeToLiveResponse>(reply, ({ keys }) => {

@@ -87,7 +87,10 @@ function propose(
   const refusal = isDeletion && !member.state.quotas.isEmpty ? undefined : member.refusalOfExtension(kind);
   if (refusal !== undefined) throw refusal;
   const raw = encodeExtension(kind, quotapb.QuotaChange.encode(change));
-  member.propose("extension", raw, (error) => done(error), { by: router.callers.of(call), isAwaited: clientWaitOf(call) });
+  member.propose("extension", raw, (error) => done(error), {
+    by: router.callers.of(call),
+    isAwaited: clientWaitOf(call),
+  });
 }
 
 function reportUsage(

@@ -161,7 +161,8 @@ export class SegmentWriter {
     const consume = async (entries: readonly Entry[]) => {
       entry = entries[0];
     };
-    if (entry === undefined) await this.#context.member.log.readEarlier({ firstIndex: index, lastIndex: index, consume });
+    if (entry === undefined)
+      await this.#context.member.log.readEarlier({ firstIndex: index, lastIndex: index, consume });
     return entry;
   }
 }

@@ -102,7 +102,9 @@ export class JournalCluster implements ClusterOperations {
       store: core.state.store,
       confirmLeadership: () => confirmLeadership(core),
       confirmQuorum: async () =>
-        core.leader.isSelf && (await new Promise((done) => core.requests.confirmQuorum(done))) === undefined && core.leader.isSelf,
+        core.leader.isSelf &&
+        (await new Promise((done) => core.requests.confirmQuorum(done))) === undefined &&
+        core.leader.isSelf,
       proposeCheckpoint: (request, done) => core.requests.proposeWhileLeading("leaseCheckpoint", request, done),
     });
     this.leases = { renew: (id) => this.#leaseCalls.renew(id), timeToLive: (id, what) => this.#timeToLive(id, what) };

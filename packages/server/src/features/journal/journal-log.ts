@@ -10,8 +10,8 @@
 import { type Entry, EntryType, emptyConfState, noBytes, noNode, type ProposeResult } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
 import {
-  type LogConsumer,
   type LocalState,
+  type LogConsumer,
   type ReplicatedLog,
   requestTimeoutMs,
   type Submission,

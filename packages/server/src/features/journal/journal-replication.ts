@@ -161,7 +161,15 @@ function connect(parts: JournalParts & Peers): Replication {
 function statusOf({ local, leader, requests }: MemberCore, journal: JournalLog): BasicStatus {
   const role = leader.isSelf ? Role.leader : Role.follower;
   const indexes = { commit: journal.committedIndex, applied: requests.appliedIndex };
-  return { id: local.memberId, leader: leader.id, term: leader.term, role, ...indexes, vote: noNode, transferee: noNode };
+  return {
+    id: local.memberId,
+    leader: leader.id,
+    term: leader.term,
+    role,
+    ...indexes,
+    vote: noNode,
+    transferee: noNode,
+  };
 }
 
 /** Waits for a leader and the cluster version, lists this server as a member, and applies everything up to that point. */

@@ -1,6 +1,5 @@
 /** A member's role in a replica cluster: startup, following the archive as leader, status, promotion, and the refusal of client requests. */
 
-import { installCheckpoint } from "./install-checkpoint.ts";
 import { type EtcdError, etcdError, replicapb, wrapInternalRequest } from "@etcd-ts/proto";
 import { ended } from "../../lib/ended.ts";
 import { waitMs } from "../../lib/wait.ts";
@@ -9,6 +8,7 @@ import { encodeExtension } from "../../state/apply/index.ts";
 import type { Requester } from "../../state/auth/index.ts";
 import type { TimelineParent } from "../backup/archive/index.ts";
 import { ArchiveFollower, type ReplicaSource } from "./archive-follower.ts";
+import { installCheckpoint } from "./install-checkpoint.ts";
 import { clockSkewMsMax } from "./primary-watch.ts";
 import { type ReplicaMachine, replicaExtension } from "./replica-machine.ts";
 

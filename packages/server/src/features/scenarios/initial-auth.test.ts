@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EMPTY_BYTES } from "@etcd-ts/proto";
 import type { FullMember } from "../index.ts";
-import { type ClusterHost, FakeCluster, FakeJournalCluster } from "../testing/index.ts";
 import type { InitialRoot } from "../initial-auth/index.ts";
+import { type ClusterHost, FakeCluster, FakeJournalCluster } from "../testing/index.ts";
 
 const withHash = (hash: string): InitialRoot => ({ hashPassword: () => Promise.resolve(hash) });
 

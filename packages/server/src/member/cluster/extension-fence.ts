@@ -3,11 +3,12 @@
  * rejects. While such an extension is in use, their Raft messages are dropped, so they neither lead this member
  * nor count toward its quorum. Afterwards they catch up by a snapshot, because they cannot replay the log of that time.
  */
-import type { LeaderView } from "../replicated-log.ts";
+
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
 import type { Clock, Logger, PeerNetwork } from "../../ports/index.ts";
 import type { Extensions } from "../../state/apply/index.ts";
 import { formatId } from "../../state/membership/index.ts";
+import type { LeaderView } from "../replicated-log.ts";
 
 /** Dependencies of `ExtensionFence`: this member's state, the peers' releases and the snapshot sender. */
 export interface ExtensionFenceParts {

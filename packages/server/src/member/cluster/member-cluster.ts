@@ -107,7 +107,11 @@ export class MemberCluster {
       proposeCheckpoint: (request, done) => core.requests.proposeWhileLeading("leaseCheckpoint", request, done),
     });
     this.downgrades = new Downgrades(core);
-    this.leadership = new Leadership({ ...shared, transfer: (target) => raft.transferLeader(target), rankOf: (id) => core.local.services.rankSuccessor(id) });
+    this.leadership = new Leadership({
+      ...shared,
+      transfer: (target) => raft.transferLeader(target),
+      rankOf: (id) => core.local.services.rankSuccessor(id),
+    });
     this.leaders = new LeaderHistory({ ...shared, unknownDeadlines });
     this.#versions = new VersionMonitor({
       ...shared,

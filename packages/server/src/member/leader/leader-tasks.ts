@@ -22,12 +22,17 @@ export class LeaderTasks {
     this.#leases = new LeaseExpiry({
       clock,
       lessor: core.state.lessor,
-      confirmLeadership: (done) => core.requests.linearizableRead((error) => done(error === undefined && core.leader.isSelf)),
+      confirmLeadership: (done) =>
+        core.requests.linearizableRead((error) => done(error === undefined && core.leader.isSelf)),
       hasGoMember: () => this.#hasGoMember(),
       proposeRevoke: (request) => core.requests.proposeWhileLeading("leaseRevoke", request),
       proposeCheckpoint: (request) => core.requests.proposeWhileLeading("leaseCheckpoint", request),
     });
-    this.#v2 = new V2Expiry({ clock, v2: core.state.v2, propose: (request, done) => core.requests.proposeV2(request, done) });
+    this.#v2 = new V2Expiry({
+      clock,
+      v2: core.state.v2,
+      propose: (request, done) => core.requests.proposeV2(request, done),
+    });
     core.local.events.leaderChanged.subscribe(() => (core.leader.isSelf ? this.#lead() : this.#follow()));
     core.local.events.readOnlyChanged.subscribe(() => {
       if (core.leader.isSelf) this.#lead();

@@ -26,7 +26,8 @@ export class CommitMonitor {
 
   /** Why no entry commits; undefined unless the member is stalled. The next applied entry ends a stall at once. */
   get stall(): string | undefined {
-    if (this.#stalledTicks < this.#ticksMax || this.#core.requests.appliedIndex !== this.#appliedIndex) return undefined;
+    if (this.#stalledTicks < this.#ticksMax || this.#core.requests.appliedIndex !== this.#appliedIndex)
+      return undefined;
 
     return this.#cluster.isWritingLog?.() === true
       ? "writes do not commit: a WAL write of this member hangs; check its disk"

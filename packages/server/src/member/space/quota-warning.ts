@@ -57,7 +57,11 @@ export class QuotaWarning {
 
   /** Returns the largest key prefixes, two levels deep because one top directory often holds everything. Flat keys share the empty prefix. */
   async #largestPrefixes(): Promise<PrefixSize[]> {
-    const { total, rows } = await this.#local.prefixUsage.scan({ prefix: new Uint8Array(0), depth: 2, limit: prefixesMax });
+    const { total, rows } = await this.#local.prefixUsage.scan({
+      prefix: new Uint8Array(0),
+      depth: 2,
+      limit: prefixesMax,
+    });
     return (rows.length > 0 ? rows : [total]).map((row) => ({
       ...row,
       prefix: new TextDecoder().decode(row.prefix.subarray(0, prefixBytesMax)),

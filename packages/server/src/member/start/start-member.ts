@@ -5,9 +5,9 @@
 
 import type { PeerNetwork } from "../../ports/index.ts";
 import { formatId, type Membership } from "../../state/membership/index.ts";
+import type { CreateMember } from "../create-member.ts";
 import { checkBeforeServing } from "../integrity/initial-check.ts";
 import { PeerHashes } from "../integrity/peer-hashes.ts";
-import type { CreateMember } from "../create-member.ts";
 import type { Member } from "../member.ts";
 import {
   type LocalPorts,
