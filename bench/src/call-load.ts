@@ -1,15 +1,15 @@
 /**
- * Clients that call, wait for the answer and call again: the closed loop of etcd's own load tool. The k-th client uses
+ * Closed-loop clients, as in etcd's benchmark tool: each waits for its response before the next call. Client k uses
  * connection k modulo their number.
  */
 import type { LoadClient } from "./load-client.ts";
 import type { Meter } from "./meter.ts";
 import { type Call, keyOf, putRequest, valueOfSize } from "./requests.ts";
 
-/** Coprime to every power of ten, so that its multiples visit all keys once, in an order that no index likes. */
+/** Coprime to every power of ten, so that its multiples visit each key once, in an order without locality. */
 const keyStride = 611_953;
 
-/** Keeps `clients` calls under way until the returned function is called. */
+/** Keeps `clients` calls in flight until the returned function is called. */
 export function startCalls(
   connections: readonly LoadClient[],
   options: { clients: number; next: () => Call; meter: Meter; perSecond?: number | undefined },
@@ -39,7 +39,7 @@ export function startCalls(
   };
 }
 
-/** Gives out the moments of a fixed rate; a request that comes too late for its own counts from then on, as its user would. */
+/** Schedules requests at a fixed rate. The latency of a late request counts from its scheduled time, as a user would experience it. */
 class Throttle {
   readonly #intervalMs: number;
   #dueMs = performance.now();
@@ -48,7 +48,7 @@ class Throttle {
     this.#intervalMs = 1_000 / perSecond;
   }
 
-  /** Calls back at the next moment, with the time from which on the request is waited for. */
+  /** Calls `run` at the next scheduled time, which is also when the request's latency starts to count. */
   wait(run: (dueMs: number) => void): void {
     const dueMs = this.#dueMs;
     this.#dueMs += this.#intervalMs;
@@ -58,7 +58,7 @@ class Throttle {
   }
 }
 
-/** Puts keys 0 to `keyCount - 1`, each once, and settles when all are answered; the meter sees every put. */
+/** Puts keys 0 to `keyCount - 1` once each, and resolves when all have completed. The meter records every put. */
 export function fillKeys(
   connections: readonly LoadClient[],
   options: { clients: number; keyCount: number; valueBytes: number; meter: Meter },

@@ -1,7 +1,7 @@
 /**
- * The load generator's process: gets one job from its parent, carries it out and tells when the measuring window opens
- * and what was measured, so that the parent can read the server's processor time at the same moments. It shares the
- * machine with the server and therefore also tells how busy it was itself.
+ * The load generator's process. It runs one job from its parent, and reports the start of the measurement and the
+ * results, so that the parent can read the server's CPU time at the same moments. It shares the machine with the
+ * server, so it also reports its own CPU use.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { fillKeys, startCalls } from "./call-load.ts";
@@ -37,7 +37,7 @@ export type Report =
 
 const fillClients = 256;
 
-/** Settles when the parent has it: a process that ends right away would take the report along. */
+/** Sends a report and resolves when the parent has it, because exiting earlier could lose it. */
 function tell(report: Report): Promise<void> {
   return new Promise((resolve) => process.send?.(report, undefined, {}, () => resolve()));
 }

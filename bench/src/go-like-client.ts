@@ -1,7 +1,7 @@
 /**
- * A connection that behaves as Go's gRPC library does, for loads that are to cost a server what real clients cost it:
- * each request leaves in a write of its own, and an answer is followed by a window update and a ping as long as none is on its way.
- * Our own client gathers the requests that a chunk of answers brings about, which makes larger batches than any server sees in practice.
+ * A connection that behaves like grpc-go, so that a load costs the server as much as real clients do. Each request is a
+ * separate write, and a response is followed by a window update and a ping, unless one is in flight. Our own client
+ * batches the requests that one chunk of responses triggers, which gives unrealistically large batches.
  */
 import type { ByteListener, ByteStream, WireClock } from "@etcd-ts/wire";
 import { NodeClock } from "@etcd-ts/wire/node";
@@ -9,7 +9,7 @@ import type { LoadClient } from "./load-client.ts";
 
 const clock = new NodeClock();
 
-/** Time for such a connection: what was encoded is written as soon as the present piece of work ends. */
+/** A clock that flushes encoded data as soon as the current task ends. */
 export const hastyClock: WireClock = {
   nowMs: () => clock.nowMs(),
   setTimer: (delayMs, run) => clock.setTimer(delayMs, run),
@@ -25,10 +25,10 @@ export function oneByOne(client: LoadClient): LoadClient {
 const frameHeaderBytes = 9;
 const types = { data: 0, ping: 6, windowUpdate: 8 } as const;
 const ackFlag = 1;
-/** The payload of the ping by which Go's library measures a connection. */
+/** The payload of grpc-go's bandwidth estimation ping. */
 const pingPayload = [2, 4, 16, 16, 9, 14, 7, 7];
 
-/** Adds the frames by which Go's library measures how much a connection carries. */
+/** Adds the frames that grpc-go sends to estimate a connection's bandwidth-delay product. */
 export class PingingStream implements ByteStream {
   readonly #stream: ByteStream;
   readonly #scan = new FrameScan();
@@ -84,7 +84,7 @@ export class PingingStream implements ByteStream {
   }
 }
 
-/** Finds the frames of data and the answers to pings in a stream of chunks. */
+/** Finds the DATA frames and ping acknowledgements in a stream of chunks. */
 export class FrameScan {
   #header = new Uint8Array(frameHeaderBytes);
   #headerBytes = 0;

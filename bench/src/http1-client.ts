@@ -1,6 +1,6 @@
 /**
- * A keep-alive connection for HTTP/1.1 with one request under way at a time, as curl and the clients of etcd's v2 API use
- * it. It reads only what it must, because the generator shares the machine with the server.
+ * An HTTP/1.1 keep-alive connection with one request in flight at a time, like curl and v2 clients. It parses as little
+ * as possible, because the generator shares the machine with the server.
  */
 import { connect, type Socket } from "node:net";
 
@@ -24,7 +24,7 @@ export class Http1Connection {
     socket.on("close", () => this.#end("the connection was closed"));
   }
 
-  /** Connects; rejects when nobody listens. */
+  /** Connects, and rejects if the connection is refused. */
   static open(endpoint: string): Promise<Http1Connection> {
     const [host = "", port = ""] = endpoint.split(":");
     return new Promise((resolve, reject) => {
@@ -56,7 +56,7 @@ export class Http1Connection {
   }
 }
 
-/** Whether an answer is complete: by its length, or by its last chunk. */
+/** Returns whether a response is complete, by its length or its last chunk. */
 function isWhole(response: Buffer): boolean {
   const at = response.indexOf(headEnd);
   if (at < 0) return false;

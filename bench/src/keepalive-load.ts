@@ -1,6 +1,6 @@
 /**
- * Leases that are kept alive as fast as the server answers: one stream a connection, each lease sends its next
- * keep-alive when the last was answered. A server answers a stream's keep-alives in order, so the oldest is meant.
+ * Renews leases as fast as the server responds: one stream per connection, and each lease sends its next keep-alive
+ * after the previous response. Responses on a stream are in order, so each belongs to the oldest request.
  */
 import { LeaseGrantRequest, LeaseKeepAliveRequest } from "@etcd-ts/proto";
 import type { LoadClient } from "./load-client.ts";
@@ -47,7 +47,7 @@ export async function startKeepAlives(
   };
 }
 
-/** A lease of an earlier round is as good as a new one. */
+/** Grants a lease, or reuses one from an earlier round. */
 function grant(connection: LoadClient, id: bigint): Promise<void> {
   const request = LeaseGrantRequest.encode(LeaseGrantRequest.create({ id, ttl: ttlSeconds }));
   return new Promise((resolve, reject) => {

@@ -35,7 +35,7 @@ export class LatencyHistogram {
     return firstMs * Math.exp((bucketCount - 1) * growth);
   }
 
-  /** Forgets all samples, for the next measurement. */
+  /** Discards all samples, for the next measurement. */
   clear(): void {
     this.#buckets.fill(0);
     this.#count = 0;

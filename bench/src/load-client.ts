@@ -1,6 +1,6 @@
 /**
- * The gRPC client of the load generator, with no more than that needs: raw request bytes in, raw answer bytes out, callbacks instead of
- * promises. One `LoadClient` is one connection; many logical clients share it, as in etcd's own tool.
+ * The minimal gRPC client of the load generator: raw request and response bytes, and callbacks instead of promises. One
+ * `LoadClient` is one connection, which many logical clients share, as in etcd's benchmark tool.
  */
 
 /** Receives a response or an error. The bytes may be reused after the call returns. */

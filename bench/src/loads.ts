@@ -3,7 +3,7 @@
  * a load of an existing kind is adding a line. Keys are drawn from 1,000,000 unless a load says otherwise.
  */
 
-/** A load of gRPC calls, answered one by one. */
+/** The kinds of load that consist of unary gRPC calls. */
 export type CallKind = "put" | "get" | "range" | "mixed" | "txn" | "count" | "page" | "watch";
 /** A load on the v2 API over HTTP/1.1. */
 export type V2Kind = "v2-set" | "v2-get" | "v2-watch";
@@ -22,7 +22,7 @@ export interface Load {
   readonly kind: LoadKind;
   /** Connections, shared evenly by the clients. */
   readonly connections: number;
-  /** Callers that each wait for an answer before the next request; watchers, leases for those kinds. */
+  /** The number of closed-loop callers, or of watchers or leases for those kinds. */
   readonly clients: number;
   readonly valueBytes: number;
   readonly keyCount: number;
@@ -31,7 +31,7 @@ export interface Load {
   readonly serializable?: boolean;
   /** Members of the cluster that serves it; 1 when missing. */
   readonly members?: number;
-  /** Flags of the servers beside the usual ones. */
+  /** Server flags in addition to the default ones. */
   readonly flags?: readonly string[];
   /** Clients connect over TLS, to a certificate that the server made. */
   readonly isSecure?: boolean;
@@ -41,13 +41,13 @@ export interface Load {
    * Clients write each request separately and send pings, as Go clients do. Otherwise they batch the requests that one chunk of responses triggers.
    */
   readonly isGoLike?: boolean;
-  /** Requests a second of all clients together; as many as are answered when missing. */
+  /** The total request rate per second; unlimited by default. */
   readonly perSecond?: number | undefined;
   /** Put all keys before measuring. */
   readonly filled?: boolean;
-  /** How many times as long as usual the servers run before they are measured; 1 when missing. */
+  /** A multiplier for the warm-up time; default: 1. */
   readonly unmeasuredTimes?: number;
-  /** Every round is measured from the first request on that the servers get. */
+  /** Every round is measured from the servers' first request on, without a warm-up. */
   readonly isCold?: boolean;
 }
 

@@ -31,7 +31,7 @@ export interface Measurement {
 const generatorPath = fileURLToPath(new URL("generator.js", import.meta.url));
 const megabyte = 1_000_000;
 
-/** Resident memory of all servers of a target, in megabytes; undefined where the system does not tell. */
+/** Returns the total RSS of a target's servers in megabytes; undefined if the system does not report it. */
 export function residentMb({ pids }: Target): number | undefined {
   const rssBytes = sumOf(pids, (pid) => processFigures(pid).rssBytes);
   return rssBytes === 0 ? undefined : rssBytes / megabyte;

@@ -1,6 +1,6 @@
 /**
- * Counts operations and their latencies while the measuring window is open; what ends outside of it (warm-up, the last
- * calls under way) is not counted. Errors count always: a load with errors says nothing about speed.
+ * Counts operations and their latencies during the measurement window. Operations that end outside it (warm-up, the
+ * last in-flight calls) are ignored. Errors always count, because they invalidate the result.
  */
 import { LatencyHistogram } from "./latency-histogram.ts";
 
@@ -33,7 +33,7 @@ export class Meter {
     this.#isOpen = true;
   }
 
-  /** Adds an operation that was answered. */
+  /** Records an operation that has completed. */
   record(latencyMs: number): void {
     if (this.#isOpen) this.#latencies.record(latencyMs);
   }
@@ -44,7 +44,7 @@ export class Meter {
     this.#firstError ??= reason;
   }
 
-  /** Closes the window and tells its figures. */
+  /** Closes the window and returns its figures. */
   close(): Measured {
     this.#isOpen = false;
     const seconds = (performance.now() - this.#openedMs) / 1_000;

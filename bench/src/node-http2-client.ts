@@ -1,6 +1,6 @@
 /**
- * `LoadClient` on `node:http2`, which costs about ten times what packages/wire does per call. It is the second opinion:
- * a client that shares no code with our server (`--client node`).
+ * `LoadClient` on `node:http2`, which costs about ten times as much per call as packages/wire. It is a cross-check that
+ * shares no code with our server (`--client node`).
  */
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from "node:http2";
 import type { AnswerHandler, LoadClient, LoadStream } from "./load-client.ts";

@@ -1,6 +1,6 @@
 /**
- * Watches as Go's client opens them: on each stream the next one when the last was created. An operation is one watch. A stream that has
- * one for every key is cancelled, and a new one takes its place.
+ * Opens watches as Go's client does: on each stream, the next one after the previous one was created. An operation is
+ * one watch. A stream with a watch for every key is cancelled and replaced.
  */
 import type { LoadClient } from "./load-client.ts";
 import type { Load } from "./loads.ts";

@@ -1,10 +1,8 @@
-/**
- * The two servers that are compared, alone or as clusters, and how much effort a comparison takes.
- */
+/** The two servers that are compared, alone or as clusters, and the duration of a comparison. */
 import { enableAuth, ProcessCluster, processFigures, ServerProcess } from "@etcd-ts/test";
 import { benchUser, type Load } from "./loads.ts";
 
-/** How long and how often. */
+/** The duration and the number of rounds of a measurement. */
 export interface Effort {
   readonly rounds: number;
   readonly seconds: number;
@@ -20,10 +18,10 @@ export interface Effort {
 export const sides = ["ours", "etcd"] as const;
 /** One of the two servers that are compared. */
 export type Side = (typeof sides)[number];
-/** Programs of the servers that are there. */
+/** The binaries of the available servers. */
 export type Binaries = Partial<Record<Side, string>>;
 
-/** Running servers that are measured as one: clients spread over the endpoints, processor time and memory are summed. */
+/** Running servers that are measured together: clients are spread over the endpoints, and CPU time and memory are summed. */
 export interface Target {
   /** Host and port of each, for clients. */
   readonly endpoints: readonly string[];

@@ -1,6 +1,6 @@
 /**
- * Loads on the v2 API: sets and gets on keep-alive connections, a client each, and long polls of one key that are all
- * answered by every set of it.
+ * Loads on the v2 API: sets and gets with one keep-alive connection per client, and long polls of one key, which every
+ * set completes.
  */
 import { Http1Connection } from "./http1-client.ts";
 import type { Load } from "./loads.ts";
@@ -60,7 +60,7 @@ function startClients(
   };
 }
 
-/** An operation is one answered poll; its latency runs from the start of the set. */
+/** Starts long polls. An operation is one completed poll, whose latency counts from the start of the set. */
 async function startLongPolls(
   connections: readonly Http1Connection[],
   { load, meter, writer }: Omit<V2Load, "fill"> & { writer: Http1Connection },

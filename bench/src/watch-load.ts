@@ -9,7 +9,7 @@ import type { Meter } from "./meter.ts";
 import { keyOf, putRequest, valueOfSize, watchPath, watchRequest } from "./requests.ts";
 import { scanWatchResponse } from "./watch-scan.ts";
 
-/** Events that may be under way at once. */
+/** Maximum number of events in flight. */
 const eventsAheadMost = 8_000;
 
 /** Watchers on streams, one stream a connection, and a writer; made by `startWatchLoad`. */

@@ -1,7 +1,7 @@
 /**
- * Reads of a WatchResponse only what the generator counts, without decoding the events: at hundreds of thousands of
- * events per second a full decode would measure the generator.
- * Fields (etcd's rpc.proto): 2 watch_id, 3 created, 11 events.
+ * Reads only the counted fields of a WatchResponse, without decoding its events. At hundreds of thousands of events per
+ * second, a full decode would make the generator the bottleneck. Fields (etcd's rpc.proto): 2 watch_id, 3 created, 11
+ * events.
  */
 
 /** Result of `scanWatchResponse`: one object, overwritten by the next call. */

@@ -1,4 +1,4 @@
-// Makes the page of its sources. All addresses in it are relative, so that it works below any path.
+// Builds the dashboard. All its URLs are relative, so that it works below any path.
 import { defineConfig } from "vite";
 
 export default defineConfig({
@@ -9,7 +9,7 @@ export default defineConfig({
     emptyOutDir: true,
     // The style sheet leaves light and dark to the browser, with `light-dark()`.
     target: ["chrome123", "firefox120", "safari17.5"],
-    // A policy that allows nothing inline is easier to keep without.
+    // Inlined assets would violate the content security policy.
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
     reportCompressedSize: false,

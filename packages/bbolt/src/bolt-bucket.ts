@@ -1,19 +1,19 @@
 /**
- * A bucket: keys in order, each with a value or with a bucket of its own. Reading ends on every file, however damaged: a tree has no
- * more pages than its file, and is only so deep.
+ * A bucket: sorted keys, each with a value or a nested bucket. Reading terminates even on a corrupt file, because a
+ * tree's page count and depth are bounded.
  */
 import { BoltCorruptionError } from "./bolt-corruption-error.ts";
 import { type BoltEntry, type KeyBounds, Page } from "./page.ts";
 import { bucketHeadBytes, compareKeys, readNumber } from "./page-format.ts";
 import type { PageSource } from "./page-reader.ts";
 
-/** Two children a branch make a tree of this depth longer than any disk. */
+/** With two children per branch, a tree of this depth would exceed any disk. */
 const depthMax = 64;
 
 /** The root of a bucket's tree: a page ID in the file, or a page stored inline in its parent. */
 export type BucketRoot = number | Page;
 
-/** A count of the pages that a tree may still have, one for a whole walk. */
+/** The remaining page budget, shared by one whole walk of a tree. */
 interface Walk {
   pagesLeft: number;
 }
@@ -27,13 +27,13 @@ export class BoltBucket {
     this.#root = root;
   }
 
-  /** All keys in order, a page's worth at a time. */
+  /** Yields all entries in key order, one page at a time. */
   async *slices(): AsyncGenerator<BoltEntry[]> {
     const walk = { pagesLeft: this.#source.pageCount };
     yield* this.#below(await this.#rootPage(), { walk, depth: 0, bounds: {} });
   }
 
-  /** The value of a key; undefined when there is none, or a bucket. */
+  /** Returns the value of a key; undefined if the key is missing or is a bucket. */
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
     const entry = await this.#find(key);
     return entry === undefined || entry.isBucket ? undefined : entry.value;
@@ -45,7 +45,7 @@ export class BoltBucket {
     return entry?.isBucket === true ? this.open(entry) : undefined;
   }
 
-  /** The bucket that an entry of this one names. */
+  /** Opens the nested bucket that an entry refers to. */
   open({ value, offset }: BoltEntry): BoltBucket {
     if (value.length < bucketHeadBytes) {
       throw new BoltCorruptionError({ offset, expected: "a bucket", found: `${value.length} bytes` });

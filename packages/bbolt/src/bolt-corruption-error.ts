@@ -1,9 +1,9 @@
-/** The error of a file that is no whole bbolt file: damaged, cut off, or something else altogether. */
+/** The error for an invalid bbolt file: corrupt, truncated, or in another format. */
 
 /** Thrown when a file does not conform to the format. */
 export class BoltCorruptionError extends Error {
   override readonly name = "BoltCorruptionError";
-  /** Where, in bytes from the start of the file. */
+  /** The file offset of the corruption, in bytes. */
   readonly offset: number;
   readonly expected: string;
   readonly found: string;

@@ -7,7 +7,7 @@ import { recordedFile } from "./testing/recorded-file.ts";
 const expected = expectedLines();
 
 for (const name of ["bbolt-1.4.3-pages-4k", "bbolt-1.4.3-pages-1k"] as const) {
-  test(`a file of Go's bbolt is read whole: ${name}`, async () => {
+  test(`a file written by Go's bbolt is read completely: ${name}`, async () => {
     const file = await BoltFile.open(sourceOf(recordedFile(name)));
     assert.deepEqual(await readWhole(file), expected);
   });
@@ -49,7 +49,7 @@ test("bucket() opens nested buckets, and returns undefined for a plain or missin
 
 test("open() takes the newer of two meta pages, and the other when that one is damaged", async () => {
   const bytes = recordedFile("bbolt-1.4.3-pages-4k");
-  // The last transaction is the fourth: its number is even, so it stands in the first page.
+  // The last transaction is the fourth. Its number is even, so it is in the first meta page.
   bytes[100] = 0;
   const whole = await BoltFile.open(sourceOf(bytes));
   bytes[60]! ^= 1;
@@ -59,7 +59,7 @@ test("open() takes the newer of two meta pages, and the other when that one is d
   assert.equal(await round(older), "value 0 of round 1");
 });
 
-/** Returns the lines that the program which wrote the files put there. */
+/** Returns the lines that the generating program wrote into the files. */
 function expectedLines(): string[] {
   const numbered = (count: number, digits: number) =>
     Array.from({ length: count }, (_, i) => `${i}`.padStart(digits, "0"));

@@ -6,7 +6,7 @@ import { pageHeadBytes, pageKinds, readNumber } from "./page-format.ts";
 import { type BoltSource, PageReader } from "./page-reader.ts";
 import { UsedPages } from "./used-pages.ts";
 
-/** Sizes that pages have, 1 KiB to 32 MiB; each is tried when the first meta page cannot tell where the second one is. */
+/** The possible page sizes, 1 KiB to 32 MiB. Each is tried to find the second meta page if the first is invalid. */
 const pageSizesBytes = Array.from({ length: 16 }, (_, i) => 1024 << i);
 
 export class BoltFile {
@@ -15,7 +15,7 @@ export class BoltFile {
   /** The bucket whose entries are the buckets of the file. */
   readonly root: BoltBucket;
 
-  /** Reads the meta pages. Throws `BoltCorruptionError` when neither counts, or the file is shorter than they say. */
+  /** Reads the meta pages. Throws `BoltCorruptionError` if neither is valid, or the file is shorter than they declare. */
   static async open(source: BoltSource): Promise<BoltFile> {
     const meta = await newestMeta(source);
     const size = await source.sizeBytes();
@@ -45,8 +45,8 @@ export class BoltFile {
   }
 
   /**
-   * Reads everything, as bbolt's own `check`: all pages are whole, keys are in order, and each page belongs to one bucket or is
-   * free. Throws the first `BoltCorruptionError`.
+   * Reads the whole file, like bbolt's `check`: all pages are intact, keys are sorted, and each page is free or belongs
+   * to one bucket. Throws the first `BoltCorruptionError`.
    */
   async check(): Promise<void> {
     const used = new UsedPages(this.#reader);
@@ -60,7 +60,7 @@ export class BoltFile {
     if (freeListPage !== undefined) used.checkAll();
   }
 
-  /** The page of the free list, with those that belong to it. */
+  /** Reads the free list's page, including its overflow pages. */
   async #freeList(id: number): Promise<DataView> {
     const head = new DataView((await this.#reader.read(id, 1)).buffer);
     const kind = head.getUint16(8, true);

@@ -1,15 +1,15 @@
 /**
- * The branches of a B+tree above leaves that come in order. A branch is written whenever it is full, so that one for each level is held. The
- * pages themselves are the caller's: those of bbolt and of LMDB differ in nothing else here.
+ * Builds the branch levels of a B+tree above leaves that arrive in order. A branch is written when it is full, so only
+ * one per level is in memory. The caller encodes the pages, which is the only difference between bbolt and LMDB here.
  *
- * Both delete from a branch only while it has two children, so none is left with one.
+ * Both need at least two children in a branch to delete from it, so no branch is left with one.
  */
 import type { Child } from "./page.ts";
 
-/** Children that stay for the next branch when one is written, and as many that it has at least. */
+/** The minimum number of children of a branch. That many are kept for the next branch when one is written. */
 const childrenMin = 2;
 
-/** Sizes of branch pages, and the way to write one. */
+/** The sizes of branch pages, and the function that writes one. */
 export interface BranchPages {
   readonly pageSizeBytes: number;
   /** Bytes of a branch without children. */
@@ -29,7 +29,7 @@ interface BranchDraft {
 /** Builds the branches of one tree. */
 export class BranchLevels {
   readonly #pages: BranchPages;
-  /** From the lowest level up. */
+  /** The branch page in progress at each level, lowest first. */
   readonly #levels: BranchDraft[] = [];
 
   constructor(pages: BranchPages) {
@@ -41,12 +41,12 @@ export class BranchLevels {
     return this.#levels.length === 0;
   }
 
-  /** Adds a leaf behind those before. */
+  /** Appends a leaf after the earlier ones. */
   add(leaf: Child): void {
     this.#add(0, leaf);
   }
 
-  /** Writes what is left; returns the root of the tree, and how many levels it has with that of the leaves. Undefined without a leaf. */
+  /** Writes the remaining branches. Returns the root and the tree's depth including the leaves; undefined if there is no leaf. */
   finish(): { readonly page: number; readonly depth: number } | undefined {
     for (let level = 0; level < this.#levels.length; level++) {
       const { children } = this.#levels[level]!;

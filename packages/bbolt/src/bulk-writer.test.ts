@@ -10,7 +10,7 @@ import { bytesOf, collect, readWhole, sourceOf, textOf } from "./testing/memory-
 const encode = (content: Iterable<BucketSlice>, pageSizeBytes: number) =>
   collect(encodeFile(content, { pageSizeBytes }));
 
-/** Texts of bytes: mostly short, some longer than a page. */
+/** Generates byte strings: mostly short, some longer than a page. */
 const texts = (most: number) =>
   fc.oneof(
     { weight: 9, arbitrary: fc.string({ unit: "binary-ascii", maxLength: 40 }) },
@@ -29,7 +29,7 @@ const files = fc.dictionary(fc.string({ unit: "binary-ascii", minLength: 1, maxL
 
 type Content = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
-/** In the order of keys, cut into slices of a few. */
+/** Yields the content in key order, in slices of a few entries. */
 function* slicesOf(content: Content): Generator<BucketSlice> {
   for (const [name, keys] of sorted(content)) {
     const entries = sorted(keys).map(([key, value]) => ({ key: bytesOf(key), value: bytesOf(value) }));
@@ -83,7 +83,7 @@ test("no branch has a single child, which bbolt could not delete from", async ()
   }
 });
 
-test("memory is bounded: pieces are small, however many and long the values", () => {
+test("memory is bounded: output chunks are small for any number and size of values", () => {
   let longest = 0;
   const write = (bytes: Uint8Array) => {
     longest = Math.max(longest, bytes.length);
@@ -113,7 +113,7 @@ test("the writer rejects input that would produce an invalid file", () => {
   }, /not in order/);
 });
 
-test("a file that is not the one measured is refused at its end", async () => {
+test("a file that differs from the measured one is rejected when it is finished", async () => {
   const entry = (size: number) => [
     { bucket: bytesOf("b"), entries: [{ key: bytesOf("k"), value: new Uint8Array(size) }] },
   ];

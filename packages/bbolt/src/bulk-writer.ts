@@ -1,10 +1,10 @@
 /**
- * Writes a new bbolt file from keys in order: bucket after bucket, each whole before the next, names in order too. Held are some
- * pages, however many keys there are.
+ * Writes a new bbolt file from sorted keys, one complete bucket at a time, with bucket names sorted too. It buffers
+ * only a few pages, regardless of the number of keys.
  *
- * The first pages of a file say where its tree begins and how long it is, which is known at the end only. Where a file can be
- * written to at any place, they are written last. A stream that is sent as it is made takes the same keys twice: first to measure,
- * without `write`, then with the layout that came of it.
+ * The meta pages at the start of a file hold its root and length, which are known only at the end. With random access
+ * they are written last. For a stream, pass the same keys twice: first without `write` to measure, then with the
+ * resulting layout.
  */
 
 import { writePageHead } from "./leaf-draft.ts";
@@ -13,20 +13,20 @@ import { bucketFlag, bucketHeadBytes, pageHeadBytes, pageKinds, usualPageBytes, 
 import { PageOutput, type WriteBytes } from "./page-output.ts";
 import { TreeWriter } from "./tree-writer.ts";
 
-/** The length of a file and the root of its tree, as its first pages say them. */
+/** The length of a file and the root of its tree, as recorded in its meta pages. */
 export interface FileLayout {
   readonly pageCount: number;
   readonly rootPage: number;
   readonly sizeBytes: number;
 }
 
-/** How the file is made, and where it goes. */
+/** The page size, layout and destination of the file. */
 export interface BulkWriterOptions {
-  /** 4096 unless given: what etcd has on the usual machines. */
+  /** Default: 4096, as in etcd on common platforms. */
   readonly pageSizeBytes?: number;
-  /** The result of measuring the same keys: the file comes from its first byte to its last. Absent: its first pages come last. */
+  /** The layout from measuring the same keys, which lets the file be written sequentially. If absent, the meta pages are written last. */
   readonly layout?: FileLayout | undefined;
-  /** Absent: nothing is written, only measured. */
+  /** If absent, the file is only measured. */
   readonly write?: WriteBytes | undefined;
 }
 
@@ -56,13 +56,13 @@ export class BulkWriter {
     this.#bucket = { name: name.slice(), tree: new TreeWriter(this.#output, this.#pageSizeBytes) };
   }
 
-  /** Adds a key to the bucket; both arrays are copied. Throws when it does not sort behind all before it. */
+  /** Adds a key to the bucket, copying both arrays. Throws unless it sorts after all earlier keys. */
   put(key: Uint8Array, value: Uint8Array): void {
     if (this.#bucket === undefined) throw new Error("a key outside any bucket");
     this.#bucket.tree.add({ key, value, flags: 0 });
   }
 
-  /** Ends the file. Throws when it is not the one that was measured. */
+  /** Finishes the file. Throws if it differs from the measured layout. */
   finish(): FileLayout {
     this.#finishBucket();
     const rootPage = this.#buckets.finish();
@@ -92,7 +92,7 @@ export class BulkWriter {
     this.#bucket = undefined;
   }
 
-  /** The two meta pages, alike but for their transaction, and an empty free list. */
+  /** Writes the two meta pages, which differ only in their transaction, and an empty free list. */
   #writeFirstPages({ pageCount, rootPage }: FileLayout): void {
     const pageSizeBytes = this.#pageSizeBytes;
     const pages = new Uint8Array(firstTreePage * pageSizeBytes);

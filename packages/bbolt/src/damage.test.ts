@@ -20,7 +20,7 @@ async function faultOf(bytes: Uint8Array): Promise<BoltCorruptionError | undefin
 }
 
 for (const name of recordedNames) {
-  test(`a file that was cut off anywhere is refused: ${name}`, async () => {
+  test(`a file truncated at any point is rejected: ${name}`, async () => {
     const bytes = recordedFile(name);
     const { pageCount, pageSizeBytes } = await BoltFile.open(sourceOf(bytes));
     const size = pageCount * pageSizeBytes;
@@ -34,7 +34,7 @@ for (const name of recordedNames) {
     );
   });
 
-  test(`a file with any byte changed is read or refused, and never without end: ${name}`, async () => {
+  test(`a file with any byte changed is read or rejected, and reading always terminates: ${name}`, async () => {
     const bytes = recordedFile(name);
     const change = fc.tuple(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }));
     await fc.assert(
@@ -59,7 +59,7 @@ test("a file in another format is rejected with the expected value, the actual v
   );
 });
 
-test("pages that lead back to themselves end the reading, from any place in a tree", async () => {
+test("a cycle of pages anywhere in a tree fails the read", async () => {
   const pageSizeBytes = 1024;
   const entries = Array.from({ length: 1500 }, (_, i) => ({
     key: bytesOf(`key-${`${i}`.padStart(5, "0")}`),

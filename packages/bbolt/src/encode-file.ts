@@ -1,4 +1,4 @@
-/** The bulk writer for streams: keys come from one, sync or async, and the file leaves as another. */
+/** The bulk writer for streams: reads keys from a sync or async iterable, and yields the file's bytes. */
 import { BulkWriter, type FileLayout } from "./bulk-writer.ts";
 import { compareKeys } from "./page-format.ts";
 
@@ -18,8 +18,8 @@ export interface FilePiece {
 }
 
 /**
- * Encodes a file piece by piece; each is to be written at its position. With the layout that `measureFile` returned for the same
- * content they follow each other from the first byte to the last; without one, the first pages come last.
+ * Encodes a file as pieces, each with its position. With the layout from `measureFile` for the same content, they are
+ * sequential; without one, the meta pages come last.
  */
 export async function* encodeFile(
   content: FileContent,

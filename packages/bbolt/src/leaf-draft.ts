@@ -1,6 +1,6 @@
 /**
- * The leaf page that is being filled. Elements stand before all keys and values, and how many there will be is known at the end only:
- * so both parts grow in memory of their own, which is used again for the next page.
+ * The leaf page that is being filled. Its elements precede all keys and values, and their count is known only at the
+ * end, so the two parts grow in separate buffers, which the next page reuses.
  */
 import { elementBytes, pageHeadBytes, pageKinds, writeNumber } from "./page-format.ts";
 
@@ -24,7 +24,7 @@ export class LeafDraft {
   #count = 0;
   #dataBytes = 0;
 
-  /** With `keepsData` false only sizes are right: for measuring. */
+  /** With `keepsData` false, only sizes are tracked, for measuring. */
   constructor(pageSizeBytes: number, { keepsData }: { keepsData: boolean }) {
     this.#pageSizeBytes = pageSizeBytes;
     this.#headBytes = new Uint8Array(Math.max(pageSizeBytes, leafBytesMax));
@@ -41,7 +41,7 @@ export class LeafDraft {
     return pageHeadBytes + this.#count * elementBytes + this.#dataBytes;
   }
 
-  /** Adds an entry behind the others; false when it has no room, and nothing is changed. */
+  /** Appends an entry. Returns false, and changes nothing, if it does not fit. */
   add({ key, value, flags }: LeafItem): boolean {
     const keySize = key.length;
     const valueSize = value.length;
@@ -74,7 +74,7 @@ export class LeafDraft {
     return this.#data.slice(0, this.#head.getUint32(pageHeadBytes + 8, true));
   }
 
-  /** The finished page, to be written before the next entry is added; 0 is the id of one that stands in its parent. */
+  /** Returns the finished page, which must be written before the next entry is added. An inline page has ID 0. */
   finish(id: number): Uint8Array[] {
     const end = pageHeadBytes + this.#count * elementBytes;
     for (let at = pageHeadBytes; at < end; at += elementBytes) {

@@ -1,6 +1,6 @@
 /**
- * The meta pages: where the tree of buckets begins, and how many pages there are. A file has two, so that one is whole when
- * writing the other was cut short.
+ * The meta pages, which hold the root of the bucket tree and the page count. A file has two, so that one stays intact
+ * if writing the other is interrupted.
  */
 import { BoltCorruptionError } from "./bolt-corruption-error.ts";
 import { pageHeadBytes, pageKinds, readNumber, writeNumber } from "./page-format.ts";

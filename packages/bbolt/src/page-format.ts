@@ -7,9 +7,9 @@
  *   bucket     root page 8 (0: a leaf page follows here, "inline") | sequence 8
  *   free list  page ids, 8 bytes each; if the element count is 65535, the first of them is the count
  *   meta       magic 4 | version 4 | page size 4 | flags 4 | root bucket 16 | free list page 8 | pages 8 | transaction 8 |
- *              FNV-1a of what stands before it 8
+ *              FNV-1a of the preceding bytes 8
  *
- * Pages 0 and 1 are meta pages, written in turn; the valid one with the higher transaction counts. A page longer than others is
+ * Pages 0 and 1 are meta pages, written alternately; the valid one with the higher transaction counts. A page longer than others is
  * followed by `overflow` pages that belong to it. A position counts from the first byte of its own element. Keys ascend
  * within a page, and a branch has for each child a key that is not above the child's first.
  */
@@ -27,14 +27,14 @@ export const bucketHeadBytes = 16;
 export const bucketFlag = 1;
 /** The page size of etcd on the usual machines. */
 export const usualPageBytes = 4096;
-/** The longest key that bbolt takes. */
+/** The maximum key size in bbolt. */
 export const keyBytesMax = 32768;
-/** The longest value that bbolt takes. */
+/** The maximum value size in bbolt. */
 export const valueBytesMax: number = 2 ** 31 - 2;
 
 const high = 2 ** 32;
 
-/** Reads an unsigned 64-bit number; above 2^53 it is only about right, and larger than anything that counts in a file. */
+/** Reads an unsigned 64-bit number. Above 2^53 it is approximate, but larger than any valid value in a file. */
 export function readNumber(view: DataView, at: number): number {
   return view.getUint32(at, true) + view.getUint32(at + 4, true) * high;
 }

@@ -1,12 +1,12 @@
 /**
- * The pages of a new file, one after another: numbers them and hands them on in chunks of bounded size. The memory of a chunk is
- * used again.
+ * Collects the pages of a new file in order: numbers them, and passes them on in bounded chunks, whose memory is
+ * reused.
  */
 
-/** Takes the next bytes of a file; they are lent for the call. */
+/** Receives the next bytes of a file, which are valid only during the call. */
 export type WriteBytes = (bytes: Uint8Array, position: number) => void;
 
-/** As much as etcd puts into a message of a snapshot. */
+/** The size of one message in etcd's snapshot stream. */
 const chunkBytes = 32 * 1024;
 
 export class PageOutput {
@@ -31,17 +31,17 @@ export class PageOutput {
     return this.#write === undefined;
   }
 
-  /** Pages so far, those before the first one included: the id of the next. */
+  /** The number of pages so far, including those before `firstPage`. It is also the ID of the next page. */
   get pageCount(): number {
     return this.#pageCount;
   }
 
-  /** Pages that follow the first one of a page of so many bytes. */
+  /** Returns the number of overflow pages for a page of `sizeBytes`. */
   overflowOf(sizeBytes: number): number {
     return Math.max(0, Math.ceil(sizeBytes / this.#pageSizeBytes) - 1);
   }
 
-  /** Writes a page, as long as its parts are together; returns its id. */
+  /** Writes a page that consists of these parts, and returns its ID. */
   page(parts: readonly Uint8Array[]): number {
     const id = this.#pageCount;
     let sizeBytes = 0;
@@ -54,7 +54,7 @@ export class PageOutput {
     return id;
   }
 
-  /** Hands on what is left. */
+  /** Passes on the remaining buffered bytes. */
   flush(): void {
     if (this.#used === 0) return;
     this.#write!(this.#chunk.subarray(0, this.#used), this.#position);

@@ -1,6 +1,6 @@
 /**
- * Reads pages of a file, and nothing twice for being near: pages that follow each other are read at once, and the next ones while the caller
- * looks at those before. Bounds of memory: two runs of neighbours, or one page with all that belongs to it.
+ * Reads the pages of a file. Adjacent pages are read in one call, and the next run is prefetched while the caller
+ * processes the current one. Memory is bounded by two runs, or by one page with its overflow.
  */
 import { BoltCorruptionError } from "./bolt-corruption-error.ts";
 import { Page } from "./page.ts";
@@ -13,7 +13,7 @@ export interface BoltSource {
   read(into: Uint8Array, position: number): Promise<number>;
 }
 
-/** Gives pages by their ids. */
+/** Provides pages by their IDs. */
 export interface PageSource {
   /** The pages of these ids, in this order. */
   pages(ids: readonly number[]): AsyncGenerator<Page>;
@@ -25,7 +25,7 @@ const runBytesMax = 1024 * 1024;
 /** Pages at most this far apart count as adjacent, because the gap is usually the overflow of the first. */
 const gapBytesMax = 64 * 1024;
 
-/** Pages on their way: those from `first` on, for the ids from `start` to before `end`. */
+/** A read in progress: the pages from `first` on, for the IDs from `start` to before `end`. */
 interface Run {
   readonly first: number;
   readonly start: number;
@@ -61,7 +61,7 @@ export class PageReader implements PageSource {
     }
   }
 
-  /** Begins to read the neighbours from the `start`th id on; undefined behind the last. */
+  /** Starts reading the run of adjacent pages from `ids[start]` on; undefined after the last ID. */
   #run(ids: readonly number[], start: number): Run | undefined {
     const first = ids[start];
     if (first === undefined) return undefined;

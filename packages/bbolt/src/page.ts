@@ -9,7 +9,7 @@ import { bucketFlag, compareKeys, elementBytes, pageHeadBytes, pageKinds, readNu
 export interface BoltEntry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** Whether the key names a bucket inside this one; the value is of no use to others then. */
+  /** Whether the key names a nested bucket, in which case the value is internal. */
   readonly isBucket: boolean;
   /** The file offset of the value in bytes, for corruption reports. */
   readonly offset: number;
@@ -45,7 +45,7 @@ export class Page {
       throw this.#wrong(8, "a branch or leaf page", `kind ${kind}`);
   }
 
-  /** Pages that belong to it included. */
+  /** The size of the page, including its overflow pages. */
   get sizeBytes(): number {
     return this.#bytes.length;
   }
@@ -81,7 +81,7 @@ export class Page {
     return entries;
   }
 
-  /** The children of a branch, in order; never none. */
+  /** Returns the children of a branch in order. There is at least one. */
   children(bounds: KeyBounds): Child[] {
     if (this.count === 0) throw this.#wrong(10, "a branch with children", "none");
     const children: Child[] = [];

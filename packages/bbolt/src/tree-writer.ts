@@ -1,6 +1,6 @@
 /**
- * Writes one B+tree from entries in the order of their keys: leaves as they fill up, and a branch above them whenever it is full.
- * What is held is one page for each level.
+ * Writes one B+tree from entries in key order: each leaf and each branch as soon as it is full. Only one page per level
+ * is in memory.
  */
 import { BranchLevels } from "./branch-levels.ts";
 import { LeafDraft, type LeafItem, writePageHead } from "./leaf-draft.ts";
@@ -36,13 +36,13 @@ export class TreeWriter {
     if (!this.#leaf.add(item)) this.#addLarge(item);
   }
 
-  /** The whole tree as a page to stand in its parent, if it is as small as bbolt wants such a one to be. */
+  /** Returns the whole tree as an inline page for its parent, if it is within bbolt's size limit for that. */
   finishInline(): Uint8Array[] | undefined {
     const isSmall = this.#branches.isEmpty && this.#leaf.sizeBytes <= this.#pageSizeBytes / 4;
     return isSmall ? this.#leaf.finish(0) : undefined;
   }
 
-  /** Writes what is left; returns the root page. */
+  /** Writes the remaining pages, and returns the root page. */
   finish(): number {
     if (this.#leaf.count > 0 || this.#branches.isEmpty) this.#finishLeaf();
     return this.#branches.finish()!.page;

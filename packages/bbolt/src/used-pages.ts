@@ -1,4 +1,4 @@
-/** Gives pages of a file and remembers which: every one belongs to a single tree, or to the free list. */
+/** Provides the pages of a file and tracks which were used, because each must belong to exactly one tree or to the free list. */
 import { BoltCorruptionError } from "./bolt-corruption-error.ts";
 import type { Page } from "./page.ts";
 import type { PageReader, PageSource } from "./page-reader.ts";

@@ -30,7 +30,7 @@ test("a call fails over to the next member when the first is unreachable", async
   client.close();
 });
 
-test("a read is made again where a member is unavailable, a write is not", async () => {
+test("a read is retried when a member is unavailable, and a write is not", async () => {
   const members = new FakeMembers();
   let putCount = 0;
   for (const host of ["one", "two"]) {
@@ -52,7 +52,7 @@ test("a read is made again where a member is unavailable, a write is not", async
   client.close();
 });
 
-test("calls end with a code for a deadline, an abort, a closed client and members that are gone", async () => {
+test("calls fail with a distinct code for a deadline, an abort, a closed client and unreachable members", async () => {
   const members = new FakeMembers();
   members.add("one", (server) => server.unary(KV.Put.path, () => {}));
   const client = createClient(members);
@@ -89,7 +89,7 @@ test("a call that times out reports why the members were unreachable, even while
   }
 });
 
-test("a name and password become a token, and a new one when the old one has expired", async () => {
+test("the client logs in with name and password, and again when its token has expired", async () => {
   const members = new FakeMembers();
   let tokenCount = 0;
   members.add("one", (server) => {

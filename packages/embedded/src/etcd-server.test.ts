@@ -43,7 +43,7 @@ test("a clone starts with its source's data, and is independent afterwards", asy
   assert.equal(await valueAt(second.client(), "a"), "2");
 });
 
-test("a lease of an hour has ended as soon as an hour was advanced, in this server only", async () => {
+test("advancing the clock by an hour expires a one-hour lease, in this server only", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
   const lease = await client.lease(3_600);
@@ -56,7 +56,7 @@ test("a lease of an hour has ended as soon as an hour was advanced, in this serv
   assert.equal(await valueAt(clone.client(), "a"), "1");
 });
 
-test("data in a directory is there again after a restart, and cannot be cloned", async () => {
+test("data in a directory survives a restart, and cannot be cloned", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-embedded-"));
   try {
     await using first = await EtcdServer.start({ dataDir });
@@ -107,7 +107,7 @@ test("the log goes to the caller on request, and nothing is printed", async () =
   assert.deepEqual(server.urls, []);
 });
 
-test("a server changes nothing of its process, and leaves nothing behind", async () => {
+test("a server changes no process-wide state, and leaks nothing", async () => {
   const traces = () => ({
     title: process.title,
     globals: Object.getOwnPropertyNames(globalThis).sort(),

@@ -12,7 +12,7 @@ export class RestartableMember {
   #isUp = false;
   /** Copies the in-memory data of the last start. Even one that failed may have voted and acknowledged entries. */
   #copyData: EmbeddedMember["copyData"] | undefined;
-  /** Cancels the start that is under way, if there is one. */
+  /** Cancels the start in progress, if any. */
   #starting: AbortController | undefined;
   #queue: Promise<unknown> = Promise.resolve();
 

@@ -1,6 +1,6 @@
 /**
- * One watch at the cluster for all clients that watch the same. Each of them has its own place in time: a broadcast sends a client only
- * what is behind that. A client that wants older revisions gets a broadcast of its own, which joins the common one when it has caught up.
+ * One upstream watch, shared by all clients that watch the same range. Each client has its own revision, and is sent only later
+ * events. A client that needs older revisions gets a separate broadcast, which merges into the shared one when it has caught up.
  */
 import { type EtcdError, type Interval, Subscription, type WatchHub } from "@etcd-ts/client";
 import { type Event, FilterType, WatchCreateRequest as WatchCreate, type WatchCreateRequest } from "@etcd-ts/proto";
@@ -19,9 +19,9 @@ export interface Listener {
 
 /** Figures of sharing, for the metrics page. */
 export interface SharingCounts {
-  /** Watches of clients that needed none at the cluster. */
+  /** The number of client watches that needed no new upstream watch. */
   coalescedWatchers: number;
-  /** Events that were sent on to more than one. */
+  /** The number of events that were sent to more than one client. */
   coalescedEvents: number;
 }
 
@@ -30,7 +30,7 @@ class Broadcast {
   readonly listeners = new Set<Listener>();
   readonly subscription: Subscription;
   readonly #counts: SharingCounts;
-  /** Called behind each change, when this one may have caught up. */
+  /** Called after each change, when this broadcast may have caught up. */
   readonly #onAdvance: () => void;
 
   constructor(
@@ -87,7 +87,7 @@ function withoutPrevious(event: Event): Event {
   return { ...event, prevKv: undefined };
 }
 
-/** The watches of those who are the same to the cluster, shared by range. */
+/** The watches of clients with the same upstream identity, shared by range. */
 export class Broadcasts {
   readonly #hub: WatchHub;
   readonly #counts: SharingCounts;

@@ -9,7 +9,7 @@ import { type ForwardParts, forwardUnary, serveUnary } from "./forward.ts";
 const { Cluster } = services;
 const retryMs = 1_000;
 
-/** How a proxy makes itself known. */
+/** How a proxy registers itself for discovery. */
 export interface Registration {
   /** Address that is advertised to clients; empty to list the members. */
   readonly advertisedUrl: string;

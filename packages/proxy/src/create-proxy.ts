@@ -21,7 +21,7 @@ import { WatchProxy } from "./watch-proxy.ts";
 /** Collaborators and settings of a proxy. */
 export interface ProxyParts {
   readonly server: GrpcServer;
-  /** Talks to the cluster as nobody in particular. */
+  /** The client for upstream requests without a token. */
   readonly client: EtcdClient;
   readonly clock: WireClock;
   readonly namespace: string;
@@ -30,7 +30,7 @@ export interface ProxyParts {
   readonly ordersReads?: boolean;
 }
 
-/** A proxy whose services are in place, and its figures. */
+/** A proxy with its services registered, and its statistics. */
 export interface GrpcProxy {
   readonly cache: RangeCache;
   readonly counts: SharingCounts;

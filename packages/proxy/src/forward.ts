@@ -49,7 +49,7 @@ export function optionsOf(
   return { signal: gone.signal, requireLeader, timeoutMs: Math.max(1, call.deadlineMs - clock.nowMs()) };
 }
 
-/** Returns what to end a call with, so that its maker sees the member's own error. */
+/** Converts an error to a status, so that the client sees the member's own error. */
 export function statusOf(error: unknown): GrpcStatus {
   if (!(error instanceof EtcdError))
     return { code: grpcCodes.internal, message: error instanceof Error ? error.message : String(error) };
@@ -58,7 +58,7 @@ export function statusOf(error: unknown): GrpcStatus {
   return { code, message, metadata: Metadata.of([["grpc-retry-pushback-ms", String(retryAfterMs)]]) };
 }
 
-/** Where calls are passed on to. */
+/** The upstream to which calls are forwarded. */
 export interface ForwardParts {
   readonly server: GrpcServer;
   readonly identities: Identities;

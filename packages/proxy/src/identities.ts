@@ -1,6 +1,6 @@
 /**
- * The proxy's clients towards the cluster: one for each token that its own clients show, all on the same connections. So a member
- * authorizes every request as its caller, and watches are shared only among those who are the same to it.
+ * The proxy's upstream clients: one for each token that its own clients present, all on the same connections. A member
+ * thus authorizes every request as its real caller, and watches are shared only among clients with the same token.
  */
 import type { EtcdClient } from "@etcd-ts/client";
 import type { Metadata } from "@etcd-ts/wire";
@@ -16,14 +16,14 @@ export interface Identity {
 /** Finds the client for a token. */
 export class Identities {
   readonly #root: EtcdClient;
-  /** By token, the one used longest ago first. */
+  /** Identities keyed by token, least recently used first. */
   readonly #speakers = new Map<string, Identity>();
 
   constructor(root: EtcdClient) {
     this.#root = root;
   }
 
-  /** Returns the speaker for a request's metadata. */
+  /** Returns the identity for a request's metadata. */
   of(metadata: Metadata): Identity {
     const token = metadata.get("token") ?? metadata.get("authorization") ?? "";
     const found = this.#speakers.get(token) ?? { token, client: this.#root.as(token === "" ? undefined : { token }) };

@@ -109,7 +109,7 @@ class Renewer {
     else if (this.#timer === undefined) this.#open();
   }
 
-  /** Sends again what is pending for the clients that are still there; a second renewal does no harm. */
+  /** Reopens the stream, and resends the pending renewals of connected clients. A duplicate renewal is harmless. */
   #open(): void {
     this.#timer = undefined;
     for (const request of this.#pending) if (!this.#listeners.has(request.listener)) this.#pending.delete(request);

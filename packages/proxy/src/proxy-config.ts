@@ -125,7 +125,7 @@ function problemOf(flags: ProxyFlags): string | undefined {
   const ttl = flags["resolver-ttl"];
   if (flags["resolver-prefix"] !== "" && ttl < 1) return `invalid resolver-ttl ${ttl}`;
   if (flags["resolver-prefix"] === "" && ttl > 0) return 'invalid resolver-prefix ""';
-  // Proxies that share such a prefix serve reads by themselves, and would not hear of writes through one that ignores it.
+  // Proxies that share a leasing prefix serve reads from a cache, and would miss writes through a proxy that ignores it.
   if (flags["experimental-leasing-prefix"] !== "")
     return "--experimental-leasing-prefix is not supported by this proxy";
   return tlsProblemOf(flags);

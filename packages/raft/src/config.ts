@@ -1,10 +1,10 @@
-// What a node is configured with, checked once when the node is created. Limits left out mean "no limit".
+// A node's configuration, which is validated once when the node is created. An omitted limit means no limit.
 
 import type { Storage } from "./log/index.ts";
 import { isStorageThread } from "./message.ts";
 import { noNode } from "./types.ts";
 
-/** How a leader proves to a read that it still leads. `leaseBased` trusts clocks and needs `checkQuorum`. */
+/** How a leader confirms its leadership for a read. `leaseBased` relies on clocks and needs `checkQuorum`. */
 export const ReadOnlyOption = { safe: "safe", leaseBased: "lease-based" } as const;
 /** One of the values of the constant of the same name. */
 export type ReadOnlyOption = (typeof ReadOnlyOption)[keyof typeof ReadOnlyOption];
@@ -24,7 +24,7 @@ export interface RaftLogger {
 
 /** The configuration of one node. */
 export interface RaftConfig {
-  /** Not 0n, and neither of the two ids of the storage threads. */
+  /** The node's ID. It must not be 0n or the ID of a storage thread. */
   id: bigint;
   /** Ticks without a leader before an election; the actual number is random in `[electionTick, electionTick + electionJitterTick)`. */
   electionTick: number;
@@ -100,7 +100,7 @@ export interface CheckedConfig {
   readonly logger: RaftLogger | undefined;
 }
 
-/** Checks a configuration; throws a RangeError that names the field, because a wrong one is a programmer's mistake. */
+/** Validates a configuration. An invalid one is a programming error, so it throws a RangeError that names the field. */
 export function checkConfig(config: RaftConfig): CheckedConfig {
   const maxSizePerMsg = config.maxSizePerMsg ?? Number.POSITIVE_INFINITY;
   const checked: CheckedConfig = {
@@ -114,7 +114,7 @@ export function checkConfig(config: RaftConfig): CheckedConfig {
     applied: config.applied ?? 0,
     asyncStorageWrites: config.asyncStorageWrites ?? false,
     maxSizePerMsg,
-    // A limit of nothing would hand out nothing; one byte lets one entry through at a time.
+    // A limit of 0 would hand out nothing, whereas one byte lets one entry through at a time.
     maxCommittedSizePerReady: config.maxCommittedSizePerReady || Math.max(1, maxSizePerMsg),
     maxUncommittedEntriesSize: config.maxUncommittedEntriesSize || Number.POSITIVE_INFINITY,
     maxInflightMsgs: config.maxInflightMsgs ?? 256,

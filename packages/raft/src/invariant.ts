@@ -2,7 +2,7 @@
 // so the node must stop. Everything a caller can expect to happen (a dropped proposal, a compacted index) is a value
 // instead and never passes through here.
 
-/** Thrown when the state contradicts itself: a bug here, in the storage, or a corrupt log. The node must not go on. */
+/** Thrown on inconsistent state: a bug in this package or the storage, or a corrupt log. The node must stop. */
 export class RaftInvariantError extends Error {
   override readonly name = "RaftInvariantError";
 }

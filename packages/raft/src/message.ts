@@ -128,7 +128,7 @@ export function isLocalType(type: MessageType): boolean {
   }
 }
 
-/** Returns whether messages of this type are responses, so that a sender outside the membership has no business sending them. */
+/** Returns whether messages of this type are responses, which a sender outside the membership must not send. */
 export function isResponseType(type: MessageType): boolean {
   switch (type) {
     case MessageType.appResp:

@@ -25,7 +25,7 @@ function configOf(storage: MemoryStorage, more: Partial<RaftConfig> = {}): RaftC
   return { id: 1n, electionTick: 10, heartbeatTick: 1, storage, random: { below: () => 0 }, ...more };
 }
 
-/** Does one Ready's work the way the README asks for. */
+/** Does one Ready's work as the README describes. */
 function work(node: RawNode, storage: MemoryStorage): Ready {
   const ready = node.ready();
   if (ready.hardState !== undefined) storage.setHardState(ready.hardState);
@@ -93,7 +93,7 @@ test("proposals without a leader are dropped", () => {
   assert.equal(node.proposeBatch([bytes("x"), bytes("y")]), "dropped");
 });
 
-test("proposals beyond the uncommitted size are dropped whole", () => {
+test("a batch over the uncommitted size limit is dropped as a whole", () => {
   const storage = storageOf(1n);
   const node = new RawNode(configOf(storage, { maxUncommittedEntriesSize: 4 }));
   node.campaign();
@@ -104,7 +104,7 @@ test("proposals beyond the uncommitted size are dropped whole", () => {
   assert.equal(node.proposeBatch([bytes("1"), bytes("2")]), "accepted");
 });
 
-test("messages that a node must not be sent are refused", () => {
+test("local messages and responses from unknown peers are rejected", () => {
   const node = new RawNode(configOf(storageOf(1n, 2n)));
   assert.equal(node.step(messageFrom(2n, MessageType.hup)), "local-message");
   assert.equal(node.step(messageFrom(9n, MessageType.appResp, { term: 1 })), "unknown-peer");

@@ -1,4 +1,4 @@
-// Reads that wait for a quorum's echo.
+// Tests reads that wait for a quorum's heartbeat responses.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MessageType, newMessage } from "./message.ts";
@@ -6,7 +6,7 @@ import { maxUnconfirmedReads, ReadOnlyQueue } from "./read-only.ts";
 
 const read = (index: number) => ({ request: newMessage(MessageType.readIndex, 1n), index });
 
-test("an echo confirms every read up to it, once", () => {
+test("a heartbeat response confirms every read up to its context, once", () => {
   const queue = new ReadOnlyQueue();
   queue.add(read(5));
   queue.add(read(6));
@@ -25,7 +25,7 @@ test("an echo confirms every read up to it, once", () => {
   );
 });
 
-test("an echo that is not ours is ignored", () => {
+test("a heartbeat response with an unknown context is ignored", () => {
   const queue = new ReadOnlyQueue();
   queue.add(read(5));
   queue.acknowledge(2n, Uint8Array.of(1, 2, 3));
@@ -37,7 +37,7 @@ test("heartbeats request no read confirmation when no read is pending", () => {
   assert.equal(new ReadOnlyQueue().heartbeatContext().length, 0);
 });
 
-test("there is a bound to waiting reads", () => {
+test("the number of pending reads is bounded", () => {
   const queue = new ReadOnlyQueue();
   for (let i = 0; i < maxUnconfirmedReads; i++) assert.equal(queue.add(read(1)), true);
   assert.equal(queue.add(read(1)), false);

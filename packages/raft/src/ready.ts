@@ -25,7 +25,7 @@ export interface Ready {
   messages: Message[];
   /** Whether the writes must be durable before anything else happens. */
   mustSync: boolean;
-  /** To be applied to the witness's record with `stepWitness`, at once. `RawNode.reportWitness` is owed for it. */
+  /** A request to apply to the witness's record at once, with `stepWitness`. Report its result with `RawNode.reportWitness`. */
   witnessRequest?: WitnessRequest | undefined;
 }
 
@@ -87,7 +87,7 @@ export function storageAppendDone(raft: Raft, { snapshot }: Ready): Message | un
   return done;
 }
 
-/** The request to the apply thread. It belongs to no term: what is committed is. */
+/** Returns the request to the apply thread. It has no term, because committed entries stay committed in every term. */
 export function storageApply(raft: Raft, entries: Entry[]): Message {
   const request = newMessage(MessageType.storageApply, applyThread);
   request.from = raft.id;

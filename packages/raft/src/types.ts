@@ -66,7 +66,7 @@ export interface ReadState {
   context: Uint8Array;
 }
 
-/** The id that stands for no node at all. */
+/** The ID that means "no node". */
 export const noNode = 0n;
 
 /** No bytes; shared, so compare lengths and not identity. */

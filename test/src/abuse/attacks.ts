@@ -1,7 +1,7 @@
 /**
- * The table of attacks below the level of messages: random bytes, broken TLS, HTTP/1.1 and HTTP/2, floods, half-open
- * connections. None has a right answer that a client could rely on; all must leave the server alive, serving and no
- * larger than before. Names of known vulnerabilities are given where an attack repeats one.
+ * The attacks below the message level: random bytes, broken TLS, HTTP/1.1 and HTTP/2, floods, and half-open
+ * connections. None has a defined response, but all must leave the server alive, serving and no larger than before.
+ * Attacks that reproduce a known vulnerability name it.
  */
 import type { SeededRandom } from "../harness/index.ts";
 import { flags, frame, frameTypes, greeting, headerBlock, preface, requestHeaders } from "./frames.ts";

@@ -1,6 +1,6 @@
 /**
- * HTTP/2 by hand (RFC 9113 section 4.1, RFC 7541 section 6.2.2), for saying what no library lets one say.
- * Frame: length (24), type (8), flags (8), reserved bit and stream id (32), payload.
+ * Builds raw HTTP/2 frames (RFC 9113 section 4.1, RFC 7541 section 6.2.2), including invalid ones that no library would
+ * send. Frame: length (24), type (8), flags (8), reserved bit and stream ID (32), payload.
  */
 
 /** Types of HTTP/2 frames by their names. */

@@ -64,7 +64,7 @@ export function rawCall(port: number, { path, body, headers = {} }: RawCall): Pr
   });
 }
 
-/** Makes an HTTP/1.1 request from its text and tells status and body; ids and dates do not take part. */
+/** Sends a raw HTTP/1.1 request, and returns its status and body, without IDs and dates. */
 export async function rawHttp(port: number, request: string): Promise<RawOutcome> {
   const { bytes } = await talk(port, { pieces: [Buffer.from(request, "latin1")], listenMs: 1_500 });
   const response = bytes.toString("latin1");

@@ -1,6 +1,6 @@
 /**
- * A connection for bytes that no client library would send: writes what it is told, listens for a bounded time, and
- * leaves politely, rudely (reset), or by silence. It never throws: how the server takes it is the question.
+ * A connection for bytes that no client library would send. It writes the given data, reads for a bounded time, and
+ * then closes, resets or goes silent. It never throws, because the server's reaction is the result.
  */
 import { connect, type Socket } from "node:net";
 
@@ -12,11 +12,11 @@ export interface Talk {
   readonly listenMs?: number;
   /** Pause between pieces; default none. */
   readonly pauseMs?: number;
-  /** How to leave; default `end`. */
+  /** How to close the connection; default: `end`. */
   readonly leave?: "end" | "reset";
 }
 
-/** The bytes that came back, and whether the server hung up by itself. */
+/** The bytes received, and whether the server closed the connection. */
 export interface Heard {
   readonly bytes: Buffer;
   readonly hungUp: boolean;

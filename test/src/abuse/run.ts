@@ -1,10 +1,10 @@
 /**
- * Everything a server must survive. First every probe once, its refusal compared with the real etcd's;
- * then a storm of attacks and wild calls for some seconds, during which an honest client
- * must be served, and after which memory and descriptors must be back where they were.
+ * Everything that a server must survive. First, every probe runs once, and its error is compared with the real etcd's.
+ * Then a storm of attacks and random calls runs for some seconds, during which a normal client must be served, and
+ * after which memory and descriptors must return to their earlier levels.
  *
- * Whether memory leaks is decided by what is in use behind a forced collection, since resident memory also holds garbage
- * and space that malloc keeps. A server that is no Node process has resident memory judged, with room for those.
+ * Leaks are judged by the heap in use after a forced garbage collection, because RSS also includes garbage and memory
+ * that malloc retains. A server that is not a Node process is judged by RSS, with a margin.
  */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -141,7 +141,7 @@ async function serveHonestly(server: ServerProcess, goesOn: () => boolean): Prom
   }
 }
 
-/** Calls again when this process itself stood still meanwhile, because the machine slept or was wanted for something else. */
+/** Repeats the call if this process was stalled during it, because the machine was suspended or overloaded. */
 async function unlessStopped<T>(call: () => Promise<T>): Promise<T> {
   const begun = performance.now();
   try {
@@ -164,7 +164,7 @@ async function usedBytes(server: ServerProcess): Promise<number | undefined> {
   return undefined;
 }
 
-/** Whether what is in use has grown by more than a store and its caches do. */
+/** Checks that memory use has not grown by more than the store and its caches explain. */
 async function checkUsed(server: ServerProcess, before: number): Promise<string[]> {
   const after = await usedBytes(server);
   if (after === undefined) return ["the server does not tell what memory it uses any more"];

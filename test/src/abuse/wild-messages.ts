@@ -1,7 +1,7 @@
 /**
- * Well-framed calls with wild content: random protobuf for every method, and extreme values in real fields. The answer
- * does not matter, the survival does. Calls that would crash etcd 3.4.23 itself (its known mistakes) are not made, so
- * that the storm can be checked against it.
+ * Well-framed calls with random content: random protobuf for every method, and extreme values in real fields. Only the
+ * server's survival matters, not its response. Calls that are known to crash etcd 3.4.23 are left out, so that the
+ * storm can be checked against it.
  */
 import type { SeededRandom } from "../harness/index.ts";
 import { framed, type RawCall } from "./raw-call.ts";

@@ -71,7 +71,7 @@ function isAllowed(audience: Audience, { state, client }: { state: State; client
 }
 
 function isServed(reply: Reply, audience: Audience): boolean {
-  // The gateway tells of a missing login with status 400.
+  // The gateway reports a missing login with status 400.
   return !isRefusal(reply) && !(audience === "v3User" && reply.status === 400);
 }
 

@@ -1,8 +1,8 @@
 /**
- * Where members run so that the network between any two of them can be cut, in one direction or both, while clients reach all of
- * them. The real one is a network namespace for each member on one bridge: a cut gives the sender a wrong hardware address of the other,
- * so that packets vanish, as they do when a cable is pulled. It wants a namespace of its own around it (see scripts/in-namespaces.mjs),
- * which takes everything along when it ends.
+ * The network in which members run, so that any link between two of them can be cut in one or both directions while
+ * clients reach all. The real one has a network namespace per member on one bridge. A cut gives the sender a wrong MAC
+ * address for its peer, so packets vanish as with a pulled cable. It must run in its own enclosing namespace (see
+ * scripts/in-namespaces.mjs), which removes everything on exit.
  */
 import { execFileSync } from "node:child_process";
 import { appendFileSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
@@ -46,7 +46,7 @@ export class NamespaceArena implements Arena {
 
   async place(name: string): Promise<Place> {
     const place = (): Place => ({ host: this.#host(name), ports: [2379, 2380], via: ["ip", "netns", "exec", name] });
-    // A name that comes again is a member of the next cluster.
+    // A repeated name belongs to a member of the next cluster.
     if (this.#numbers.has(name)) return place();
     const number = this.#numbers.size + 1;
     this.#numbers.set(name, number);
@@ -79,8 +79,8 @@ function ip(args: string): void {
 }
 
 /**
- * The one for machines that allow no namespaces: all members are on loopback, and a module loaded before each of them
- * (`blockade.ts`) holds back what it sends to the ports that are named in the member's file.
+ * The arena for machines without namespaces: all members are on loopback, and a preloaded module (`blockade.ts`) delays
+ * what each sends to the ports listed in its file.
  */
 export class SimulatedArena implements Arena {
   readonly kind = "simulated";

@@ -27,7 +27,7 @@ export interface Cast {
 export interface CastOptions {
   /** The program of all members. */
   readonly exec?: OtherServer | undefined;
-  /** The program of the second and the third founder. */
+  /** The program of the second and third initial members. */
   readonly beside?: OtherServer | undefined;
   /** Whether the episodes are maintenance instead of faults. */
   readonly isMaintenance: boolean;

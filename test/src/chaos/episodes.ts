@@ -1,6 +1,6 @@
 /**
- * The faults. Each begins with a cluster that is well, does its worst under load, measures how long writes were away, and leaves a
- * cluster that is well, or will be once the network heals.
+ * The faults. Each starts with a healthy cluster, injects its fault under load, measures the write outage, and leaves a
+ * cluster that is healthy, or will be once the network heals.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ClusterMember, eventually, type SeededRandom } from "../harness/index.ts";
@@ -9,7 +9,7 @@ import type { Stage } from "./stage.ts";
 
 const { failoverMs, handoverMs, stepDownMs, followerMs } = limits;
 
-/** Puts one fault on the stage and ends when it is over. */
+/** Injects one fault, and resolves when it is over. */
 export type Episode = (stage: Stage) => Promise<void>;
 
 async function kill(stage: Stage, victim: ClusterMember, limitMs: number): Promise<void> {
@@ -90,7 +90,7 @@ async function rollingRestart(stage: Stage): Promise<void> {
   }
 }
 
-/** Replaces every member: a learner comes, is promoted, and the old member goes. */
+/** Replaces every member: a learner is added and promoted, and the old member is removed. */
 async function replaceAll(stage: Stage): Promise<void> {
   for (const old of [...stage.cluster.members]) {
     await replace(stage, old);
@@ -181,7 +181,7 @@ export const episodes: ReadonlyMap<string, Episode> = new Map<string, Episode>([
   ["replace all in turn", replaceAll],
 ]);
 
-/** Returns all names, each so many times, in random order; replacing all members is the last, because nothing is where it was afterwards. */
+/** Returns each fault's name `times` times, in random order. Replacing all members comes last, because it changes the whole cluster. */
 export function orderOf(random: SeededRandom, times: number): string[] {
   const last = "replace all in turn";
   const others = [...episodes.keys()].filter((name) => name !== last);

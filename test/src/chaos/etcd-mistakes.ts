@@ -4,7 +4,7 @@ import type { AnyCall, Request } from "../sim/index.ts";
 
 /** Removes the parts of a request that etcd is known to get wrong; undefined if nothing remains. */
 export function withoutEtcdsMistakes(asked: Request): Request | undefined {
-  // Those of 3.4 list the leases that they know themselves, up to date or not.
+  // Members of 3.4 list their local leases, which may be stale.
   if (asked.kind === "leases") return undefined;
   // etcd 3.7 omits the lease from a keys-only range.
   if (asked.kind === "range") asked.request.keysOnly = false;
@@ -13,8 +13,9 @@ export function withoutEtcdsMistakes(asked: Request): Request | undefined {
 }
 
 /**
- * After a read at a revision that is gone or to come, members of 3.4 part ways: whoever was asked changes nothing, the others do
- * (etcd-io/etcd#18667). And a put that keeps the lease or the value of a key ends them all, if an open-ended delete in front of it took the key.
+ * Avoids two bugs of 3.4. After a read at a compacted or future revision, members diverge: the one that received the request changes nothing, and the
+ * others do (etcd-io/etcd#18667). And a put with `ignore_lease` or `ignore_value` crashes all of them if an earlier open-ended delete removed the
+ * key.
  */
 function tame({ success, failure }: TxnRequest): void {
   for (const { requestRange, requestPut, requestTxn } of [...success, ...failure]) {
@@ -24,7 +25,7 @@ function tame({ success, failure }: TxnRequest): void {
   }
 }
 
-/** The longest time that Go can name, in seconds. */
+/** The longest duration that Go can represent, in seconds. */
 const forever = 9_223_372_036;
 
 /**

@@ -1,6 +1,6 @@
 /**
- * The load under which faults happen: a few clients, each with one request under way, on random members, going elsewhere when
- * one fails. The requests are those of the simulation: puts, deletes, transactions, reads of all kinds, leases, compactions.
+ * The load during faults: a few clients with one request in flight each, on random members, failing over on errors. The
+ * requests are those of the simulation: puts, deletes, transactions, reads of all kinds, leases and compactions.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RequestOp } from "@etcd-ts/proto";
@@ -40,7 +40,7 @@ export class Load {
     this.#clients = Array.from({ length: clientCount }, () => this.#run());
   }
 
-  /** Ends it and waits for the last answers. */
+  /** Stops the load and waits for the last responses. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all(this.#clients);

@@ -1,12 +1,12 @@
 /**
- * Episodes for a cluster whose members are of two makes: each leaves the other behind until only a snapshot helps, leaders are killed, all
- * are restarted. Then one of the others is replaced by one of ours, so that the majority changes, and it begins again.
+ * Episodes for a cluster that mixes two implementations: each leaves the other behind until it needs a snapshot, leaders are killed, and all are
+ * restarted. Then one foreign member is replaced by an etcd-ts member, so that the majority changes, and the episodes repeat.
  */
 import { eventually, type SeededRandom, snapshotsSentBy } from "../harness/index.ts";
 import { type Episode, episodes, replace } from "./episodes.ts";
 import type { Stage } from "./stage.ts";
 
-/** Leaves a member behind until a leader of the other make can send it nothing but a snapshot. */
+/** Lets a member fall behind until a leader of the other implementation must send it a snapshot. */
 async function leaveBehind(stage: Stage, isOurs: boolean): Promise<void> {
   const { members } = stage.cluster;
   const late = stage.random.pick(members.filter((member) => stage.isOurs(member) === isOurs));
@@ -16,10 +16,10 @@ async function leaveBehind(stage: Stage, isOurs: boolean): Promise<void> {
   await stage.cluster.outrun(leader);
   const before = await snapshotsSentBy(leader);
   await stage.run(late);
-  // Etcd keeps its log whole for half a minute behind a snapshot that it sent: then this is what the late one gets.
+  // After sending a snapshot, etcd keeps its log for half a minute, so the lagging member may catch up from the log instead.
   if (before > 0 && !stage.isOurs(leader)) return;
   await eventually(`${late.name} gets a snapshot of ${leader.name}`, async () => {
-    // Another leader may have sent it, if this one lost its place meanwhile.
+    // Another leader may have sent the snapshot, if leadership changed in the meantime.
     const isSent = (await snapshotsSentBy(leader)) > before || (await stage.cluster.leader()) !== leader;
     return isSent || undefined;
   });
@@ -29,7 +29,7 @@ const twice = ["leave one of ours behind", "leave one of the others behind", "ki
 const once = "restart all in turn";
 const replacement = "replace one of the others";
 
-/** All of it by name. */
+/** The mixed episodes, keyed by name. */
 export const mixedEpisodes: ReadonlyMap<string, Episode> = new Map<string, Episode>([
   [twice[0]!, (stage) => leaveBehind(stage, true)],
   [twice[1]!, (stage) => leaveBehind(stage, false)],

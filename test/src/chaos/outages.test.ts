@@ -6,12 +6,12 @@ const failover = (outageMs: number, more: Partial<Measured> = {}): Measured => {
   return { fault: "SIGKILL", outageMs, stalledMs: 0, splits: 0, limitMs: limits.failoverMs, ...more };
 };
 
-test("failovers within two election timeouts are right", () => {
+test("failovers within two election timeouts are accepted", () => {
   assert.deepEqual(tooLong([failover(1_200), failover(2_000)]), []);
   assert.deepEqual(tooLong([]), []);
 });
 
-test("one failover may be held up by a quarter of the limit, two may not, however votes were split", () => {
+test("one failover may exceed the limit by a quarter, but not two, regardless of split votes", () => {
   const others = [failover(1_200), failover(1_200)];
   assert.deepEqual(tooLong([failover(2_500), ...others]), []);
   assert.equal(tooLong([failover(2_501), ...others]).length, 1);

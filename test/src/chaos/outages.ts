@@ -1,10 +1,10 @@
 /**
- * How long writes may be away. A leader that is gone is replaced within two election timeouts, every time: the others notice within
- * one, stand within half of another, and stand again soon when nobody won. On two processors with fifteen times their load that took
- * up to 2.1 timeouts (etcd 3.4: 2.3, and 6.4 where the leader was cut off).
+ * The limits on write outages. A lost leader is always replaced within two election timeouts: followers notice within
+ * one, campaign within another half, and retry soon after a split vote. On two cores with a load of fifteen times their
+ * capacity, that took up to 2.1 timeouts (etcd 3.4: 2.3, and 6.4 with a partitioned leader).
  *
- * The time in which this very process stood still does not count, because then nobody can tell. When a member was held up by others on
- * the machine, this process does not see it: one outage of a round may therefore be a quarter longer, no second one.
+ * Time in which this process was stalled does not count, because it cannot measure then. It cannot see when a member is
+ * starved of CPU, so one outage per round, but not a second, may be a quarter longer.
  */
 import type { Outage } from "./probe.ts";
 
@@ -22,13 +22,13 @@ export const limits = {
   followerMs: 0.75 * electionMs,
 } as const;
 
-/** Share of its limit that one outage of a round may take. */
+/** The multiple of its limit that one outage per round may reach. */
 const heldUpFactor = 1.25;
 
 /** A fault with the outage that it caused. */
 export interface Measured extends Outage {
   readonly fault: string;
-  /** Longest outage that is right. */
+  /** The longest acceptable outage for this fault. */
   readonly limitMs: number;
   /** Terms that passed without a leader, or with a leader that no client observed. */
   readonly splits: number;
@@ -49,7 +49,7 @@ function netMs({ outageMs, stalledMs }: Outage): number {
   return outageMs - stalledMs;
 }
 
-/** The middle one; 0 of nothing. */
+/** Returns the median, or 0 for an empty list. */
 export function medianOf(values: readonly number[]): number {
   return [...values].sort((a, b) => a - b)[values.length >> 1] ?? 0;
 }

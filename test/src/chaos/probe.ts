@@ -1,7 +1,7 @@
 /**
- * Measures how long writes do not go on: puts on every member that should be able to serve, a new one every few milliseconds, none
- * waiting for another, until one that was sent after the fault is acknowledged. Pauses of this very process are told,
- * because they say nothing about the members.
+ * Measures a write outage. It sends a put every few milliseconds to every member that should be able to serve, without
+ * waiting for earlier ones, until one sent after the fault is acknowledged. Stalls of this process are reported
+ * separately, because they say nothing about the members.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -13,7 +13,7 @@ const timeoutMs = 5_000;
 const waitMsMax = 30_000;
 const probeStep = -2;
 
-/** How long writes paused, and how long this process did. */
+/** How long writes were unavailable, and how long this process was stalled. */
 export interface Outage {
   readonly outageMs: number;
   readonly stalledMs: number;

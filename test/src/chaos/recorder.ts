@@ -1,7 +1,7 @@
 /**
- * Records requests and answers of clients, in the order they saw them, in the form that the checkers of the simulation judge. Requests go out
- * over gRPC of another make (@grpc/grpc-js), one connection for each life of a member, so that an answer is never taken for that of an earlier
- * life.
+ * Records clients' requests and responses in the order observed, in the format of the simulation's checkers. It uses an
+ * independent gRPC library (@grpc/grpc-js), with one connection per run of a member, so that no response is attributed
+ * to an earlier run.
  */
 
 import { type MethodInfo, services } from "@etcd-ts/proto";
@@ -66,7 +66,7 @@ export class Seat {
     });
   }
 
-  /** Ends the connection: the life is over. */
+  /** Closes the connection when the member's process has ended. */
   close(): void {
     this.#isClosed = true;
     this.#client.close();
@@ -81,11 +81,11 @@ function codecOf<I, O>(method: MethodInfo<I, O>): [encode: (message: I) => Buffe
 export class Recorder {
   readonly history: History = { calls: [], observer: logOf(-1), watches: [], unrecordedPrefix: bystanderPrefix };
   #sequence = 0;
-  /** Highest revision that any client was told. */
+  /** The highest revision that any client has seen. */
   latest = 1;
-  /** Highest revision that the observer was told. */
+  /** The highest revision that the observer has received. */
   observed = 1;
-  /** Highest term that any answer was given in. */
+  /** The highest term seen in any response. */
   term = 0;
   answered = 0;
 

@@ -14,7 +14,7 @@ import { SideLoad } from "./side-load.ts";
 import { Stage } from "./stage.ts";
 import { Watcher } from "./watcher.ts";
 
-/** After the load, until short leases are surely over: their time, an election, and what spreading expiries adds. */
+/** The wait after the load until short leases have certainly expired: their TTL, an election, and the spreading of expiries. */
 const expiryMs = shortTtlSeconds * 1_000 + 6_000;
 const watcherCount = 3;
 const quietMs = 400;
@@ -34,7 +34,7 @@ export interface RoundResult {
 export interface RoundParts {
   readonly arena: Arena;
   readonly seed: number;
-  /** Names of faults to do; all if there are none. */
+  /** The names of the faults to inject; empty means all. */
   readonly only: readonly string[];
   readonly cast: Cast;
   readonly print: (line: string) => void;
@@ -73,7 +73,7 @@ function judge(stage: Stage, { cast, print }: Pick<RoundParts, "cast" | "print">
   const { measured, recorder } = stage;
   const { history, answered, latest } = recorder;
   const outcome = { history, complaints: stage.complaints, lastCallMs: 0, events: 0, lives: 0 };
-  // How soon a leader of another make is replaced is not ours to promise.
+  // The failover time of a Go leader is not our guarantee, so it is not checked.
   const complaints = [...checkHistory(outcome), ...(cast.hasEtcd ? [] : tooLong(measured))];
   if (complaints.length > 0)
     print(`the history, and what the members said and stored, are in ${saveEvidence(stage, complaints)}`);
@@ -94,7 +94,7 @@ function saveEvidence({ recorder, cluster }: Stage, complaints: readonly string[
   return dir;
 }
 
-/** Does something while clients write and watch, and change users and keys of v2; then lets them finish, and looks at everything. */
+/** Runs an action while clients write, watch, and change users and v2 keys. Then it lets them finish, and checks everything. */
 async function underLoad(
   stage: Stage,
   { seed, cast, print }: Pick<RoundParts, "seed" | "cast" | "print">,

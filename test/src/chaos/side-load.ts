@@ -1,6 +1,6 @@
 /**
- * Requests beside those that the checkers judge: keys of v2, users and roles, on random members. Their answers are not judged one by one.
- * What they leave behind must be the same on all members, and hold every key of v2 that was acknowledged and never touched again.
+ * Additional load that the checkers do not see: v2 keys, users and roles, on random members. Its responses are not checked
+ * individually. The final state must be equal on all members, and contain every acknowledged v2 key that was not changed again.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { authpb, type MethodInfo, services } from "@etcd-ts/proto";
@@ -35,7 +35,7 @@ export class SideLoad {
     this.#clients = acts.map((act) => this.#run(act));
   }
 
-  /** Ends it and waits for the last answers. */
+  /** Stops the load and waits for the last responses. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all(this.#clients);
@@ -53,7 +53,7 @@ export class SideLoad {
     while (!this.#isStopped) {
       await sleep(this.#parts.random.below(2 * pauseMs));
       const seat = this.#parts.pick();
-      // A member that was just killed has not answered; whether it did the thing is for the others to agree on.
+      // A member that was just killed does not respond. The others must still agree on whether the request took effect.
       if (seat !== undefined) await act(seat).catch(() => {});
     }
   }

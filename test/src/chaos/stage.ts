@@ -27,7 +27,7 @@ const ownFlags = ["--snapshot-catchup-entries", "200"];
 /** The time after healing within which the leader and its followers know each other. */
 const settleMs = 1_500;
 
-/** A server of another make, and the flags it needs besides etcd's usual ones. */
+/** A server of another implementation, and the flags that it needs in addition to etcd's usual ones. */
 export interface OtherServer {
   readonly binary: string;
   readonly flags: readonly string[];
@@ -172,7 +172,7 @@ export class Stage {
     this.complaints.push(text);
   }
 
-  /** Kills every member; what they stored can be looked at until `stop`. */
+  /** Kills every member. Their data stays available for inspection until `stop`. */
   async kill(): Promise<void> {
     for (const seat of this.#seats.values()) this.#leave(seat);
     await this.cluster.kill();

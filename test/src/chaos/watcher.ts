@@ -7,7 +7,7 @@ import { eventOf, spanOf, type WatchLog } from "../sim/index.ts";
 import { type Recorder, type Seat, watchMethod } from "./recorder.ts";
 
 const againMs = 50;
-/** A watch that was told nothing for so long is opened on another member: it may be cut off without knowing. */
+/** A watch that is silent for this long is reopened on another member, because its own may be partitioned. */
 const silentMs = 2_000;
 
 /** Collaborators of a watcher, and the log that it fills. */

@@ -1,6 +1,6 @@
 /**
- * The client on a way that breaks again and again: every watcher must hear every change once and in order, a lock must have one holder,
- * a lease must live, and nothing may be left behind. The writer has a way of its own that holds.
+ * Runs the client over a connection that breaks repeatedly. Every watcher must get every change once and in order, a lock must have
+ * one holder, a lease must survive, and nothing may leak. The writer has a separate, reliable connection.
  */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -17,7 +17,7 @@ export interface CutOptions {
   readonly cutCount: number;
 }
 
-/** Figures of an ordeal, to see that it was one. */
+/** The counts of a run, which show that it did exercise the faults. */
 export interface CutReport {
   readonly cutCount: number;
   readonly eventCount: number;
@@ -27,10 +27,10 @@ export interface CutReport {
 const watcherCount = 8;
 /** Maximum number of changes that a watcher may lag, so that the replay after one disconnect finishes before the next. */
 const behindMax = 50;
-/** A member that says nothing is given up after 200 ms; it is never that slow on loopback. */
+/** A silent member is abandoned after 200 ms. On loopback it is never that slow. */
 const impatient = { keepaliveIntervalMs: 300, keepaliveTimeoutMs: 200, connectTimeoutMs: 2_000 };
 
-/** Puts the client through it; rejects at the first promise that is broken. */
+/** Runs the client through the cuts, and rejects at the first violated guarantee. */
 export async function surviveCuts({ endpoint, seed, cutCount }: CutOptions): Promise<CutReport> {
   const faults: Faults = { random: new SeededRandom(seed), bytesMax: 60_000, hangShare: 0.1 };
   const proxy = await FlakyProxy.start(Number(endpoint.split(":")[1]), faults);

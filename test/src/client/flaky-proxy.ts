@@ -1,11 +1,11 @@
 /**
- * A way to a server that breaks again and again: it cuts connections after a number of bytes that a seed decides, or lets them hang
- * without a word, as a lost network does.
+ * An unreliable proxy to a server. It cuts connections after a seeded number of bytes, or lets them hang silently, as a
+ * lost network does.
  */
 import { connect, createServer, type Server, type Socket } from "node:net";
 import type { SeededRandom } from "../harness/index.ts";
 
-/** How often, and how, the way breaks. */
+/** How often and how the connection breaks. */
 export interface Faults {
   readonly random: SeededRandom;
   /** Most bytes that pass a connection before it breaks. */
@@ -18,7 +18,7 @@ export interface Faults {
 export class FlakyProxy {
   /** Number of breaks so far. */
   cutCount = 0;
-  /** From now on nothing breaks. */
+  /** Set to stop injecting faults. */
   isMended = false;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
@@ -65,7 +65,7 @@ export class FlakyProxy {
       leftBytes -= chunk.length;
       if (leftBytes > 0 || this.isMended) return void to.write(chunk);
       this.cutCount++;
-      // Part of what was on its way still arrives.
+      // Part of the data in flight still arrives.
       to.write(chunk.subarray(0, random.below(chunk.length)));
       isHanging = random.below(1000) < 1000 * hangShare;
       if (!isHanging) to.end(cut);

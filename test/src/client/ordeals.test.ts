@@ -6,7 +6,7 @@ import { surviveOutages } from "./outages.ts";
 
 const binary = bin("etcd");
 
-test("no event is lost or doubled, and no lock held by two, while connections are cut", async () => {
+test("no event is lost or duplicated, and no lock has two holders, while connections are cut", async () => {
   const server = await ServerProcess.start({ binary });
   try {
     const { eventCount, lockCount } = await surviveCuts({ endpoint: server.endpoint, seed: 1, cutCount: 40 });
@@ -16,7 +16,7 @@ test("no event is lost or doubled, and no lock held by two, while connections ar
   }
 });
 
-test("no event is lost or doubled, and no lock held by two, while members are killed and put to sleep", async () => {
+test("no event is lost or duplicated, and no lock has two holders, while members are killed and paused", async () => {
   const { writeCount, lockCount } = await surviveOutages({ random: new SeededRandom(1), rounds: 4 });
   assert.ok(writeCount > 0 && lockCount > 0);
 });

@@ -11,7 +11,7 @@ import { checkLocks } from "./cuts.ts";
 const watcherCount = 4;
 const roundMs = 1_500;
 
-/** Puts the client through some outages; rejects at the first promise that is broken. */
+/** Runs the client through some outages, and rejects at the first violated guarantee. */
 export async function surviveOutages({
   random,
   rounds,
@@ -44,7 +44,7 @@ export async function surviveOutages({
   }
 }
 
-/** Kills a member or puts it to sleep, and brings it back after a while. */
+/** Kills or pauses a member, and brings it back after a delay. */
 async function disturb(
   cluster: ProcessCluster,
   { random, round }: { random: SeededRandom; round: number },

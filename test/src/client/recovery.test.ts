@@ -185,7 +185,7 @@ test("a released lease is signalled when it expires", async () => {
 });
 
 for (const role of ["leader", "follower"]) {
-  /** Returns a client that has used a member in this role, and what freezes that member. */
+  /** Returns a client that has used a member in this role, and a function that freezes that member. */
   const connect = async (cluster: SimulatedCluster) => {
     const ann = cluster.client("ann");
     const isInRole = () => cluster.hostOf(ann).life!.member!.isLeader === (role === "leader");
@@ -223,7 +223,7 @@ for (const role of ["leader", "follower"]) {
     const endpoints = ann.endpoints;
     freeze();
     await cluster.pass(3_000);
-    // Without chance, the first endpoint is tried first.
+    // With a constant random source, the first endpoint is tried first.
     const ports = { random: () => 0 };
     await cluster.finish(cluster.client("bob", { endpoints, ports }).put("stable/a", "1"), 500);
     assert.equal((await cluster.finish(watcher.next(), 13_000)).value?.value, "1");

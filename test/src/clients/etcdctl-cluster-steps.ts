@@ -1,19 +1,19 @@
 /**
- * The commands of an operator who looks after a cluster of three with etcdctl, in order, with everything that can be asked wrongly. The same
- * table runs on our members and on those of the real etcd, on the same addresses, so that ids and their order are the same too.
+ * An operator's etcdctl commands on a cluster of three, in order, including every invalid request. The same table runs
+ * on etcd-ts and on the real etcd, with the same addresses, so that IDs and their order are equal too.
  */
 
 /** One call of etcdctl, or something done to a member. */
 export interface ClusterStep {
   /** Arguments, split at spaces; `$m1` is a member's id, `$m1.peer` its peer URL, `$m1.client` its client endpoint. */
   readonly args?: string;
-  /** Names of the members that are asked, in this order; default: all founders. */
+  /** The names of the members to use as endpoints, in order; default: all initial members. */
   readonly to?: string;
   /** The call is made again until its exit code is 0, because it has to wait for something. */
   readonly isAwaited?: boolean;
   /** The call is made again until its output matches. */
   readonly until?: RegExp;
-  /** The lines come in no order of their own. */
+  /** Whether the output lines may come in any order. */
   readonly isUnordered?: boolean;
   /** Instead of a call: starts or kills a member, or waits until a member leads. */
   readonly act?: { readonly what: "start" | "kill" | "restart" | "lead"; readonly member: string };
@@ -117,7 +117,7 @@ const losses: readonly ClusterStep[] = [
   { args: "member remove $m2", to: "m1" },
   { args: "member remove $m1", to: "m2" },
   { args: "member add m7 --peer-urls http://127.0.0.1:1", to: "m1" },
-  // Not asked: to move leadership to one that is down. etcd waits longer than its client, this server refuses at once.
+  // Moving leadership to a member that is down is not tested: etcd waits longer than its client, and this server refuses at once.
   { args: "put still works", to: "m1 m2" },
   { act: { what: "restart", member: "m3" } },
   { args: "get still", to: "m3" },

@@ -1,6 +1,6 @@
 /**
- * Runs the operator's session on a cluster of three, and reduces what etcdctl prints to what must be equal between two makes of members.
- * Addresses are the same for both, and so are the ids that follow from them; those of members that are added depend on the time.
+ * Runs an operator's session on three members, and reduces etcdctl's output to what must be equal between etcd-ts and
+ * Go etcd. Both use the same addresses, and so the same initial IDs. The IDs of added members depend on the time.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ClusterMember, eventually, freePorts, type Place, ProcessCluster, runProgram } from "../harness/index.ts";
@@ -34,7 +34,7 @@ const masks: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-/** Where the members of one comparison run: both makes in the same places, one after the other. */
+/** Returns the addresses for one comparison. Both implementations use the same ones, one after the other. */
 export async function placesForCluster(): Promise<ReadonlyMap<string, Place>> {
   const ports = await freePorts(2 * names.length);
   const place = (at: number): Place => ({ host: "127.0.0.1", ports: [ports[2 * at] ?? 0, ports[2 * at + 1] ?? 0] });
@@ -65,7 +65,7 @@ interface Ended {
 class Session {
   readonly #cluster: ProcessCluster;
   readonly #places: ReadonlyMap<string, Place>;
-  /** By name, in hexadecimal; those that were removed stay. */
+  /** Member IDs in hexadecimal by name, including removed members. */
   readonly #ids = new Map<string, string>();
 
   constructor(binary: string, places: ReadonlyMap<string, Place>) {

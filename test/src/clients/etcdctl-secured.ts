@@ -14,7 +14,7 @@ export interface Protection {
   readonly hasUsers: boolean;
 }
 
-/** Every way but none, which other steps are about. */
+/** Every combination except no protection, which other steps cover. */
 export const protections: readonly Protection[] = [
   { isSecure: true, hasUsers: false },
   { isSecure: false, hasUsers: true },

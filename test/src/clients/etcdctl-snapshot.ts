@@ -1,6 +1,6 @@
 /**
- * `etcdctl snapshot`: what it saves of a member of ours is a whole file to its own `status`, and the real etcd, started on what its
- * `restore` makes of it, holds the same: keys with all their versions (`hashkv`), leases, users and roles.
+ * `etcdctl snapshot`: a snapshot of an etcd-ts member must pass its `status`, and the real etcd, started from its
+ * `restore`, must have the same keys with all versions (`hashkv`), leases, users and roles.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -19,7 +19,7 @@ const writing = [
 ];
 const listings = ["endpoint hashkv", "get k --prefix", "get long", "lease list", "user get someone", "role get reader"];
 
-/** Saves a member of its own and restores it; the list of complaints is empty when the real etcd holds the same. */
+/** Saves and restores a snapshot of a fresh member. Returns no violations if the real etcd then has the same data. */
 export async function checkSnapshot(binary: string): Promise<string[]> {
   const folder = mkdtempSync(join(tmpdir(), "etcd-snapshot-"));
   const file = join(folder, "saved.db");

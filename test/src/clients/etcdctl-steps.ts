@@ -1,6 +1,6 @@
 /**
- * The table of etcdctl calls, in order, each on what the ones before left behind. The same table runs against our
- * server and the real etcd, and what a person sees must be the same but for ids, times and sizes.
+ * The etcdctl calls in order, each running on the state that the earlier ones left. The same table runs against etcd-ts
+ * and the real etcd, and the output must be equal except for IDs, times and sizes.
  */
 
 /** One call of etcdctl with the API of v3. */
@@ -9,7 +9,7 @@ export interface Step {
   readonly args: string | readonly string[];
   /** Text to type; the standard input stays open after it when `untilLines` is given. */
   readonly stdin?: string;
-  /** The command does not end by itself: interrupt it when it has printed at least so many lines and falls silent. */
+  /** For a command that never exits: interrupt it once it has printed at least this many lines and is idle. */
   readonly untilLines?: number;
   /** Saves the first group of a match in the output under a name. */
   readonly save?: { readonly name: string; readonly match: RegExp };

@@ -16,7 +16,7 @@ const writing = ["--enable-v2", "--snapshot-count", String(snapshotCount)];
 /** Enough for several snapshots, and for keys behind the last one. */
 const keys = 3 * snapshotCount + 5;
 
-/** Backs a member of its own up with an etcdctl; the list of complaints is empty when the real etcd and ours hold the same. */
+/** Backs up a fresh member with an etcdctl. Returns no violations if the real etcd and etcd-ts restore the same data. */
 export async function checkBackup(binary: string, program = "etcdctl"): Promise<string[]> {
   const folder = mkdtempSync(join(tmpdir(), "etcd-backup-"));
   const backup = join(folder, "backup");
@@ -81,6 +81,6 @@ async function etcdctl({ endpoint }: ServerProcess, command: string, program = "
       env: { ...process.env, ETCDCTL_API: "2" },
     },
   );
-  // Failures tell the index, which moves with every change of the cluster's membership.
+  // Errors include the index, which changes with every membership change.
   return `${stdout}${stderr.replace(/\[\d+\]/, "")}exit ${code}`;
 }

@@ -1,7 +1,6 @@
 /**
- * The table of etcdctl calls in the way of API 2, in order, each on what the ones before left behind. The same table runs
- * against our server and the real etcd with `--enable-v2`, and what a person sees must be the same but for ids and raft's
- * own figures.
+ * The etcdctl v2 calls in order, each running on the state that the earlier ones left. The same table runs against
+ * etcd-ts and the real etcd with `--enable-v2`, and the output must be equal except for IDs and Raft's counters.
  */
 
 /** One call of etcdctl with the API of v2. */
@@ -10,7 +9,7 @@ export interface V2Step {
   readonly args: string | readonly string[];
   /** Calls made, one after the other, when the first one waits for changes. */
   readonly during?: readonly string[];
-  /** The call does not end by itself: it is interrupted when it has printed so many lines. */
+  /** For a command that never exits: interrupt it once it has printed this many lines. */
   readonly untilLines?: number;
   readonly stdin?: string;
 }
@@ -159,5 +158,5 @@ const clusterSteps: readonly V2Step[] = [
   { args: "member list" },
 ];
 
-/** All calls, in the order in which they run. The last ones take the lone member its quorum. */
+/** All calls, in the order in which they run. The last ones cost the single member its quorum. */
 export const etcdctlV2Steps: readonly V2Step[] = [...keySteps, ...watchSteps, ...authSteps, ...clusterSteps];

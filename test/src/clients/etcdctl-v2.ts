@@ -1,6 +1,6 @@
 /**
- * Runs etcdctl in the way of API 2 against a server and reduces what it prints to what must be equal between two servers:
- * ids, addresses, times and raft's figures are masked, everything else counts, the exit code included.
+ * Runs etcdctl with API 2 against a server, and reduces its output to what must be equal between two servers. IDs,
+ * addresses, times and Raft's counters are masked; everything else counts, including the exit code.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -63,7 +63,7 @@ function etcdctl({ server, program }: Talk, args: readonly string[]): ChildProce
   return spawn(program, all, { env: { ...process.env, ETCDCTL_API: "2" }, detached: true });
 }
 
-/** Waits for the end; with `untilLines` makes an end when so much was printed. */
+/** Waits for the process to exit. With `untilLines`, stops it once it has printed that many lines. */
 function finish(child: ChildProcess, untilLines?: number): Promise<{ output: string; ending: string }> {
   let stdout = "";
   let stderr = "";
@@ -99,7 +99,7 @@ async function watchersAt({ endpoint }: ServerProcess): Promise<number> {
   return ((await response.json()) as { watchers: number }).watchers;
 }
 
-/** Lists come in the order of a Go map: none. */
+/** Sorts the lines, because Go lists them in random map order. */
 function inLineOrder(output: string): string {
   const lines = output.replace(/(?<=ETCD_INITIAL_CLUSTER=").*(?=")/, (list) => list.split(",").sort().join(","));
   return lines.split("\n").sort().join("\n");

@@ -100,14 +100,14 @@ export function mask(output: string): string {
 }
 
 /**
- * While a watcher catches up with the past, etcd's answers tell the store's revision, ours the last event's: a promise that
- * everything up to it was told. Clients resume from the events' own revisions.
+ * While a watcher catches up, etcd's headers have the store's revision, and ours the last event's, which guarantees
+ * that all earlier events were sent. Clients resume from the events' own revisions.
  */
 function maskWatchHeader(output: string): string {
   return output.replace(/"revision":\d+/g, '"revision":<n>').replace(/^"Revision" : \d+$/gm, '"Revision" : <n>');
 }
 
-/** The keys of a lease come in the order of a Go map: none. */
+/** Sorts the keys of a lease, because Go lists them in random map order. */
 function sortItems(list: string, plain?: string, json?: string): string {
   const items = plain ?? json ?? "";
   const separator = plain === undefined ? "," : " ";

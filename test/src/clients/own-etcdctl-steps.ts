@@ -15,7 +15,7 @@ export interface OwnStep {
   readonly untilLines?: number;
   /** Saves the first group of a match in the output under a name. */
   readonly save?: { readonly name: string; readonly match: RegExp };
-  /** Releases before 3.7 answer otherwise: the reason why. */
+  /** The reason why releases before 3.7 respond differently. */
   readonly since37?: string;
 }
 

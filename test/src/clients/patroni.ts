@@ -1,7 +1,7 @@
 /**
- * Two Patroni nodes, each with a PostgreSQL of its own, that agree on a leader through one of our APIs. The first becomes leader,
- * the second its replica; then the first one dies without a word, and the second must lead when the leader key has expired,
- * with every row. PostgreSQL refuses to run as root: the nodes run as the user postgres then.
+ * Two Patroni nodes, each with its own PostgreSQL, that elect a leader through one of our APIs. The first becomes
+ * leader and the second its replica. Then the first is killed, and the second must take over with every row once the
+ * leader key has expired. PostgreSQL refuses to run as root, so under root the nodes run as the user postgres.
  */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
@@ -110,7 +110,7 @@ class PatroniNode {
     return (await this.is("leader")) && (await this.sql("SELECT pg_is_in_recovery()")) === "f";
   }
 
-  /** Runs statements; the answer without any frame. */
+  /** Runs SQL statements, and returns their unformatted output. */
   async sql(statements: string): Promise<string> {
     const where = ["-h", "127.0.0.1", "-p", String(this.#ports.sql), "-U", "postgres", "-d", "postgres"];
     const { code, stdout, stderr } = await runProgram("psql", [
@@ -166,7 +166,7 @@ function configuration(of: { name: string; folder: string; etcd: object; rest: n
   });
 }
 
-/** Ids of the user postgres; nothing when this process is no root and may run PostgreSQL itself. */
+/** Returns the IDs of the user postgres, or nothing if this process is not root and can run PostgreSQL itself. */
 function asPostgres(): { uid: number; gid: number } | Record<string, never> {
   if (process.getuid?.() !== 0) return {};
   const [uid, gid] = ["-u", "-g"].map((flag) => Number(execFileSync("id", [flag, "postgres"])));

@@ -1,6 +1,6 @@
 /**
- * Data that were damaged on one member's disk, in a cluster of real processes: what an operator sees of it, and how the cluster is put
- * right.
+ * Corrupts one member's data in a cluster of real processes: tests what an operator sees, and how the cluster is
+ * repaired.
  */
 import assert from "node:assert/strict";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -31,7 +31,7 @@ async function idOf({ client }: ClusterMember): Promise<string> {
   return header.memberId;
 }
 
-/** Changes a letter of a stored value where no checksum sees it: in an exported database, which the next start takes over. */
+/** Changes one letter of a stored value without breaking a checksum, by editing an exported database that the next start imports. */
 async function damage(dataDir: string): Promise<void> {
   const { path } = await exportDirectory({ dataDir, walDir: undefined, dropsV2: false }, 0);
   rmSync(join(dataDir, "member", "store"), { recursive: true });
@@ -82,7 +82,7 @@ test("the member is replaced by an empty one, the alarm disarmed, and the cluste
   const { ID } = members.find(({ name }: { name: string }) => name === bad.name);
   await eventually("the member is removed", () => good.client.call("Cluster.MemberRemove", { ID }, 5_000));
   rmSync(bad.process!.dataDir, { recursive: true });
-  // Members take no new one before they have been connected for a few seconds.
+  // Members accept no new member until they have been connected for a few seconds.
   await eventually("a place for the new one", () =>
     good.client.call("Cluster.MemberAdd", { peerURLs: [bad.peerUrl] }, 5_000),
   );

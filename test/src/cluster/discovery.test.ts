@@ -17,7 +17,7 @@ after(async () => {
   await Promise.all([service, ...running].map((server) => server.stop()));
 });
 
-/** Starts a founder that has been given nothing but the meeting place. */
+/** Starts an initial member that is given only the discovery settings. */
 async function spawn(name: string, flags: readonly string[]): Promise<ServerProcess> {
   const bootstrapMember = await ServerProcess.spawn({
     binary,
@@ -28,7 +28,7 @@ async function spawn(name: string, flags: readonly string[]): Promise<ServerProc
   return bootstrapMember;
 }
 
-/** Three founders meet, are one cluster, and have no place for a fourth. */
+/** Checks that three initial members form one cluster, and that a fourth is rejected. */
 async function meet(flags: readonly string[]): Promise<void> {
   const bootstrapMembers = [];
   for (const name of ["m1", "m2", "m3"]) bootstrapMembers.push(await spawn(name, flags));

@@ -92,7 +92,7 @@ test("a v2 write at our member is stored by all, or rejected if the others have 
   for (const { process, name } of cluster.members) assert.ok(process!.alive, `${name} has ended`);
 });
 
-test("users and roles count on every member, wherever they were made", options, async () => {
+test("users and roles apply on every member, wherever they were created", options, async () => {
   const [first, second] = others();
   const call = (member: ClusterMember, method: string, request: object) =>
     member.client.call(`Auth.${method}`, request);

@@ -9,7 +9,7 @@ before(async () => {
 });
 after(() => cluster.stop());
 
-test("one of three lost members brings the cluster back, and it grows again", async () => {
+test("one member of three restores the cluster after quorum loss, and it grows again", async () => {
   const [survivor, , replaced] = cluster.members;
   for (let i = 0; i < 20; i++) {
     await survivor!.client.call("KV.Put", { key: Buffer.from(`key-${i}`), value: Buffer.from("x") }, 5_000);

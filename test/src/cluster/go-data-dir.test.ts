@@ -8,7 +8,7 @@ after(() => cluster.stop());
 
 const bytes = (text: string) => Buffer.from(text);
 
-test("a cluster of etcd 3.4 becomes one of ours, member by member, with all that it holds", {
+test("a cluster of etcd 3.4 is converted to etcd-ts one member at a time, with all its data", {
   skip: skipWithout("etcd"),
 }, async () => {
   for (const name of ["m1", "m2", "m3"]) await cluster.plan(name);

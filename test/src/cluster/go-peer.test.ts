@@ -68,7 +68,7 @@ test(
   },
 );
 
-test("a leader of either make that is killed is replaced, and catches up from the other's log", options, async () => {
+test("a killed leader of either implementation is replaced, and catches up from the other's log", options, async () => {
   for (const name of ["ts1", "go1"]) {
     const victim = named(name);
     await cluster.lead(victim);

@@ -26,7 +26,7 @@ function ask({ name }: ClusterMember, path: string, init: RequestInit = {}): Pro
 
 const write = (value: string) => ({ method: "PUT", body: new URLSearchParams({ value }) });
 
-test("a follower's 0.4 address leads writes to the leader, query included, and reads are its own", async () => {
+test("a follower's 0.4 address redirects writes to the leader with their query, and serves reads itself", async () => {
   // The leader may change on a busy machine, in which case the request to a follower is repeated.
   let round = 0;
   await eventually("both followers lead to one leader", async () => {

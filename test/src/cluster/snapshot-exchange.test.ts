@@ -32,7 +32,7 @@ async function put({ client }: ClusterMember, key: string, lease = "0"): Promise
   await client.call("KV.Put", { key: Buffer.from(key), value: Buffer.from("x"), lease });
 }
 
-/** Moves the log so far ahead that neither make can send what was before, with some keys of each API. */
+/** Advances the log until neither implementation can send the earlier entries, and writes some keys of each API. */
 async function leaveBehind(leader: ClusterMember): Promise<{ lease: string }> {
   await cluster.lead(leader);
   const { ID: lease } = await leader.client.call("Lease.LeaseGrant", { TTL: 600 });

@@ -1,6 +1,6 @@
 /**
- * A cluster of the real etcd is taken over by ours member by member and given back, while clients write and watch: the steps of
- * docs/migration.md. The release is that of the `etcd` on the path.
+ * Migrates a Go etcd cluster to etcd-ts one member at a time, and back, while clients write and watch: the steps of
+ * docs/migration.md. The Go release is that of the `etcd` on the PATH.
  */
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
@@ -23,7 +23,7 @@ const ofLeaderChange: ReadonlySet<string> = new Set([
   ...["leaderChanged", "noLeader", "notLeader", "timeoutDueToLeaderFail", "timeout"],
 ]);
 
-/** Writes keys of their own until told to stop; notes each that was answered, and each failure beyond a leader change. */
+/** Writes unique keys until stopped. Records each acknowledged key, and each failure that a leader change does not explain. */
 class Writers {
   readonly written: string[] = [];
   readonly failures: string[] = [];
@@ -46,7 +46,7 @@ class Writers {
         if (!(error instanceof EtcdError)) throw error;
         // The last one is the error of etcd's Raft library for a proposal after it has stopped.
         const isCut = this.isEtcdEnding && (error.code === "unavailable" || error.message === "raft: stopped");
-        // The words of etcd's consensus core while it hands leadership over.
+        // The error of etcd's Raft library during a leadership transfer.
         const isDropped = error.message === "raft proposal dropped";
         if (!isCut && !isDropped && !ofLeaderChange.has(error.code))
           this.failures.push(`${error.code}: ${error.message}`);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { type ClusterMember, eventually, ProcessCluster } from "../harness/index.ts";
 
-/** Election timeout and the leader's interval between looks at the clock; beyond it a busy machine may take its time. */
+/** The election timeout plus the leader's expiry interval. A busy machine may take longer. */
 const latestMs = 1_000 + 500;
 const slackMs = 2_000;
 
@@ -105,7 +105,7 @@ test("the tree survives when every member is killed", async () => {
   const held = await agree();
   for (const { process } of cluster.members) await process!.kill("SIGKILL");
   await Promise.all(cluster.members.map((member) => cluster.run(member)));
-  // Every start moves the index, because members write down anew where they are reached.
+  // Every start advances the index, because members publish their URLs again.
   assert.equal(withoutIndex(await agree()), withoutIndex(held));
   assert.equal((await ask(cluster.members[1]!, "/after", { value: "x" })).action, "set");
 });

@@ -52,7 +52,7 @@ async function examineWatcher(
     return [...watcher.complaints, `a watcher stays at ${watcher.revision}, the store is at ${revision}`];
   }
   const complaints = [...watcher.complaints];
-  // A short lease may end between the Range and this moment; then the watcher is ahead and tells nothing about it.
+  // A short lease may expire after the Range. The watcher is then ahead of it, and the two cannot be compared.
   if (watcher.revision > revision) return complaints;
   for (const key of new Set([...stored.keys(), ...watcher.store.keys()])) {
     const inStore = JSON.stringify(stored.get(key));

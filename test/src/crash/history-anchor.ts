@@ -1,6 +1,6 @@
 /**
- * Checks that a crash leaves the past as it was: the compacted revision never goes back, and the hash of the content at one revision is the same
- * before and after, as long as no compaction took part of that content away.
+ * Checks that a crash does not change the history: the compacted revision never decreases, and the hash at one revision
+ * is the same before and after, unless a compaction has removed part of it.
  */
 import type { EtcdClient } from "../harness/index.ts";
 
@@ -13,7 +13,7 @@ interface Anchor {
 /** Remembers a hash and the last acknowledged compaction. */
 export class HistoryAnchor {
   #anchor: Anchor | undefined;
-  /** Highest compaction that was answered. */
+  /** The highest compaction that was acknowledged. */
   #compacted = 0;
   hashesCompared = 0;
   compactions = 0;

@@ -17,7 +17,7 @@ export interface Effect {
   readonly value: string | undefined;
 }
 
-/** An answered operation: all its effects happened at this revision. */
+/** An acknowledged operation, all of whose effects happened at this revision. */
 export interface Acknowledged {
   readonly revision: number;
   readonly effects: readonly Effect[];

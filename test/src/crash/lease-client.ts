@@ -14,7 +14,7 @@ export class LeaseClient {
   #sequence = 0;
   #granted = new Set<string>();
   readonly #revoked = new Set<string>();
-  /** Its grant or revocation was not answered. */
+  /** The lease whose grant or revocation got no response. */
   #inDoubt: string | undefined;
   grantedCount = 0;
 
@@ -73,7 +73,7 @@ export class LeaseClient {
     ];
   }
 
-  /** Waits until short leases have taken their keys along. */
+  /** Waits until the short leases have expired and their keys are deleted. */
   async checkExpiry(client: EtcdClient, timeoutMs: number): Promise<string[]> {
     const deadline = performance.now() + timeoutMs;
     const request = { key: Buffer.from("short/"), rangeEnd: Buffer.from("short0"), countOnly: true };

@@ -1,8 +1,8 @@
 /**
- * Kills a server again and again and looks whether it kept its word. Each cycle loads it with writers,
- * leases, watchers and compactions, ends it without warning at a random moment (under load, while starting, around a
- * compaction; now and then politely), starts it on the same directory and examines everything. Works on any
- * etcd-compatible binary (`--exec`), so the harness itself is known to be right from the real etcd.
+ * Kills a server repeatedly, and checks that no acknowledged write is lost. Each cycle loads it with writers, leases,
+ * watchers and compactions, kills it at a random moment (under load, during startup, around a compaction; occasionally
+ * gracefully), restarts it on the same directory, and checks everything. It works on any etcd-compatible binary
+ * (`--exec`), so the harness itself can be validated against the real etcd.
  */
 
 import assert from "node:assert/strict";
@@ -38,7 +38,7 @@ interface Plan {
 const writerCount = 8;
 const connectionCount = 3;
 
-/** One life after the other on one data directory. */
+/** Repeatedly starts and kills a server on one data directory. */
 class CrashRun {
   readonly #plan: Plan;
   readonly #random: SeededRandom;

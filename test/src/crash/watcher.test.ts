@@ -90,7 +90,7 @@ const wrong: readonly { name: string; answers: Event[][]; complaint: RegExp }[] 
 ];
 
 for (const { name, answers, complaint } of wrong) {
-  test(`Watcher complains about ${name}`, () => {
+  test(`Watcher reports ${name}`, () => {
     const { watcher, answer } = watching();
     for (const events of answers) answer(...events);
     assert.match(watcher.complaints.join("\n"), complaint);

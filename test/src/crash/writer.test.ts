@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { type EtcdClient, type Message, SeededRandom } from "../harness/index.ts";
 import { Writer } from "./writer.ts";
 
-/** A store that accepts `count` transactions and then loses the answer of the next one. */
+/** A store that accepts `count` transactions and then loses the response to the next one. */
 class FakeStore {
   readonly values = new Map<string, string>();
   revision = 1;
@@ -40,7 +40,7 @@ async function crashed(count: number): Promise<{ writer: Writer; store: FakeStor
   return { writer, store };
 }
 
-test("reconcile() accepts the operation in doubt both done and not done", async () => {
+test("reconcile() accepts an in-doubt operation whether or not it took effect", async () => {
   const notDone = await crashed(50);
   assert.deepEqual(notDone.writer.reconcile(notDone.store.values), []);
   const done = await crashed(50);
@@ -49,14 +49,14 @@ test("reconcile() accepts the operation in doubt both done and not done", async 
   assert.equal(done.writer.acknowledged.length, 50);
 });
 
-test("reconcile() complains about a lost acknowledged write", async () => {
+test("reconcile() reports a lost acknowledged write", async () => {
   const { writer, store } = await crashed(50);
   const [key = ""] = store.values.keys();
   store.values.delete(key);
   assert.match(writer.reconcile(store.values).join(), new RegExp(`${key} holds nothing`));
 });
 
-test("reconcile() complains about half an operation", async () => {
+test("reconcile() reports a partly applied operation", async () => {
   for (let count = 40; ; count++) {
     const { writer, store } = await crashed(count);
     if (store.lost.length < 2) continue;
@@ -66,7 +66,7 @@ test("reconcile() complains about half an operation", async () => {
   }
 });
 
-test("run() complains when a comparison with acknowledged content fails", async () => {
+test("run() reports a failed comparison with acknowledged content", async () => {
   const store = new FakeStore(5);
   store.succeeds = false;
   const run = new Writer("w0", new SeededRandom(7)).run(store as unknown as EtcdClient, () => false);

@@ -7,7 +7,7 @@ import { type Acknowledged, applied, type Effect, sameValues } from "./key-state
 
 const keysOfWriter = 16;
 
-/** One writer; it outlives the server's crashes and gets a new connection for each life. */
+/** One writer. It outlives the server's crashes, and gets a new connection after each restart. */
 export class Writer {
   readonly name: string;
   readonly #random: SeededRandom;
@@ -16,7 +16,7 @@ export class Writer {
   #lastRevision = 0;
   /** The operation that has no response yet. Either all of its effects have happened, or none. */
   #inDoubt: readonly Effect[] | undefined;
-  /** Answered operations that no check has looked at yet. */
+  /** Acknowledged operations that have not been checked yet. */
   acknowledged: Acknowledged[] = [];
 
   constructor(name: string, random: SeededRandom) {
@@ -29,7 +29,7 @@ export class Writer {
     return this.#lastRevision;
   }
 
-  /** Writes until `stopped` says so or the connection ends; a refusal by a living server is an error of the server. */
+  /** Writes until `stopped` returns true or the connection ends. An error from a running server is a violation. */
   async run(client: EtcdClient, stopped: () => boolean): Promise<void> {
     while (!stopped()) {
       const { effects, request } = this.#next();

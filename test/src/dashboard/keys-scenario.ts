@@ -1,4 +1,4 @@
-/** Keys as people look at them and change them: names that would like to be markup, two who edit at once, values of a megabyte, v2 too. */
+/** Viewing and editing keys: names that look like markup, concurrent edits, one-megabyte values, and v2. */
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { EtcdClient, ServerProcess } from "../harness/index.ts";
@@ -49,7 +49,7 @@ export const keysScenario: Scenario = {
   },
 };
 
-/** Somebody else changes the value while it is edited here. */
+/** Another client changes the value while it is being edited in the page. */
 async function editAtOnce(page: Page, put: (key: string, value: string) => Promise<unknown>): Promise<void> {
   await page.getByRole("treeitem", { name: "app/" }).click();
   await page.getByRole("treeitem", { name: "config" }).click();

@@ -1,4 +1,4 @@
-/** Watches what goes on: changes below a prefix, leases, locks with their queues. On a phone too, behind a proxy, and with a page that may only look. */
+/** The live views: changes below a prefix, leases, and locks with their queues. Also on a phone, behind a proxy, and with a read-only dashboard. */
 import assert from "node:assert/strict";
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -61,7 +61,7 @@ async function showsLocks(page: Page, client: EtcdClient): Promise<void> {
   await page.getByRole("row").filter({ hasText: ids[1]! }).getByText(`job/${ids[1]}`).waitFor();
 }
 
-/** A proxy that has the member below a path, and tells it another host. */
+/** A proxy that serves the member below a path, and sends it a different Host header. */
 function createProxy(prefix: string, port: number) {
   const server = createServer((incoming, outgoing) => {
     const path = incoming.url!.slice(prefix.length - 1);

@@ -75,7 +75,7 @@ async function fill(client: EtcdClient, keyCount: number): Promise<void> {
   await Promise.all(Array.from({ length: txnsAtOnce }, work));
 }
 
-/** Returns what reads the processor time that the page's main thread has used since the page began, in milliseconds. */
+/** Returns a function that reads the CPU time of the page's main thread since the page loaded, in milliseconds. */
 async function openThreadTime(page: Page): Promise<() => Promise<number>> {
   const session: CDPSession = await page.context().newCDPSession(page);
   await session.send("Performance.enable", { timeDomain: "threadTicks" });

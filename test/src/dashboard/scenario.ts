@@ -1,7 +1,7 @@
-/** A part of the dashboard's test: what it shows, and how. */
+/** The type of one scenario of the dashboard suite. */
 import type { Browser, Page } from "playwright-core";
 
-/** The browser, the server under test, and how much there is to be. */
+/** The browser, the server under test, and the size of the data. */
 export interface ScenarioParts {
   readonly browser: Browser;
   readonly binary: string;
@@ -11,7 +11,7 @@ export interface ScenarioParts {
   readonly shoot: (page: Page, name: string) => Promise<void>;
 }
 
-/** One story of a user, told from the start of a server to its end; it throws when something is not as it should be. */
+/** One user story, from the start of a server to its stop. It throws if a check fails. */
 export interface Scenario {
   readonly title: string;
   readonly run: (parts: ScenarioParts) => Promise<void>;

@@ -60,7 +60,7 @@ const views: Readonly<Record<string, (page: Page) => Promise<unknown>>> = {
   },
 };
 
-/** Puts in what a store of some services holds. */
+/** Fills the store with example data of a few services. */
 async function furnish(client: EtcdClient): Promise<void> {
   const put = (key: string, value: object) =>
     client.call("KV.Put", { key: Buffer.from(key), value: Buffer.from(JSON.stringify(value)) });
@@ -71,7 +71,7 @@ async function furnish(client: EtcdClient): Promise<void> {
   }
 }
 
-/** Asks members as services do, now more and now less. */
+/** Sends a varying load to the members, as real services do. */
 async function keepBusy(members: readonly ClusterMember[]): Promise<void> {
   const begunMs = performance.now();
   for (let round = 0; performance.now() - begunMs < workMs; round++) {

@@ -43,7 +43,7 @@ export class EtcdClient {
     });
   }
 
-  /** Calls `KV.Put` and its like; rejects with grpc-js's error, whose `code` and `details` are the server's. */
+  /** Calls a method such as `KV.Put`. Rejects with grpc-js's error, whose `code` and `details` are the server's. */
   call(method: string, request: Message, timeoutMs = 10_000): Promise<Message> {
     const { path, requestSerialize, responseDeserialize } = methodOf(method);
     const deadline = Date.now() + timeoutMs;

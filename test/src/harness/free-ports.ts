@@ -37,7 +37,7 @@ async function take(port: number): Promise<boolean> {
   return listener !== undefined;
 }
 
-/** Listens on a port and keeps no process alive by it; undefined when somebody else has the port. */
+/** Listens on a port without keeping the process alive; undefined if the port is in use. */
 async function listen(port: number): Promise<Server | undefined> {
   const server = createServer().listen(port, "127.0.0.1").unref();
   try {

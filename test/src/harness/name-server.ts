@@ -1,6 +1,6 @@
 /**
- * A DNS server on loopback for SRV records alone (RFC 1035, RFC 2782): for tests of what finds services by name. A name without records does
- * not exist; neither does anything that is asked for beside them.
+ * A DNS server on loopback that serves only SRV records (RFC 1035, RFC 2782), for tests of service discovery. Names
+ * without records, and other record types, do not exist.
  */
 import { createSocket, type Socket } from "node:dgram";
 import type { AddressInfo } from "node:net";

@@ -1,16 +1,16 @@
 /**
- * A small disk that can be filled up. Whoever may mount gets a real one, a tmpfs. Elsewhere servers are made to believe in it: a module
- * loaded before them answers their writes and questions about free space as such a disk would. The store's native writes are not
- * seen by that module; the store's look at the free space before each of them is.
+ * A small disk that can be filled. With permission to mount, it is a real tmpfs. Otherwise it is simulated by a
+ * preloaded module, which intercepts the server's writes and free-space queries. That module cannot see the store's
+ * native writes, but it does see the free-space check before each of them.
  */
 import { spawnSync } from "node:child_process";
 import { mkdirSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { usedBytesBelow } from "./used-bytes.ts";
 
-/** A place for a data directory, and what a server there has to be started with. */
+/** A location for a data directory, and the settings that a server needs to use it. */
 export interface SmallDisk {
   readonly dir: string;
-  /** How it is made, for reports. */
+  /** How the disk is implemented, for reports. */
   readonly kind: "tmpfs" | "simulated";
   /** Environment of servers that write there. */
   readonly env: Readonly<Record<string, string>>;

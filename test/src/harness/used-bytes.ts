@@ -1,8 +1,8 @@
-/** How much the files below a directory take; for disks that are simulated. Uses nothing but `node:fs`, so that a server can load it. */
+/** Measures the size of the files below a directory, for simulated disks. It uses only `node:fs`, so that a server can preload it. */
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 
-/** Sum of the sizes of all files below a directory; files that vanish meanwhile count nothing. */
+/** Returns the total size of the files below a directory, ignoring files that vanish during the scan. */
 export function usedBytesBelow(dir: string): number {
   const names = readdirSync(dir, { recursive: true, encoding: "utf8" });
   const stats = names.map((name) => statSync(join(dir, name), { throwIfNoEntry: false }));

@@ -136,7 +136,7 @@ async function checkCommandLine(project: Project, endpoint: string): Promise<voi
   assert.match(await etcdctl("lock", "l", "echo", "held"), /held/);
 }
 
-/** Reads so many lines of a command's output, fewer when it ends before, then ends it. */
+/** Reads up to `count` lines of a command's output, then stops the command. */
 async function firstLines(child: ChildProcess, count: number): Promise<string[]> {
   const exited = once(child, "exit");
   const lines: string[] = [];

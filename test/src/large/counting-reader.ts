@@ -1,7 +1,7 @@
 /**
- * Reads one Range of everything over node:http2 and keeps nothing of it: counts key-values, checks the announced size and
- * the order of the keys. A child process, so that its work does not fall on who measures the server. Arguments: endpoint,
- * pause after each megabyte in ms, "Range" or "RangeStream".
+ * Reads one Range of all keys over node:http2 without keeping the data: counts key-values, and checks the declared size
+ * and the key order. It is a child process, so that its work does not disturb the measuring process. Arguments:
+ * endpoint, pause after each megabyte in ms, "Range" or "RangeStream".
  */
 import { once } from "node:events";
 import { connect } from "node:http2";

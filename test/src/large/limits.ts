@@ -1,6 +1,6 @@
 /**
- * How much one member takes, on this machine: its largest value, and what keys, watchers, leases and connections cost. Each
- * part has a server of its own, so that the memory of one is not counted with another.
+ * Measures one member's capacity on this machine: its largest value, and the cost of keys, watchers, leases and
+ * connections. Each part has its own server, so that their memory figures are independent.
  */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -12,7 +12,7 @@ import { bytes, call, open } from "./stall-meter.ts";
 const mebibyte = 1024 * 1024;
 const quota = ["--quota-backend-bytes", String(32 * 1024 * mebibyte)];
 const putPath = "/etcdserverpb.KV/Put";
-/** Calls that are under way at a time while a store is filled. */
+/** The number of concurrent calls while a store is filled. */
 const callsAhead = 256;
 const shortTtlSeconds = 30;
 const { LeaseGrant, LeaseLeases } = services.Lease;

@@ -1,7 +1,7 @@
 /**
- * Loads a server with large values, reads all of them in one answer while small calls go on, and reports
- * how long these had to wait and how the server's memory grew. Also with several readers, with one that reads slowly,
- * and by RangeStream. What must hold on any machine is checked: complete answers, and memory bounded.
+ * Loads a server with large values and reads all of them in one response during small calls. Reports the latency of
+ * those calls and the server's memory growth, also with several readers, a slow reader, and RangeStream. It checks only
+ * what must hold on any machine: complete responses and bounded memory.
  */
 import assert from "node:assert/strict";
 import { fork } from "node:child_process";
@@ -61,7 +61,7 @@ async function load(server: ServerProcess, plan: Plan): Promise<void> {
   };
   await Promise.all(Array.from({ length: loaders }, put));
   client.close();
-  // Until the live store has committed.
+  // Wait until the live store has committed.
   await sleep(1000);
 }
 

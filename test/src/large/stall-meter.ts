@@ -1,7 +1,7 @@
 /**
- * Measures how long a server keeps others waiting: a loop of small puts and a heartbeat of small reads every few
- * milliseconds, each on a connection of its own. The delay of this process's own event loop is measured beside it, because
- * on a busy machine it is part of every figure.
+ * Measures how long a server stalls other requests, with a loop of small puts and a small read every few milliseconds,
+ * each on its own connection. It also measures this process's event loop delay, which on a busy machine is part of
+ * every figure.
  */
 import { connect } from "node:net";
 import { monitorEventLoopDelay } from "node:perf_hooks";

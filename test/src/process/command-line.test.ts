@@ -5,7 +5,7 @@ import { freshDirectory } from "./start-member.ts";
 
 after(endAll);
 
-test("--version and --help print and end with 0, and touch nothing", async (t) => {
+test("--version and --help print, exit with 0, and create no files", async (t) => {
   const cwd = freshDirectory(t);
   const version = new EtcdProcess(["--version"], { cwd });
   assert.deepEqual(await version.exited, { code: 0, signal: null });

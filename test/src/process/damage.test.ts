@@ -65,7 +65,7 @@ test("a record torn by a crash is truncated and saved in a copy, and earlier dat
   assert.ok(readdirSync(join(dataDir, "member", "wal")).some((name) => name.endsWith(".broken")));
 });
 
-test("a store that was removed is made again from the log while the log reaches back to the beginning", async (t) => {
+test("a deleted store is rebuilt from the WAL if that is complete", async (t) => {
   const dataDir = freshDirectory(t);
   await writtenMember(dataDir);
   rmSync(join(dataDir, "member", "store"), { recursive: true });

@@ -15,7 +15,7 @@ function runExample(at: number, folder: string): string {
   assert.ok(example, "the page has this example");
   const file = join(folder, "example.mjs");
   writeFileSync(file, example.replace('"etcd-ts"', JSON.stringify(installed)));
-  // Inside a test Node would take the example's own tests for a part of it.
+  // Otherwise Node would treat the example's tests as subtests of this one.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
   return execFileSync(process.execPath, [file], { encoding: "utf8", env, timeout: 60_000 });
 }

@@ -1,4 +1,4 @@
-/** Our etcdctl where it does more than etcd's: it outlives a restart of the member, and completes what one types. */
+/** Tests where our etcdctl does more than etcd's: it survives a restart of the member, and offers shell completion. */
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -43,7 +43,7 @@ test("watch resumes after the last event when the member restarts", async (t) =>
   assert.equal(await event(), "PUT k/2 after");
 });
 
-test("a lock is given back when its holder is interrupted", async (t) => {
+test("a lock is released when its holder is interrupted", async (t) => {
   const server = await start();
   const holder = spawn(etcdctl, ["--endpoints", server.endpoint, "lock", "mutex"]);
   t.after(() => holder.kill("SIGKILL"));

@@ -11,7 +11,7 @@ after(endAll);
 const mebibyte = 1024 * 1024;
 const valueBytes = 256 * 1024;
 
-/** Puts until one fails; answers how many were acknowledged, and the failure. */
+/** Puts until one fails. Returns the number acknowledged, and the failure. */
 async function putUntilRefused(client: EtcdClient): Promise<{ acknowledged: number; error: Error }> {
   for (let n = 0; n < 2000; n++) {
     try {

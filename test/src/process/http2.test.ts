@@ -9,7 +9,7 @@ import { freshDirectory, startMember } from "./start-member.ts";
 
 after(endAll);
 
-/** The body of the answer, and its status: that of gRPC, where there is one. */
+/** Returns the response's body and its status, which is the gRPC status if there is one. */
 function ask(
   session: ClientHttp2Session,
   headers: Readonly<Record<string, string>>,

@@ -1,4 +1,4 @@
-/** Responses that are streamed, through a real server under a small memory limit: their content is what a short one would have. */
+/** Streamed responses from a real server with a small memory limit must have the same content as buffered ones. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { bin, ServerProcess } from "../harness/index.ts";

@@ -19,7 +19,7 @@ function blocksOf(page: string): string[][] {
   return scripts.filter((lines) => lines.every((line) => runnable.test(line) && !line.includes("…")));
 }
 
-/** Starts a server and returns what runs a script there: the address is the server's, and measurements are short. */
+/** Starts a server, and returns a function that runs a script against it, with the server's address and shortened measurements. */
 async function serve(
   t: TestContext,
 ): Promise<(script: string) => { done: Promise<number | null>; said(): string; end(): void }> {
@@ -54,7 +54,7 @@ for (const page of ["README.md", "docs/space.md", "docs/monitoring.md", "docs/up
     for (const lines of blocks) {
       const shell = run(lines.filter((line) => !waits.test(line)).join("\n"));
       assert.equal(await shell.done, 0, shell.said());
-      // Shown for a subcommand that there is not, which is no failure.
+      // The usage is printed for an unknown subcommand, without a failing exit code.
       assert.doesNotMatch(shell.said(), /^usage:/im);
     }
   });

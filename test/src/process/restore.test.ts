@@ -43,7 +43,7 @@ test("three members restored from one snapshot have its data, and form a working
     servers.push(server);
     return server;
   });
-  // Where one fails, the others are known, and can be ended, only when they have started.
+  // Wait for all starts, so that the others can be stopped even if one fails.
   await Promise.allSettled(restored);
   const members = await Promise.all(restored);
 
@@ -57,7 +57,7 @@ test("three members restored from one snapshot have its data, and form a working
   assert.equal(await etcdctl(members[2]!, "get after"), "after\nx\n");
 });
 
-test("an exported store is a member of etcd 3.4, and then ours again", {
+test("an exported store runs in etcd 3.4, and then in etcd-ts again", {
   skip: skipWithout("etcd"),
 }, async (t) => {
   const place = { ports: [...(await freePorts(2))] as [number, number], dataDir: join(freshDirectory(t), "m") };

@@ -1,4 +1,4 @@
-/** Founders that find each other by SRV records alone, asked of a name server in this process. */
+/** Initial members that find each other only by SRV records, from a name server in this process. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";

@@ -28,7 +28,7 @@ export async function startMember(
   return { etcd, endpoint: await etcd.serving() };
 }
 
-/** Collects what a test has to undo. */
+/** Collects the cleanups of a test. */
 interface Undo {
   after(run: () => unknown): void;
 }

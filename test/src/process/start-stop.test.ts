@@ -21,7 +21,7 @@ async function get(endpoint: string, key: string): Promise<string | undefined> {
   return kvs[0]?.value.toString();
 }
 
-test("a fresh start logs JSON lines with etcd's field names and founds the cluster", async (t) => {
+test("a fresh start logs JSON lines with etcd's field names and bootstraps the cluster", async (t) => {
   const { etcd, endpoint } = await startMember(freshDirectory(t));
   for (const line of etcd.log) {
     assert.match(String(line["level"]), /^(info|warn)$/);
@@ -47,7 +47,7 @@ test("the process is called etcd, so pgrep and checks of the host find it", {
   await etcd.stop();
 });
 
-test("SIGTERM ends with 0 although a watch is open, and everything is there after the next start", async (t) => {
+test("SIGTERM exits with 0 although a watch is open, and all data survives", async (t) => {
   const dataDir = freshDirectory(t);
   const { etcd, endpoint } = await startMember(dataDir);
   const client = new EtcdClient(endpoint);
@@ -108,7 +108,7 @@ test("a port in use is refused with its address", async (t) => {
   assert.match(String(error?.["error"]), new RegExp(`address already in use.*:${port}`));
 });
 
-/** Permissions count for root too once it gives up its way around them. Another user might not be allowed to read this clone. */
+/** Drops the capabilities that let root bypass file permissions. Another user might not be allowed to read this clone. */
 const asRoot = ["setpriv", "--bounding-set", "-dac_override,-dac_read_search"];
 
 test("a data directory without permission is refused with its path", {

@@ -1,4 +1,4 @@
-/** The world that a member meets when it starts: other processes, service managers, addresses of every kind. */
+/** A member's startup environment: other processes, service managers, and addresses of every kind. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";

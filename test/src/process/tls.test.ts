@@ -55,7 +55,7 @@ test("mutual TLS serves clients of its CA, over gRPC and HTTP/1.1, and refuses a
   await etcd.stop();
 });
 
-test("a certificate that has ended and one that was revoked are refused, and the log says which of the two it was", {
+test("expired and revoked certificates are rejected, and the log distinguishes them", {
   skip: skipWithout("openssl", "curl"),
 }, async (t) => {
   const dir = freshDirectory(t);

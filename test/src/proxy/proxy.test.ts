@@ -17,7 +17,7 @@ before(async () => {
   proxy = await startProxy(["--endpoints", server.endpoint]);
 });
 after(async () => {
-  // Without a proxy the server must still end, or this file never would.
+  // Stop the server even if the proxy never started, or this test file would never exit.
   await (proxy as ProxyProcess | undefined)?.stop();
   await server.stop();
 });
@@ -27,7 +27,7 @@ async function watcherCount(): Promise<number> {
   return Number(/^etcd_debugging_mvcc_watcher_total (\d+)/m.exec(page)?.[1]);
 }
 
-// A proxy tells of itself where members are asked for.
+// A proxy lists itself in place of the members.
 for (const { name, run } of clientChecks.filter((check) => check.name !== "maintenance and members")) {
   test(`the client through the proxy: ${name}`, async () => {
     using client = new EtcdClient({ endpoints: proxy.endpoint });
@@ -77,7 +77,7 @@ test("watches through the proxy resume when the member restarts", async () => {
   rmSync(dataDir, { recursive: true });
 });
 
-test("no event is lost or doubled while the proxy's way to the member is cut", async () => {
+test("no event is lost or duplicated while the proxy's connection to the member is cut", async () => {
   const faults = { random: new SeededRandom(3), bytesMax: 30_000, hangShare: 0 };
   const way = await FlakyProxy.start(server.ports[0], faults);
   const own = await startProxy(["--endpoints", way.endpoint]);

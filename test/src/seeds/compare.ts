@@ -14,7 +14,7 @@ const never = "0001-01-01T00:00:00Z";
 const hexIdPattern = new RegExp(`^${printedId}$`);
 const ttlToleranceSeconds = 2;
 
-/** How a comparison is made. */
+/** The options of a comparison with a document. */
 export interface Comparing {
   /** Added to every index of the document. */
   readonly shift: number;

@@ -77,7 +77,7 @@ class ChapterRun {
     await this.#until(`${watch} waits`, async () => (await watchersAt(url)) > before);
   }
 
-  /** Hidden changes before the next one of the chapter. */
+  /** Makes hidden changes until the server reaches the chapter's next index. */
   async #reachIndex({ index }: Index): Promise<void> {
     const url = [...this.#servers.values()][0]?.url ?? "";
     for (let pads = 0; pads <= padsMax; pads++) {

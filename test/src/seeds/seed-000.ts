@@ -1,7 +1,7 @@
 /**
- * "etcd API" of the etcd 2 documentation, chapter by chapter. Its examples come from many servers: here each chapter makes
- * the changes that its first index supposes, and where an example still has numbers of another run, those of this one
- * stand. Answers that no etcd 2.3 or 3.4 gives as printed have a remark.
+ * "etcd API" of the etcd 2 documentation, chapter by chapter. Its examples come from many servers, so each chapter
+ * first makes the changes that its first index implies, and numbers from other runs are replaced. A response that
+ * neither etcd 2.3 nor 3.4 gives as printed has a remark.
  */
 import { printedId } from "../harness/index.ts";
 import { type Chapter, given, type Json, type Seed, type Start, type Step } from "./step.ts";

@@ -1,10 +1,10 @@
 /**
- * Promises of "Cluster Config" and "Remove Machines" in the 0.4 documentation that come without a command: machines that stand by, that are
- * replaced, that come back; and the other ways to start its clusters, by `-discovery` and with TLS.
+ * Tests the statements without a command in "Cluster Config" and "Remove Machines" of the 0.4 documentation: standby,
+ * replacement and return of machines. Also starts its clusters with `-discovery` and with TLS.
  */
 import { type Chapter, given, type Json, type Run, type Start, type Step } from "./step.ts";
 
-/** Makes the program that release. */
+/** The flags that make the program emulate release 0.4. */
 export const as04: readonly string[] = ["--compat", "0.4"];
 /** The configuration that the document sets. */
 export const config = { activeSize: 3, removeDelay: 1800, syncInterval: 5 };

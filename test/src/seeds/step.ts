@@ -1,6 +1,6 @@
 /**
- * Types of this folder's tables: a document is a list of chapters, a chapter starts servers and goes through steps, in the document's order. A
- * command stands here as it is written there, and is run by a shell as it stands.
+ * The types of this folder's tables. A document is a list of chapters, and a chapter starts servers and runs steps in
+ * the document's order. Commands are copied verbatim from the document, and run by a shell unchanged.
  */
 
 /** A JSON value, as a document prints it. */
@@ -68,7 +68,7 @@ export interface Given {
   readonly given: string;
 }
 
-/** Steps of what is supposed. */
+/** Returns setup steps for the state that the document assumes. */
 export function given(...commands: readonly string[]): Given[] {
   return commands.map((command) => ({ given: command }));
 }
@@ -84,7 +84,7 @@ export type Step = Run | Watch | Returns | Start | Kill | Given | Index;
 /** Steps that share a folder and its servers; every chapter begins in an empty folder. */
 export interface Chapter {
   readonly title: string;
-  /** Flags that the document's program had no need of, being that release. */
+  /** Flags that select the release, which the document's own program did not need. */
   readonly flags?: readonly string[];
   /** Added to every index in the document: releases differ in what they write before the first request. */
   readonly shift?: number;

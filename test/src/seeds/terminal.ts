@@ -15,7 +15,7 @@ export interface Ended {
   readonly exit: number | null;
   readonly stdout: string;
   readonly stderr: string;
-  /** Of the last response: a redirect that was followed does not count. */
+  /** The status of the last response, after any redirects. */
   readonly status: number | undefined;
   readonly headers: ReadonlyMap<string, string>;
 }
@@ -24,7 +24,7 @@ export interface Ended {
 export interface Server {
   readonly url: string;
   readonly alive: boolean;
-  /** The last of what it logged. */
+  /** Returns the tail of its log. */
   readonly output: () => string;
   readonly kill: (signal: NodeJS.Signals) => Promise<void>;
 }
@@ -102,7 +102,7 @@ export class Terminal {
   }
 }
 
-/** A shell that waits for our end, which it sees as the end of its input, and then ends the child's process group. */
+/** Starts a shell that detects this process's exit by the end of its input, and then kills the child's process group. */
 function endWithUs(child: ChildProcess): void {
   const guard = spawn("sh", ["-c", 'read -r _; kill -9 -"$0"', String(child.pid)], {
     stdio: ["pipe", "ignore", "ignore"],

@@ -1,6 +1,6 @@
 /**
- * Draws the steps that change users and roles from the seed, from a stream of random numbers of their own: the other steps of a schedule
- * stay what they are. Most schedules have none.
+ * Generates the steps that change users and roles from a separate random stream, so that a schedule's other steps stay
+ * the same. Most schedules have none.
  */
 import { SeededRandom } from "@etcd-ts/server/testing";
 
@@ -40,7 +40,7 @@ export function drawAuth({
   const user = "root";
   const role = "root";
   const steps: { atMs: number; what: AuthSpec }[] = [];
-  // Whoever is not there yet, or has no leader, does nothing: so it is asked for more than once.
+  // A host that is down or has no leader ignores the request, so it is repeated.
   for (let atMs = 2_000; atMs < durationMs; atMs += 4_000) {
     steps.push({ atMs, what: { kind: "auth", change: "userAdd", user, role } });
     steps.push({ atMs: atMs + 500, what: { kind: "auth", change: "userGrantRole", user, role } });

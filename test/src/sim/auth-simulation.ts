@@ -44,7 +44,7 @@ export class AuthSimulation {
       );
   }
 
-  /** Compares what the members hold; to be called when all are at the same place of the log. */
+  /** Compares the members' users and roles. Call it when all have applied the same index. */
   compare(): void {
     const [first, ...others] = this.#hosts.flatMap(({ life }) => life?.member ?? []);
     if (first === undefined) return;

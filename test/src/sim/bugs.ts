@@ -41,7 +41,7 @@ export function describeError(error: unknown): string {
   return traces.join("\ncaused by ");
 }
 
-/** Returns a logger that complains about each line whose `error` field shows a bug. */
+/** Returns a logger that reports a violation for each line whose `error` field shows a bug. */
 export function bugReportingLogger(complain: Complain): Logger {
   const write = (message: string, fields?: LogFields) => {
     const error = fields?.["error"];

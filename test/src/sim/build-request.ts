@@ -11,7 +11,7 @@ import {
 } from "@etcd-ts/proto";
 import type { CompareSpec, DeleteSpec, PutSpec, RangeSpec, Span, TxnSpec } from "./step.ts";
 
-/** Id of the lease with a number; 0 is none. */
+/** Returns the ID of the lease with this number; 0 means no lease. */
 export function leaseId(number: number): bigint {
   return number === 0 ? 0n : BigInt(1000 + number);
 }

@@ -21,9 +21,9 @@ export interface Target {
 export class Clients {
   readonly #world: World;
   readonly #history: History;
-  /** Highest revision that any client was told. */
+  /** The highest revision that any client has seen. */
   latest = 1;
-  /** Highest revision that the observer was told: compactions stay below it. */
+  /** The highest revision that the observer has received. Compactions stay below it. */
   observed = 1;
 
   constructor(world: World, history: History) {
@@ -31,13 +31,13 @@ export class Clients {
     this.#history = history;
   }
 
-  /** Nothing beyond a revision is there any more. */
+  /** Discards everything after a revision, which a forced start has lost. */
   forget(revision: number): void {
     this.latest = Math.min(this.latest, revision);
     this.observed = Math.min(this.observed, revision);
   }
 
-  /** Sends the request of a step; nothing happens while nobody serves. */
+  /** Sends the request of a step. Does nothing while the host is not serving. */
   send(spec: CallSpec, target: Target): void {
     const { life } = target.host;
     if (life?.serving !== true) return;

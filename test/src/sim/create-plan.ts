@@ -25,7 +25,7 @@ const leaseTtls = [1, 2, 2, 3, 5, 8, 60];
 const meanGapsMs = [50, 100, 200, 400];
 const clusterSizes = [1, 1, 3, 3, 3, 3, 3, 3, 5, 7];
 
-/** Settings of a plan; what is left out is drawn. */
+/** The settings of a plan. Omitted ones are chosen at random. */
 export interface PlanOptions {
   readonly seed: number;
   readonly seconds: number;
@@ -189,7 +189,7 @@ class Draw {
     return { kind: "place", stays, asLearner: this.oneIn(2) };
   }
 
-  /** Two sides, in both directions or one, now and then with a host that hears both. */
+  /** Returns the links between two sides, in one or both directions. Sometimes one host can reach both sides. */
   #links(hosts: number): [number, number][] {
     const side = Array.from({ length: hosts }, () => this.below(2));
     const bridge = this.oneIn(3) ? this.below(hosts) : -1;
@@ -208,7 +208,7 @@ class Draw {
     return this.oneIn(3) ? 500 + this.below(5000) : this.below(50);
   }
 
-  /** One of the leases granted so far, the late ones more often. */
+  /** Picks one of the leases granted so far, preferring recent ones. */
   #lease(): number {
     return Math.max(1, this.#leases - (this.oneIn(3) ? this.below(this.#leases + 1) : this.below(3)));
   }

@@ -12,7 +12,7 @@ import {
   type SeededRandom,
 } from "@etcd-ts/server/testing";
 
-/** The process that uses the drives, and hears of their trouble. */
+/** The process that uses the drives, and is notified of their faults. */
 export interface DriveUser {
   readonly clock: Clock;
   /** Called when the disk fails the process. */
@@ -150,6 +150,6 @@ function writtenLength(bytes: Uint8Array): number {
 /** Whether an operation needs space of its own. */
 function grows({ kind, path }: DiskOperation): boolean {
   if (kind === "preallocate" || kind === "create" || kind === "mkdir") return true;
-  // The log writes into space it has taken before.
+  // The WAL writes into preallocated space.
   return kind === "write" && !path.includes("/wal/");
 }

@@ -23,7 +23,7 @@ export interface ForcedStartParts {
   readonly history: History;
   readonly v2: V2Simulation;
   readonly readAll: CallSpec;
-  /** Waits until something holds; answers whether it does. */
+  /** Waits until a condition holds, and returns whether it does. */
   holds(condition: () => boolean): Promise<boolean>;
   pass(ms: number): Promise<void>;
   /** Watches go on no later than at this revision. */

@@ -1,4 +1,4 @@
-/** Takes the revisions that a forced start lost out of the history of v3, after a look whether any of them was not to be lost. */
+/** Removes the revisions that a forced start lost from the v3 history, after checking that none of them had to survive. */
 import type { AnyCall, History, Told, WatchLog } from "./history.ts";
 import type { CrashKind } from "./simulated-host.ts";
 
@@ -22,7 +22,7 @@ export function mustSurvive(
   return last.how === "stop" || returnedMs <= last.endMs - knownAfterMs;
 }
 
-/** Whether something happened in a life that is over with the old cluster. */
+/** Returns whether something happened in a process run that ended with the old cluster. */
 export function isBefore({ host, life }: { readonly host: number; readonly life: number }, last: LastLife): boolean {
   return host !== last.host || life <= last.life;
 }
@@ -47,7 +47,7 @@ function forgetTold({ told }: WatchLog, revision: number): void {
   });
 }
 
-/** Puts something in place of each, or takes it out. */
+/** Replaces each item with the result of `by`, or removes it. */
 export function replace<T>(all: T[], by: (one: T) => T | undefined): void {
   const kept = all.map(by).filter((one) => one !== undefined);
   all.length = 0;

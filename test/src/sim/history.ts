@@ -49,7 +49,7 @@ export interface Call<Kind extends CallKind = CallKind> {
   readonly kind: Kind;
   readonly step: number;
   readonly host: number;
-  /** Which life of the host. */
+  /** The number of the host's process run. */
   readonly life: number;
   readonly request: CallTypes[Kind][0];
   readonly calledAt: number;
@@ -64,7 +64,7 @@ export interface Call<Kind extends CallKind = CallKind> {
 /** A call of any kind, told apart by `kind`. */
 export type AnyCall = { [Kind in CallKind]: Call<Kind> }[CallKind];
 
-/** A change of one key as a watch told it. */
+/** A change of one key, as a watch reported it. */
 export interface SeenEvent {
   readonly revision: number;
   readonly key: string;
@@ -83,7 +83,7 @@ export interface Kv {
   readonly lease: bigint;
 }
 
-/** One message of a watch: an answer with events, a promise that nothing is missing up to a revision, or its end. */
+/** One message of a watch: a response with events, a progress notification up to a revision, or its cancellation. */
 export type Told =
   | {
       readonly kind: "created";
@@ -102,7 +102,7 @@ export type Told =
   | { readonly kind: "progress"; readonly at: number; readonly revision: number }
   | { readonly kind: "compacted"; readonly at: number; readonly revision: number };
 
-/** All that one watch saw, over all its lives. */
+/** Everything that one watch received, across all reconnects. */
 export interface WatchLog {
   readonly step: number;
   readonly key: string;

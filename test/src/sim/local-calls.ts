@@ -1,6 +1,6 @@
 /**
- * A gRPC server without a wire: the v3 API registers its handlers here, and the simulation calls them with encoded
- * messages. So the simulated requests take the same way through checks, quota, log and encoding as real ones.
+ * A gRPC server without a network: the v3 API registers its handlers here, and the simulation calls them with encoded
+ * messages. Simulated requests thus take the same path through checks, quota, log and encoding as real ones.
  */
 import type { MethodInfo } from "@etcd-ts/proto";
 import { Metadata, type ReplyPieces, type StreamCall, type UnaryCall } from "@etcd-ts/wire";
@@ -11,7 +11,7 @@ export type Answer<Response> =
   | { readonly ok: false; readonly code: number; readonly text: string };
 
 const internal = 13;
-/** A client with a certificate for a user; while users are not judged it does not matter whose. */
+/** Returns a client with a certificate for a user. The name is irrelevant while authentication is disabled. */
 const peerNamed = (commonName: string): UnaryCall["peer"] => ({
   address: "simulation",
   tls: { isVerified: true, certificate: { commonName, dnsNames: [], ipAddresses: [], uris: [] } },
@@ -22,7 +22,7 @@ const root = peerNamed("root");
 export interface Tampering {
   /** Changes a request before the server sees it. */
   request?(path: string, request: unknown): unknown;
-  /** Changes an answer before the client sees it. */
+  /** Changes a response before the client sees it. */
   response?(path: string, response: unknown, request: unknown): unknown;
   /** Replaces a message of a stream by others. */
   message?(path: string, message: unknown): unknown[];
@@ -150,7 +150,7 @@ export class LocalStream<Request> {
     this.#onMessage(this.#method.request.encode(request));
   }
 
-  /** The caller takes messages again after it refused one. */
+  /** Signals that the caller accepts messages again after backpressure. */
   writable(): void {
     this.#onWritable();
   }

@@ -1,6 +1,6 @@
 /**
- * Members that are wrong on purpose, to see whether the simulation notices: each breaks one promise through the ports or
- * on the way to the clients, as a bug in the member would.
+ * Deliberate bugs that the simulation must detect. Each violates one guarantee, through the ports or on the path to the
+ * clients, as a real bug in the member would.
  */
 import type { RangeRequest, RangeResponse, WatchResponse } from "@etcd-ts/proto";
 import { type Backend, buckets, type Clock, type MemberPorts, type Random } from "@etcd-ts/server";
@@ -309,7 +309,7 @@ function losing(backend: Backend): Backend["put"] {
   };
 }
 
-/** Loses half of the changes of users, on each member others. */
+/** Drops half of the changes to users, different ones on each member. */
 function losingUsers(backend: Backend, random: Random): Backend["put"] {
   return (bucket, key, value) => {
     if (bucket !== buckets.authUsers || random.uint64() % 2n === 0n) backend.put(bucket, key, value);
@@ -336,7 +336,7 @@ function without(clock: Clock, delayMs: number): Clock {
   return forwarding(clock, { setTimer });
 }
 
-/** Every third answer to the same range is the last one. */
+/** A mutation that repeats the previous response for every third identical range. */
 function remembering(responses: Map<string, unknown>) {
   let count = 0;
   return (path: string, response: unknown, request: unknown): unknown => {

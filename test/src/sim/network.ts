@@ -18,7 +18,7 @@ import { extensionKinds, forwardTypes, SeededRandom, WireLinks } from "@etcd-ts/
 import type { ProcessClock } from "./process-clock.ts";
 import type { World } from "./world.ts";
 
-/** How bad the network is; shares are in thousandths. */
+/** The network's fault rates, in thousandths. */
 export interface Weather {
   readonly lossShare: number;
   readonly duplicateShare: number;
@@ -29,7 +29,7 @@ export interface Weather {
 const fair: Weather = { lossShare: 0, duplicateShare: 0, delayMs: 0 };
 const requestTimeoutMs = 1_000;
 const chunkMs = 1;
-/** In any weather, this share of numbered forwards is delivered again, late enough for an election or a restart to come between. */
+/** Under any conditions, this share of numbered forwards is delivered again, late enough for an election or a restart to intervene. */
 const replayShare = 100;
 const replayMsMax = 4_000;
 
@@ -40,7 +40,7 @@ interface NetworkedProcess {
   readonly log: Logger;
 }
 
-/** One member's life on the network. */
+/** The network endpoint of one run of a member. */
 interface Station {
   readonly index: number;
   readonly life: NetworkedProcess;
@@ -80,7 +80,7 @@ export class Network {
     return Number(/^http:\/\/10\.0\.0\.(\d+):/.exec(url)?.[1] ?? Number.NaN) - 1;
   }
 
-  /** Makes the network bad for a while. */
+  /** Applies the given fault rates for `forMs`. */
   change(weather: Weather, forMs: number): void {
     this.#weather = weather;
     this.#world.clock.setTimer(forMs, () => {
@@ -98,19 +98,19 @@ export class Network {
     });
   }
 
-  /** Repairs all links, and makes the weather fair. */
+  /** Repairs all links, and ends all network faults. */
   heal(): void {
     this.#cut.clear();
     this.#weather = fair;
     this.#repairedMs = this.#world.clock.nowMs();
   }
 
-  /** Questions of a member that is not on the network yet. */
+  /** Returns the client for requests of a member that is not on the network yet. */
   clientOf(index: number, life: NetworkedProcess): PeerClient {
     return { ask: (url, request) => this.#ask({ index, life }, Network.indexOf(url), request) };
   }
 
-  /** Puts a life on the network. */
+  /** Connects a process run to the network. */
   open(index: number, life: NetworkedProcess, identity: PeerIdentity): PeerNetwork {
     const sinceMs = this.#world.clock.nowMs();
     const indexes = new Map<bigint, number>();
@@ -255,7 +255,7 @@ export class Network {
     return Math.max(from.sinceMs, station.sinceMs, this.#repairedMs);
   }
 
-  /** Calls come from the network one at a time, never from inside a call to it. */
+  /** Defers a callback, so that the network never calls a member reentrantly. */
   #later(life: NetworkedProcess, run: () => void): void {
     life.clock.setTimer(0, run);
   }

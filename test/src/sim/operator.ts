@@ -1,7 +1,7 @@
 /**
- * The operator of a simulated cluster: gives hosts a place in it and takes it away, the way the documentation tells
- * operators to. Each step is tried until it is known to be done, so that lost answers do no harm, and drives are
- * thrown away only when the member that they held is out of the cluster for certain.
+ * The operator of a simulated cluster, who adds and removes members as the documentation describes. Each step is
+ * retried until it is known to be done, so lost responses are harmless. Drives are discarded only when their member has
+ * certainly been removed.
  */
 import { type Member as ListedMember, type MethodInfo, services } from "@etcd-ts/proto";
 import type { MemberOptions } from "@etcd-ts/server";
@@ -12,10 +12,10 @@ import type { World } from "./world.ts";
 const { MemberAdd, MemberList, MemberPromote, MemberRemove } = services.Cluster;
 const answerMs = 8_000;
 const retryMs = 300;
-/** A damaged host gets so long to show whether it starts. */
+/** How long a corrupted host gets to show whether it starts. */
 const damageMs = 2_000;
 
-/** The wish for a host: a place, as a voter at once or as a learner first, or none. */
+/** The desired membership of a host: a voter at once, a learner first, or none. */
 export interface Placing {
   readonly stays: boolean;
   readonly asLearner: boolean;
@@ -25,7 +25,7 @@ export interface Placing {
 export interface OperatorParts {
   readonly world: World;
   readonly hosts: readonly SimulatedHost[];
-  /** How a host starts that joins the members in `initialCluster`. */
+  /** Returns the options of a host that joins the members in `initialCluster`. */
   options(index: number, initialCluster: string): MemberOptions;
 }
 
@@ -33,9 +33,9 @@ export interface OperatorParts {
 export class Operator {
   readonly #parts: OperatorParts;
   #asked = 0;
-  /** Members that are out for certain; a list that still names them is an old one. */
+  /** Members that have certainly been removed. A list that still names one is stale. */
   readonly #removed = new Set<bigint>();
-  /** The host whose place is being changed. */
+  /** The host whose membership is being changed. */
   #current: number | undefined;
 
   constructor(parts: OperatorParts) {
@@ -52,8 +52,8 @@ export class Operator {
   }
 
   /**
-   * Changes the place of a host: one that has a place loses it first. Nothing happens while another job runs, nor to the
-   * only host that has a place.
+   * Changes a host's membership, removing any existing one first. Does nothing while another job runs, or for the only
+   * member.
    */
   place(index: number, placing: Placing): void {
     const hasOthers = this.#parts.hosts.some(({ wanted }, other) => wanted && other !== index);
@@ -135,7 +135,7 @@ export class Operator {
     return new Promise((resolve) => this.#parts.world.clock.setTimer(retryMs, resolve));
   }
 
-  /** Asks one host after the other, but not the one it is about; undefined without an answer, or when it is an error. */
+  /** Calls each host in turn, except the affected one. Returns undefined if there is no response, or an error. */
   #call<Request, Response>(
     method: MethodInfo<Request, Response>,
     request: Request,

@@ -1,6 +1,6 @@
 /**
- * The sign of life of a thread that simulates: memory that it shares with the thread that watches it, and that shows, without a turn of any
- * event loop, how far the schedule is. A pulse that stands still is an event without end.
+ * The liveness signal of a simulation thread: memory shared with its supervisor, which shows the schedule's progress
+ * without needing either event loop. A pulse that stops means an event that never ends.
  */
 
 /** Fields of the memory, in numbers of 64 bits. */
@@ -11,19 +11,19 @@ export class Pulse {
   readonly memory: SharedArrayBuffer;
   readonly #numbers: Float64Array;
 
-  /** `memory` is that of another pulse; left out: of its own. */
+  /** Pass another pulse's `memory` to share it. By default, new memory is allocated. */
   constructor(memory = new SharedArrayBuffer(Object.keys(fields).length * Float64Array.BYTES_PER_ELEMENT)) {
     this.memory = memory;
     this.#numbers = new Float64Array(memory);
   }
 
-  /** An event of a schedule begins, at this simulated time; or its judgement, or the next schedule. */
+  /** Records the start of an event at this simulated time, or of the checks, or of the next schedule. */
   beat(nowMs: number): void {
     this.#numbers[fields.beats]!++;
     this.#numbers[fields.nowMs] = nowMs;
   }
 
-  /** How often it beat since the memory is there. */
+  /** The number of beats since the memory was created. */
   get beats(): number {
     return this.#numbers[fields.beats]!;
   }

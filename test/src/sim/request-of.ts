@@ -33,14 +33,14 @@ export const methods: { [Kind in CallKind]: MethodInfo<CallTypes[Kind][0], CallT
   hashKv: Maintenance.HashKV,
 };
 
-/** Revisions so far ahead do not exist before the answer, wherever the observer is. */
+/** A distance into the future that no revision can reach before the response, wherever the observer is. */
 const farAhead = 100_000;
 
 /** Revisions that clients know; steps count back from them. */
 export interface Seen {
-  /** Highest revision that any client was told. */
+  /** The highest revision that any client has seen. */
   readonly latest: number;
-  /** Highest revision that the observer was told: compactions stay below it. */
+  /** The highest revision that the observer has received. Compactions stay below it. */
   readonly observed: number;
 }
 

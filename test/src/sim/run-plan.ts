@@ -1,4 +1,4 @@
-/** Runs schedules and judges them; a failing one is made shorter. Same seed, same history, to the byte. */
+/** Runs and checks schedules, and shrinks a failing one. The same seed gives a byte-identical history. */
 import { createHash } from "node:crypto";
 import { show } from "./model/answers.ts";
 import { checkHistory } from "./model/check-history.ts";

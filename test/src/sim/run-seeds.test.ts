@@ -6,7 +6,7 @@ import type { Report } from "./simulation-thread.ts";
 
 const range = { seed: 1, end: 3, seconds: 2, hosts: 1 };
 
-test("a schedule in which an event has no end fails by its seed, and the next one runs", async () => {
+test("a schedule with an event that never ends fails with its seed, and the next one runs", async () => {
   const reports: [number, Report][] = [];
   const tell = (seed: number, report: Report) => reports.push([seed, report]) > 0;
   const options = { threads: 1, patienceSeconds: 2 };

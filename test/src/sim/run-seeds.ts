@@ -2,7 +2,7 @@
 import { availableParallelism } from "node:os";
 import { type Job, type Report, SimulationThread } from "./simulation-thread.ts";
 
-/** Schedules from `seed` to before `end`, alike but for that. */
+/** The schedules from `seed` to before `end`, which differ only in their seed. */
 export interface SeedRange {
   readonly seed: number;
   readonly end: number;
@@ -16,7 +16,7 @@ export interface SeedRange {
   readonly mutation?: string;
 }
 
-/** How many threads, if not one for each processor, and when a silent one is given up. */
+/** The number of threads (default: one per CPU), and the timeout for a hung thread. */
 export interface SeedThreads {
   readonly threads?: number;
   readonly patienceSeconds?: number;

@@ -21,7 +21,7 @@ test("clusters of one to seven keep their promises through crashes, power cuts, 
 
 test("a forced single-member cluster loses only entries that it cannot know to be committed", async () => {
   const { steps: all, ...plan } = createPlan({ seed: 1, seconds: 3, hosts: 3 });
-  // Users and roles are in no schedule that ends so: they would be lost as well.
+  // Schedules that end in a forced start have no users and roles, because those would be lost too.
   const steps = all.filter(({ what: { kind } }) => !/^(auth|intrusion)/.test(kind));
   const forcedStart = { survivor: 1, how: "kill", cutMs: 1500, lastMs: 1 } as const;
   const { outcome, complaints } = await runPlan({ ...plan, steps: steps.slice(0, 30), forcedStart });

@@ -1,6 +1,6 @@
 /**
- * Runs one schedule: hosts, clients and watches on one clock; then heals everything, lets leases run out, reads the
- * state, restarts in order and reads it again. Answers what clients saw, for the checkers.
+ * Runs one schedule with hosts, clients and watches on one clock. Then it heals all faults, lets leases expire, reads
+ * the state, restarts gracefully and reads it again. Returns the clients' history for the checkers.
  */
 
 import { services } from "@etcd-ts/proto";
@@ -206,7 +206,7 @@ class Simulation {
     await journal.loseTail();
   }
 
-  /** Loses all hosts but one, and builds the cluster up again around it. */
+  /** Destroys all hosts but one, and rebuilds the cluster from it. */
   async #forceStart(plan: ForcedStartPlan): Promise<void> {
     const forced = new ForcedStart(
       {
@@ -236,7 +236,7 @@ class Simulation {
     await this.#readEverything();
   }
 
-  /** Ends the operator's job, and gives hosts a place that have none: each has watches that wait. */
+  /** Finishes the operator's job, and adds every host that is not a member, because each has pending watches. */
   async #placeEverybody(): Promise<void> {
     for (const [index, host] of this.#hosts.entries()) {
       if (!(await this.#holds(() => !this.#operator.busy, placingMs))) break;
@@ -278,7 +278,7 @@ class Simulation {
     return false;
   }
 
-  /** Leases that must run out, as the members know them. */
+  /** Returns the number of leases on the members that must still expire. */
   #shortLeases(): number {
     const lessors = this.#hosts.flatMap(({ life }) => life?.member?.lessor ?? []);
     const isShort = (lessor: Member["lessor"], id: bigint) =>

@@ -1,7 +1,7 @@
 /**
- * One simulated host: its drives and the member that runs on them, over many lives. A process that dies loses what was
- * in memory; a supervisor starts it again, until the member is removed from its cluster: then the host waits for new
- * drives and a new place. What the host does wrong on purpose is switched from outside.
+ * One simulated host: its drives, and the member that runs on them across restarts. A process that dies loses its
+ * memory. A supervisor restarts it until the member is removed, after which the host waits for new drives and a new
+ * membership. Faults and mutations are injected from outside.
  */
 
 import {
@@ -26,15 +26,15 @@ import { ProcessClock } from "./process-clock.ts";
 import { openV2 } from "./v2-door.ts";
 import type { World } from "./world.ts";
 
-/** How a life ends: power gone, process gone, or an orderly stop. */
+/** How a process ends: a power cut, a kill, or a graceful shutdown. */
 export type CrashKind = "power" | "kill" | "stop";
 
-/** A way to make a member wrong on purpose, to see whether the checks notice. Called anew for each life. */
+/** A deliberate bug in a member, which the checks must detect. It is applied again for each process run. */
 export interface Mutation {
   /** Replaces the member's ports; `store` is the disk of its live store. */
   ports?(ports: MemberPorts, store: MemoryDisk): MemberPorts;
   tampering?(): Tampering;
-  /** Changes what a member does that has just started, or the way to its v2 API. */
+  /** Modifies a member that has just started, or the route to its v2 API. */
   member?(member: Member, life: Life): void;
   v2?(route: HttpRoute, life: Life): HttpRoute;
 }
@@ -51,12 +51,12 @@ export interface SimulatedHostParts {
   readonly mutation?: Mutation | undefined;
   /** Set if the member runs on a journal. */
   readonly journal?: HostJournal | undefined;
-  /** A life began to serve, or ended. */
+  /** Called when a process run has begun to serve. */
   onServing(life: Life): void;
   onEnd(life: Life): void;
   /** Its member was removed from the cluster. */
   onRemoved(): void;
-  /** Something happened that must not happen. */
+  /** Called to report a violation. */
   onComplaint(text: string): void;
 }
 
@@ -102,12 +102,12 @@ const failedJoins: readonly Excuse[] = [
   },
 ];
 
-/** A computer with its drives, on which a member lives many times. */
+/** A machine with its drives, on which a member runs across many restarts. */
 export class SimulatedHost {
   readonly #parts: SimulatedHostParts;
   readonly #random: SeededRandom;
   readonly #drives: Drives;
-  /** How it starts; undefined while it has no place in the cluster. */
+  /** The member's start options; undefined while the host is not a member. */
   #options: MemberOptions | undefined;
   /** Whether it is a new member that has not started yet. */
   #isJoining = false;
@@ -116,7 +116,7 @@ export class SimulatedHost {
   #life: Life | undefined;
   #lives = 0;
   #stopping: Life | undefined;
-  /** Whether it leaves all others behind when it starts next. */
+  /** Whether its next start uses `--force-new-cluster`. */
   #forced = false;
   /** The process is not restarted before this time. */
   #downUntilMs = 0;
@@ -137,7 +137,7 @@ export class SimulatedHost {
     return this.#lives;
   }
 
-  /** Whether it has a place in the cluster, so that its member runs or will. */
+  /** Whether the host is a member, so that its process runs or will run. */
   get wanted(): boolean {
     return this.#options !== undefined;
   }
@@ -174,7 +174,7 @@ export class SimulatedHost {
     else this.#end(life, how);
   }
 
-  /** Ends the process in the given way; the next leaves all other members behind. */
+  /** Ends the process in the given way. The next start uses `--force-new-cluster`. */
   forceNewCluster(how: CrashKind): void {
     this.#forced = true;
     this.crash(how, 0);
@@ -196,7 +196,7 @@ export class SimulatedHost {
     this.start();
   }
 
-  /** Gives it a place in a cluster that runs. */
+  /** Makes the host join a running cluster. */
   join(options: MemberOptions): void {
     this.#options = options;
     this.#isJoining = true;
@@ -355,7 +355,7 @@ export class SimulatedHost {
     );
   }
 
-  /** Clients lose their connection to this life. */
+  /** Closes the clients' connections to this process run. */
   #close(life: Life): void {
     if (!life.serving) return;
     life.serving = false;

@@ -1,7 +1,7 @@
 /**
- * A thread that runs schedules, one after the other, watched from outside: a member that goes round in circles without
- * time passing would keep its thread, and all that wait for it, for ever. A thread whose pulse stands still is ended, and
- * its schedule has failed; the next one gets a new thread.
+ * A supervised thread that runs schedules one after the other. A member that loops without advancing simulated time
+ * would block its thread forever, so a thread whose pulse stops is terminated and its schedule fails. The next schedule
+ * gets a new thread.
  */
 
 import { setFlagsFromString } from "node:v8";
@@ -24,7 +24,7 @@ export interface Report {
   /** Complaints about the schedule; none when all is well. */
   readonly complaints: readonly string[];
   readonly excused: ExcuseCounts;
-  /** An event of it had no end: to run it again takes as long again. */
+  /** Whether one of its events never ended, so that a rerun would hang just as long. */
   readonly isStuck: boolean;
   /** The hash of everything that clients saw, if it was asked for. */
   readonly hash: string;
@@ -39,7 +39,7 @@ export interface WorkerInput {
   readonly memory: SharedArrayBuffer;
 }
 
-/** Seconds without an event, in which the processor may have been somebody else's. */
+/** Seconds without an event before a thread counts as hung. It allows for an overloaded machine. */
 const usualPatienceSeconds = 60;
 const lookMs = 1000;
 
@@ -80,7 +80,7 @@ export class SimulationThread {
     });
   }
 
-  /** Ends the thread, whatever it does. */
+  /** Terminates the thread, even if it is busy. */
   async stop(): Promise<void> {
     const worker = this.#worker;
     this.#worker = undefined;
@@ -94,12 +94,12 @@ export class SimulationThread {
     const workerData: WorkerInput = { memory: this.#pulse.memory };
     return new Worker(new URL("./simulation-worker.js", import.meta.url), {
       workerData,
-      // Most of a schedule is garbage when it is over: the less often it is looked for, the less is copied.
+      // Most of a schedule's memory is garbage when it ends, so rarer collections copy less.
       resourceLimits: { maxYoungGenerationSizeMb: 192 },
     });
   }
 
-  /** Looks are counted, not seconds: a process that was stopped for a while, and its threads with it, has not looked either. */
+  /** Counts polls instead of seconds, so that a pause of the whole process is not mistaken for a hung thread. */
   #watch(onSilence: () => void): NodeJS.Timeout {
     let seen = this.#pulse.beats;
     let silent = 0;

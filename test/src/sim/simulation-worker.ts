@@ -10,12 +10,12 @@ const stackTraceLimit = 10;
 const pulse = new Pulse((workerData as WorkerInput).memory);
 
 parentPort!.on("message", (job: Job) => {
-  // An error is the thread's end, and is told as such.
+  // An error terminates the thread, and is reported that way.
   void run(job).then((report) => parentPort!.postMessage(report));
 });
 
 async function run({ plan, mutation: name, detailed = false }: Job): Promise<Report> {
-  // Whoever repeats a schedule that failed sees where; elsewhere the thousands of expected errors are to be cheap.
+  // Stack traces help when a failed schedule is repeated. Otherwise they would make thousands of expected errors slow.
   Error.stackTraceLimit = detailed ? stackTraceLimit : 0;
   const mutation = [...mutations, endless].find((each) => each.name === name);
   if (name !== undefined && mutation === undefined) throw new Error(`there is no mutation by the name ${name}`);

@@ -18,7 +18,7 @@ export interface Span {
 /** A range request with its options. */
 export interface RangeSpec extends Span {
   readonly kind: "range";
-  /** Revisions back from the newest seen; undefined: the current one. */
+  /** How many revisions before the newest one seen; undefined for the current revision. */
   readonly back?: number | undefined;
   readonly serializable: boolean;
   readonly limit: number;
@@ -79,7 +79,7 @@ export type CallSpec =
 /** A watch that is opened, and opened again after each crash, from where it was. */
 export interface WatchSpec extends Span {
   readonly kind: "watch";
-  /** Revisions back from the newest seen; negative: in the future; undefined: from now on. */
+  /** How many revisions before the newest one seen. Negative is in the future, and undefined means from now on. */
   readonly back?: number | undefined;
   readonly prevKv: boolean;
   readonly filters: readonly FilterType[];
@@ -116,7 +116,7 @@ export interface ProgressSpec {
   readonly kind: "progress";
 }
 
-/** One step of a schedule, with its moment. */
+/** One step of a schedule, and its time. */
 export interface Step {
   readonly atMs: number;
   /** Position in the whole schedule: names the step when others are left out. */
@@ -132,7 +132,7 @@ export interface ForcedStartPlan {
   readonly how: CrashKind;
   /** 0: it is connected until the end. */
   readonly cutMs: number;
-  /** How long the last writes are on their way. */
+  /** How long the last writes are in flight. */
   readonly lastMs: number;
 }
 
@@ -140,13 +140,13 @@ export interface ForcedStartPlan {
 export interface Plan {
   readonly seed: number;
   readonly hosts: number;
-  /** The first so many hosts found the cluster; the others wait for a place. */
+  /** The number of hosts that bootstrap the cluster. The others wait to be added. */
   readonly bootstrapMembers: number;
   readonly durationMs: number;
   readonly snapshotCount: number;
   /** Whether members hurry with their first election. */
   readonly tickAdvance: boolean;
-  /** Whether members ask whether they would be elected before they stand; those of 3.4 do not unless they are told to. */
+  /** Whether members use pre-vote, which is off by default in 3.4. */
   readonly preVote: boolean;
   /** How the schedule ends with a forced start, if it does. */
   readonly forcedStart: ForcedStartPlan | undefined;

@@ -66,7 +66,7 @@ class WatchCheck {
     return isRight ? [] : [this.#complaint(`was refused at index ${startIndex} with ${show(error)}`)];
   }
 
-  /** The event that a look into the past finds, if any. */
+  /** Returns the event that a watch from a past index finds, if any. */
   #past(startIndex: number): number[] {
     const { log } = this.#parts;
     let isFirst = true;
@@ -89,7 +89,7 @@ class WatchCheck {
     return isGone && (changed === key || isBelow(key, changed));
   }
 
-  /** Returns the indexes of which a waiting watch must hear. */
+  /** Returns the indexes whose events a waiting watch must receive. */
   #coming(startIndex: number): number[] {
     const { host, life, since } = this.#watch;
     const reached = Math.max(this.#parts.reached.get(`${host}/${life}`) ?? 0, this.#lastTold());

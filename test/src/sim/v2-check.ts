@@ -1,4 +1,4 @@
-/** All checks of what clients of the v2 API saw, in the order in which one builds on the other. */
+/** Runs all checks of the v2 clients' history, in dependency order. */
 import { show } from "./model/answers.ts";
 import { checkV2Watches } from "./v2-check-watches.ts";
 import type { V2Call, V2History } from "./v2-history.ts";

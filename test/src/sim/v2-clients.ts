@@ -36,7 +36,7 @@ export class V2Clients {
   readonly #world: World;
   readonly #history: V2History;
   readonly #seen = new Map<string, { value: string; index: number }>();
-  /** Highest index that any client was told. */
+  /** The highest index that any client has seen. */
   latest = 1;
 
   constructor(world: World, history: V2History) {
@@ -44,7 +44,7 @@ export class V2Clients {
     this.#history = history;
   }
 
-  /** Sends the request of a step; nothing happens while nobody serves. */
+  /** Sends the request of a step. Does nothing while the host is not serving. */
   send(spec: V2CallSpec, target: V2Target): void {
     this.ask({ method: methods[spec.what], key: spec.key, form: this.#formOf(spec) }, target);
   }

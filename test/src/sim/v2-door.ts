@@ -1,6 +1,6 @@
 /**
- * The v2 API of a simulated member: the route that its HTTP listener would call, and requests as clients send them. So the
- * simulated requests take the same way through forms, checks, log and tree as real ones.
+ * The v2 API of a simulated member: the route that its HTTP listener would call, and requests as clients send them.
+ * Simulated requests thus take the same path through forms, checks, log and tree as real ones.
  */
 import {
   type Clock,
@@ -24,7 +24,7 @@ export interface V2DoorParts {
   readonly dialect: V2Dialect;
 }
 
-/** Parameters of a request; what is undefined is not sent. */
+/** The parameters of a request. Undefined ones are not sent. */
 export type V2Form = Readonly<Record<string, string | undefined>>;
 
 /** A request on a key. */

@@ -1,6 +1,6 @@
 /**
- * Takes the indexes that a forced start lost out of the history of v2. The first index at which the survivor's tree goes another way is where it
- * had to give up the others: their removal is an event of the tree too.
+ * Removes the indexes that a forced start lost from the v2 history. The survivor's tree first diverges where it removed
+ * the other members, because their removal is an event of the tree too.
  */
 import { isBefore, type LastLife, mustSurvive, replace } from "./forget-revisions.ts";
 import { show } from "./model/answers.ts";
@@ -33,7 +33,7 @@ export function forgetIndexes(history: V2History, last: LastLife, now: V2Dump): 
   return complaints;
 }
 
-/** The last index that the old cluster's trees have like the survivor's. */
+/** Returns the last index at which the old cluster's trees match the survivor's. */
 function survivingIndex(dumps: readonly V2Dump[], now: V2Dump): number {
   const before = new Map<number, string>();
   for (const { events } of dumps) {
@@ -42,7 +42,7 @@ function survivingIndex(dumps: readonly V2Dump[], now: V2Dump): number {
   let index = Math.max(0, now.index - now.events.length);
   for (const event of now.events) {
     const known = before.get(index + 1);
-    // Nobody was looked at while the survivor alone had it.
+    // No member was sampled while only the survivor had this event.
     const isNew = known === undefined && event.node?.key?.startsWith(ofMembers) === true;
     if (isNew || (known !== undefined && known !== show(withoutTtl(event)))) break;
     index++;

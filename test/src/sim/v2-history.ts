@@ -5,7 +5,7 @@
  */
 import type { V2Asked } from "./v2-door.ts";
 
-/** A node as answers show it. */
+/** A node as responses show it. */
 export interface V2NodeJson {
   readonly key?: string;
   readonly value?: string;
@@ -17,7 +17,7 @@ export interface V2NodeJson {
   readonly createdIndex?: number;
 }
 
-/** An event as answers, watches and stored histories show it. */
+/** An event as responses, watches and stored histories show it. */
 export interface V2EventJson {
   readonly action: string;
   readonly node?: V2NodeJson;
@@ -26,7 +26,7 @@ export interface V2EventJson {
   readonly refresh?: boolean;
 }
 
-/** An error as answers show it. */
+/** An error as responses show it. */
 export interface V2ErrorJson {
   readonly errorCode: number;
   readonly message: string;
@@ -42,7 +42,7 @@ export interface V2Call {
   readonly asked: V2Asked;
   readonly calledAt: number;
   readonly calledMs: number;
-  /** The member's calendar then, and when it answered. */
+  /** The member's wall clock at the request, and at the response. */
   readonly calledWallMs: number;
   returnedWallMs: number;
   /** Infinity if there is no response, or none yet. */
@@ -72,11 +72,11 @@ export interface V2WatchLog {
   startedMs: number;
   error: V2ErrorJson | undefined;
   readonly told: { readonly at: number; readonly ms: number; readonly event: V2EventJson }[];
-  /** The server ended the answer. */
+  /** Whether the server ended the response. */
   ended: boolean;
 }
 
-/** A look at a member. */
+/** A sample of one member's state. */
 export interface V2Sample {
   readonly at: number;
   readonly ms: number;
@@ -110,12 +110,12 @@ export interface V2Dump {
   /** Whether nothing was wrong in the cluster then. */
   readonly calm: boolean;
   readonly index: number;
-  /** Undefined: what was looked at is lost. */
+  /** The sampled tree; undefined if that state was later lost. */
   readonly root: V2StoredNode | undefined;
   readonly events: readonly V2EventJson[];
 }
 
-/** All v2 requests, watches and looks of a schedule. */
+/** All v2 requests, watches and samples of a schedule. */
 export interface V2History {
   /** Milliseconds since 1970 when the schedule began. */
   readonly beginMs: number;

@@ -1,11 +1,11 @@
 /**
- * The changes of the v2 tree, put together from the histories of all members: the event of every index. Members must agree on each. Also when
- * anybody could first know of an index.
+ * The event of every index of the v2 tree, merged from the histories of all members, which must agree on each. It also
+ * records when each index was first observed.
  */
 import { show } from "./model/answers.ts";
 import type { V2Call, V2EventJson, V2History, V2NodeJson } from "./v2-history.ts";
 
-/** Keys of clients stand below this in the tree. */
+/** The directory of client keys in the tree. */
 const namespace = "/1";
 
 /** An index that a client observed, and when. */
@@ -72,7 +72,7 @@ export class V2Log {
           this.complaints.push(`member ${host} at ${ms} ms: its history has ${at} in place of ${expected - 1}`);
         const known = texts.get(at);
         const raw = JSON.stringify(event);
-        // Mostly a member has it to the byte as the one before has.
+        // A member's copy is usually byte-identical to the previous member's.
         if (known?.raw === raw) continue;
         const text = show(withoutTtl(event));
         if (known === undefined) this.events.set(at, ofClients(event));
@@ -128,7 +128,7 @@ function ofClients(event: V2EventJson): V2EventJson | undefined {
   return withoutTtl(bare);
 }
 
-/** Whether a call goes through the log: all but reads that were content with what the member had. */
+/** Returns whether a call goes through the log, as all do except non-quorum reads. */
 export function isLogged({ asked: { method, form } }: V2Call): boolean {
   return method !== "GET" || form["quorum"] === "true";
 }

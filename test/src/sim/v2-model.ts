@@ -14,7 +14,7 @@ export interface ModelNode {
   readonly value: string;
   readonly created: number;
   readonly modified: number;
-  /** End of the node's time; empty: it stays. */
+  /** The node's expiration time; empty if it has none. */
   readonly expiration: string;
 }
 
@@ -29,7 +29,7 @@ const rootNode: ModelNode = { dir: true, value: "", created: 0, modified: 0, exp
 export class V2Model {
   readonly nodes = new Map<string, ModelNode>([["/", rootNode]]);
 
-  /** Returns the right outcome of a request as the change with this index; `expiration` is what it was given, if it was. */
+  /** Returns the correct outcome of a request applied at this index. `expiration` is the one that it was assigned, if any. */
   predict({ method, key, form }: V2Asked, { index, expiration }: { index: number; expiration: string }): Predicted {
     const compares = form["prevValue"] !== undefined || form["prevIndex"] !== undefined;
     const write: Write = { key, form, index, expiration };
@@ -55,7 +55,7 @@ export class V2Model {
     return { event: this.#removal("expire", key, index) };
   }
 
-  /** Makes the change that an event tells. */
+  /** Applies the change that an event describes. */
   follow({ action, node, prevNode }: V2EventJson): void {
     const key = node!.key!;
     if (action === "delete" || action === "expire" || action === "compareAndDelete") return this.#drop(key);

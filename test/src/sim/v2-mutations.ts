@@ -24,7 +24,7 @@ export const endsByOwnCalendar = applying((request, _store, life) =>
   request.method === syncMethod ? { ...request, time: BigInt(life.clock.wallMs()) * nanosPerMs } : request,
 );
 
-/** Nodes end so much later, or sooner, in lives after the first. */
+/** Shifts expirations by `byMs` in every process run after the first. */
 export function endsShifted(byMs: number) {
   return applying((request, _store, { number }) => {
     if (request.method !== syncMethod || number === 1) return request;

@@ -22,16 +22,16 @@ export interface ReplayParts {
   readonly times: V2Times;
 }
 
-/** Replays the log on the model, and compares every answer with it. */
+/** Replays the log on the model, and compares every response with it. */
 export class V2Replay {
   readonly complaints: string[] = [];
   /** Paths that went with each removal, by its index. */
   readonly removed = new Map<number, readonly string[]>();
   readonly #parts: ReplayParts;
   readonly #model = new V2Model();
-  /** Writes that were told their index. */
+  /** The writes that received their index in a response. */
   readonly #writers = new Map<number, V2Call[]>();
-  /** Calls that changed nothing, by the index they were answered at. */
+  /** Calls that changed nothing, keyed by the index of their response. */
   readonly #readers = new Map<number, V2Call[]>();
   readonly #dumps = new Map<number, V2Dump[]>();
   /** The writes whose outcome is unknown. */
@@ -110,7 +110,7 @@ export class V2Replay {
     return predicted.event === undefined ? predicted.failure : withoutTtl(predicted.event);
   }
 
-  /** The first of the requests without a known end that comes to this event, the node's end included. */
+  /** Returns the first request with an unknown outcome that produces this event, including its expiration. */
   #findAuthor(index: number, event: V2EventJson): V2Call | undefined {
     if (event.action === expireAction) return undefined;
     const { at, ms } = this.#parts.log.known(index);

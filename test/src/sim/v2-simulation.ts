@@ -13,9 +13,9 @@ import { V2WatchClient } from "./v2-watch-client.ts";
 import type { World } from "./world.ts";
 
 const sampleEveryMs = 100;
-/** Histories hold a thousand events: so often somebody's is looked up that none is missed. */
+/** Histories hold a thousand events, so one is sampled this often to miss none. */
 const dumpEveryIndexes = 300;
-/** A node may be there so long after its time to live, while nothing is wrong. */
+/** How long a node may outlive its TTL in a healthy cluster. */
 const overdueMs = 2_000;
 const decoder = new TextDecoder();
 
@@ -74,7 +74,7 @@ export class V2Simulation {
     for (const { client, host } of this.#watches) if (host === index) client.open(life);
   }
 
-  /** The life of a host is over. */
+  /** Reports that a host's process has ended. */
   ended(index: number): void {
     for (const { client, host } of this.#watches) if (host === index) client.drop();
   }

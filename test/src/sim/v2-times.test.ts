@@ -17,7 +17,7 @@ test("of two requests with unknown outcomes, the one with a TTL cannot have crea
   assert.equal(endProblem(made(), { author: asked({}), knownMs: 50 }), undefined);
 });
 
-test("nor did the one without make the node that ends, or one with another time", () => {
+test("the request without a TTL cannot have created a node that expires, nor one with another TTL", () => {
   const ends = made("2020-01-01T00:00:04Z");
   assert.match(endProblem(ends, { author: asked({}), knownMs: 50 })!, /asked for no end/);
   assert.match(endProblem(ends, { author: asked({ ttl: "2" }), knownMs: 50 })!, /asked for between/);

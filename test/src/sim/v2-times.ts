@@ -1,9 +1,9 @@
 /**
  * Times to live of the v2 tree neither stretch nor shrink. The end of a node's time is a moment of the calendar of
- * whichever member took the request; nodes end by the leader's calendar, through the log. So
+ * whichever member took the request; nodes expire by the leader's wall clock, through the log. So
  *
- * - the end that a node was given is its member's time of day plus what was asked for;
- * - no node ends before anybody's calendar has come that far;
+ * - a node's expiration is its member's wall-clock time plus the requested TTL;
+ * - no node expires before some wall clock has reached that time;
  * - once a leader has led for an election timeout beyond the end, and could commit in that time, nothing that goes
  *   through the log finds the node any more.
  */
@@ -12,34 +12,34 @@ import type { V2Call, V2EventJson, V2History, V2Sample } from "./v2-history.ts";
 import { isLogged } from "./v2-log.ts";
 import type { V2Model } from "./v2-model.ts";
 
-/** Looks at calendars round to whole milliseconds. */
+/** Samples of wall clocks are rounded to whole milliseconds. */
 const roundingMs = 2;
 /** How long a leader may take to propose an expiry that is due: half an election timeout. */
 const proposeMs = 500;
-/** A node may be there so long after its end, while nothing is wrong. */
+/** How long a node may outlive its expiration in a healthy cluster. */
 const overdueMs = 2_000;
 
-/** One leader with one calendar, for as long as looks at it find it so. */
+/** A period in which the samples show the same leader with the same clock offset. */
 interface Reign {
   readonly key: string;
   readonly host: number;
   readonly offsetMs: number;
   readonly fromMs: number;
   toMs: number;
-  /** Calls through the log that were answered within it, in the order they were made. */
+  /** The logged calls that got their response within the period, in the order in which they were made. */
   readonly calls: V2Call[];
 }
 
-/** Checks the times to live of v2 nodes against leaders' calendars. */
+/** Checks the TTLs of v2 nodes against the leaders' wall clocks. */
 export class V2Times {
   readonly complaints: string[] = [];
   readonly #beginMs: number;
   readonly #reigns: Reign[] = [];
   readonly #reignOf = new Map<V2Call, Reign>();
   readonly #samples: readonly V2Sample[];
-  /** When a node that ends was first known to have been given its end: the request for it may have come late into the log. */
+  /** When each expiring node's expiration was first observed. Its request may have reached the log late. */
   readonly #givenMs = new Map<string, number>();
-  /** Looks at which some calendar was further ahead than before. */
+  /** The samples at which some wall clock was further ahead than before. */
   readonly #ahead: { readonly ms: number; readonly offsetMs: number }[] = [];
 
   constructor(history: V2History) {
@@ -53,7 +53,7 @@ export class V2Times {
     this.#assign(history);
   }
 
-  /** The end of the node that an event made or changed is what its author asked for. */
+  /** Checks that the expiration of an event's node is the one that its request asked for. */
   checkGiven(event: V2EventJson, told: Told): void {
     const { node } = event;
     if (node?.expiration !== undefined) this.#givenMs.set(`${node.key} ${node.expiration}`, told.knownMs);
@@ -74,7 +74,7 @@ export class V2Times {
     }
   }
 
-  /** Nothing that goes through the log finds a node whose end a leader should have proposed long before. */
+  /** Checks that no logged call finds a node whose expiry a leader should have proposed long before. */
   checkPresent(model: V2Model, call: V2Call): void {
     const reign = this.#reignOf.get(call);
     if (reign === undefined) return;
@@ -88,7 +88,7 @@ export class V2Times {
     }
   }
 
-  /** In a quiet cluster no tree holds nodes beyond their time. */
+  /** Checks that no tree of an idle cluster has expired nodes. */
   checkQuiet({ dumps }: V2History): void {
     for (const { calm, host, ms, root } of dumps) {
       if (!calm || root === undefined) continue;
@@ -138,7 +138,7 @@ export class V2Times {
     }
   }
 
-  /** A moment of the reign from which on everything proposed must be in the log before the call: a call was made there and answered in time. */
+  /** Returns a time in the period before which every proposal must precede the call in the log, because another call made then completed in time. */
   #provenMs({ calls }: Reign, call: V2Call): number {
     let provenMs = Number.NEGATIVE_INFINITY;
     for (const other of calls) {
@@ -168,7 +168,7 @@ export function endProblem({ node }: V2EventJson, { author, knownMs }: Told): st
   const takenMs = Date.parse(end) - Number(form["ttl"]) * 1000;
   const elapsedMs = Math.min(author.returnedMs, knownMs) - author.calledMs;
   const latestMs = author.calledWallMs + elapsedMs;
-  // The calendar may have jumped while the request was on its way.
+  // The wall clock may have jumped while the request was in flight.
   const jumpMs = Math.abs(author.returnedWallMs - author.calledWallMs - (author.returnedMs - author.calledMs));
   const isInTime = takenMs >= author.calledWallMs - roundingMs && takenMs <= latestMs + roundingMs;
   if (jumpMs > roundingMs || isInTime) return undefined;

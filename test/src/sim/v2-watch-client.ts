@@ -11,7 +11,7 @@ import type { V2EventJson, V2History, V2WatchLog } from "./v2-history.ts";
 import type { V2WatchSpec } from "./v2-step.ts";
 import type { World } from "./world.ts";
 
-/** After so long a watch is opened again. */
+/** The delay before a watch is reopened. */
 const retryMs = 30;
 const decoder = new TextDecoder();
 
@@ -25,7 +25,7 @@ export interface V2WatchParts {
   readonly host: number;
 }
 
-/** A client that watches a path, and goes on after each life of its member. */
+/** A client that watches a path, and resumes after each restart of its member. */
 export class V2WatchClient {
   readonly #parts: V2WatchParts;
   #life: Life | undefined;
@@ -39,7 +39,7 @@ export class V2WatchClient {
     this.#since = back === undefined ? 0 : Math.max(1, parts.clients.latest - back);
   }
 
-  /** Opens the watch on a life that serves. */
+  /** Opens the watch on a serving process. */
   open(life: Life): void {
     const { world, history, spec, step, host } = this.#parts;
     this.#life = life;
@@ -66,7 +66,7 @@ export class V2WatchClient {
     life.clock.enter(() => void this.#run(log, life, abort));
   }
 
-  /** The life it was connected to is over. */
+  /** Handles the end of the process that it was connected to. */
   drop(): void {
     this.#life = undefined;
   }

@@ -19,13 +19,13 @@ export interface WatchClientParts {
   readonly world: World;
   readonly spec: WatchSpec;
   readonly log: WatchLog;
-  /** First revision wanted; 0: from now on. */
+  /** The first revision to watch; 0 means from now on. */
   readonly from: number;
-  /** Told of each revision that was seen. */
+  /** Called with each revision that was seen. */
   onRevision(revision: number): void;
 }
 
-/** A client that watches keys, and goes on after each life of its member. */
+/** A client that watches keys, and resumes after each restart of its member. */
 export class WatchClient {
   readonly #parts: WatchClientParts;
   #stream: LocalStream<WatchRequest> | undefined;
@@ -45,7 +45,7 @@ export class WatchClient {
     return this.#next;
   }
 
-  /** Opens the watch on a life that serves. */
+  /** Opens the watch on a serving process. */
   open(life: Life): void {
     const { spec } = this.#parts;
     this.#life = life;
@@ -69,7 +69,7 @@ export class WatchClient {
     if (this.#life !== undefined) this.open(this.#life);
   }
 
-  /** The life it was connected to is over. */
+  /** Handles the end of the process that it was connected to. */
   drop(): void {
     this.#life = undefined;
     this.#stream = undefined;

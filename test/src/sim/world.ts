@@ -33,7 +33,7 @@ export class World {
     this.#pulse = pulse;
   }
 
-  /** Numbers what clients see, so that "before" and "after" are exact. */
+  /** Returns the next sequence number, which orders client observations exactly. */
   nextSequence(): number {
     return ++this.#sequence;
   }
@@ -72,8 +72,8 @@ export class World {
 }
 
 /**
- * Resolves when everything that promises have to do is done. Immediates are set many at a time: a turn of the event loop,
- * with its look at the operating system, costs more than most of what happens between two of them.
+ * Resolves when all pending promise callbacks have run. Immediates are scheduled in batches, because an event loop
+ * turn, with its system call, costs more than most of the work between two turns.
  */
 function drained(): Promise<void> {
   if (immediates === 0) {

@@ -35,7 +35,7 @@ test("documentationFindings() accepts documented exports, overloads and types de
   assert.deepEqual(gaps("/** Doc. */\nexport const a = 1;", overloads, derived, "const internal = 1;"), []);
 });
 
-test("documentationFindings() takes the comment at the top of a file for its main export's, and for no other's", () => {
+test("documentationFindings() counts a file's opening comment only for its main export", () => {
   const text = '/** What it is. */\nimport { a } from "./a.ts";\nexport class ReadOnly {}\nexport class Other {}';
   const found = documentationFindings([parseSource("packages/raft/src/read-only.ts", text)]);
   assert.deepEqual(

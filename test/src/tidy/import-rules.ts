@@ -27,7 +27,7 @@ const packageArrows: Readonly<Record<string, readonly string[]>> = {
   proxy: ["client", "wire", "proto", "server"],
   embedded: ["server", "client"],
   ctl: ["client", "wire", "proto", "bbolt", "data", "server"],
-  // Of the server and the client only their types: the page runs in browsers.
+  // Only types from the server and the client, because the page runs in browsers.
   dashboard: ["data", "server", "client"],
 };
 

@@ -39,7 +39,7 @@ export function findingAt(source: Source, offset: number, what: { rule: string; 
   return { ...what, path: source.path, line: lineOf(source, offset) };
 }
 
-/** One line of text for people: `path:line rule: message`. */
+/** Formats a finding as one line: `path:line rule: message`. */
 export function formatFinding(finding: Finding): string {
   return `${finding.path}:${finding.line} ${finding.rule}: ${finding.message}`;
 }

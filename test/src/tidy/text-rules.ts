@@ -1,6 +1,6 @@
 /**
- * Refuses in any tracked file, whatever its language: paths of one person's machine, and hosts of one company's package registry (a lock file
- * written behind a mirror would fail for everybody else).
+ * Rejects machine-specific paths and private package registry hosts in any tracked file. A lock file written behind a
+ * mirror would fail for everyone else.
  */
 import type { Finding } from "./source.ts";
 

@@ -1,4 +1,4 @@
-/** Files in memory, for reading and for comparing what was written. */
+/** In-memory files, for tests that read a file or compare written bytes. */
 
 import type { BoltBucket } from "../bolt-bucket.ts";
 import type { BoltFile } from "../bolt-file.ts";
@@ -17,7 +17,7 @@ export function sourceOf(bytes: Uint8Array): BoltSource {
   };
 }
 
-/** The file that pieces make; with `isStream`, each must begin where the one before it ends. */
+/** Assembles a file from pieces. With `isStream`, each must start where the previous one ends. */
 export async function collect(pieces: AsyncIterable<FilePiece>, { isStream = false } = {}): Promise<Uint8Array> {
   const all: FilePiece[] = [];
   let end = 0;

@@ -92,7 +92,7 @@ test("a watch that is removed before it is established is cancelled at the membe
   assert.deepEqual(member.cancelledIds, [0]);
 });
 
-test("a slow reader stops the member, and misses nothing", async () => {
+test("a slow reader applies backpressure to the member, and misses nothing", async () => {
   const member = new WatchMember();
   using client = new EtcdClient({ endpoints: "one", ports: member.members.ports });
   const slow = client.watch("a");

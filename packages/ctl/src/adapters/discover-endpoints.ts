@@ -1,6 +1,6 @@
 /**
- * Endpoints that a domain names in its SRV records: `_etcd-client-ssl._tcp` and `_etcd-client._tcp`, each perhaps with the name of a
- * service behind it.
+ * Discovers endpoints from a domain's SRV records, `_etcd-client-ssl._tcp` and `_etcd-client._tcp`, each with an
+ * optional service name suffix.
  */
 import { promises as dns, type SrvRecord } from "node:dns";
 

@@ -1,6 +1,6 @@
 /**
- * Pages of a member that are no gRPC: its metrics, and the API of etcd 2. The platform's own client is loaded only when one is asked
- * for: most commands need none.
+ * Fetches a member's plain HTTP pages: its metrics and the v2 API. Node's HTTP client is loaded on first use, because
+ * most commands do not need it.
  */
 import type { TLSSocket } from "node:tls";
 import type { PageRequest, PageResponse } from "../ports/index.ts";
@@ -53,7 +53,7 @@ const reasons: Readonly<Record<string, string>> = {
   ENETUNREACH: "connect: network is unreachable",
 };
 
-/** Scripts look for these words. */
+/** Converts an error to Go's wording, which scripts look for. */
 function inGoWords(
   error: Error & { code?: string; address?: string; port?: number; errors?: readonly Error[] },
 ): Error {

@@ -3,7 +3,7 @@ import { PassThrough } from "node:stream";
 import { test } from "node:test";
 import { Input } from "./input.ts";
 
-test("a secret shows nowhere from the moment it is asked for, and two that are typed at once are two", async (t) => {
+test("a password is never echoed once it is prompted for, and two typed ahead are read separately", async (t) => {
   const events: string[] = [];
   const stdin = Object.assign(new PassThrough(), {
     isTTY: true,

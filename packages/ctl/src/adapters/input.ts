@@ -1,12 +1,12 @@
 /**
- * Standard input of this process: whole, by lines, or a secret typed at the terminal. It is opened on first use, so that
- * a command that reads nothing leaves it to others.
+ * Standard input of this process: all at once, by lines, or as a password typed at the terminal. It is opened on first
+ * use, so that a command that reads nothing leaves it to other programs.
  */
 import { type Line, passwordOf } from "../ports/index.ts";
 import { textOf } from "../text/index.ts";
 
 const newline = 10;
-/** Return, Enter and Ctrl-D, as a terminal sends them that edits no lines itself. */
+/** Return, Enter and Ctrl-D, as a terminal in raw mode sends them. */
 const lineEnds = new Set([13, newline, 4]);
 const interrupt = 3;
 const backspaces = new Set(["\b", "\u007f"]);
@@ -18,7 +18,7 @@ export interface InputStream extends AsyncIterable<Uint8Array> {
   setRawMode?(isRaw: boolean): unknown;
 }
 
-/** Reads what is typed or piped in. */
+/** Reads standard input, from a terminal or a pipe. */
 export class Input {
   readonly #open: () => InputStream;
   #isAtStart = true;
@@ -64,8 +64,8 @@ export class Input {
   }
 
   /**
-   * Reads a line that a terminal does not show while it is typed; from a pipe, simply a line. `ask` is called once nothing shows any more,
-   * so that input that a program sends at once is not consumed early. Lines that come together are read one after the other.
+   * Reads a line without echo from a terminal, or a plain line from a pipe. `ask` is called once echo is off, so that
+   * input sent right after the prompt is not consumed early. Lines that arrive together are returned one at a time.
    */
   async readSecret(ask: () => void): Promise<string> {
     const stdin = this.#open();
@@ -97,7 +97,7 @@ export class Input {
   }
 }
 
-/** Returns what is left of typed text once Backspace and Ctrl-U have done their work. */
+/** Applies Backspace and Ctrl-U to typed text. */
 function edited(typed: string): string {
   let left: string[] = [];
   for (const char of typed) {

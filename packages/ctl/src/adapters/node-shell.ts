@@ -203,7 +203,7 @@ function wordsOfProcess(): string[] {
   return readProcList("cmdline")?.slice(-words.length) ?? words;
 }
 
-/** The same holds for the values of environment variables. */
+/** Returns the environment, with the same treatment of invalid UTF-8 as `wordsOfProcess`. */
 function environmentOfProcess(): Shell["env"] {
   const env = { ...process.env };
   const lossy = Object.keys(env).filter((name) => name.startsWith("ETCDCTL_") && env[name]?.includes("\ufffd"));

@@ -1,6 +1,6 @@
 /**
- * Standard output and error of this process. What is written waits for the end of the turn, so that a hundred thousand keys are a
- * few writes; the order of the two streams is kept. A reader that has gone ends the process, as it ends every other tool.
+ * Standard output and error of this process. Output is buffered until the end of the turn, so that a hundred thousand keys take a few
+ * writes, and the order between the two streams is kept. A closed pipe ends the process, as with other Unix tools.
  */
 import { writeSync } from "node:fs";
 import type { Piece } from "../ports/index.ts";
@@ -11,7 +11,7 @@ const waitingBytesMax = 65_536;
 const brokenPipeCode = 141;
 const retryMs = 5;
 
-/** Collects what goes to the two streams. */
+/** Buffers standard output and standard error. */
 export class Output {
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
@@ -32,7 +32,7 @@ export class Output {
     }
   }
 
-  /** Writes everything that waits; returns when the system has it. */
+  /** Writes all buffered output synchronously. */
   flush(): void {
     this.#isScheduled = false;
     const bytes = this.#waiting.length === 1 ? this.#waiting[0]! : Buffer.concat(this.#waiting);

@@ -1,9 +1,9 @@
 /**
- * The shape of a command line program: a tree of commands with their flags, as plain data. Words and behaviour are those of the
- * library cobra, with which etcdctl is written, because scripts depend on them.
+ * A command-line program as plain data: a tree of commands with their flags. Messages and behaviour match cobra, the
+ * library of Go's etcdctl, because scripts depend on them.
  */
 
-/** Kinds of flags: each reads its value in its own way and shows its own word in a usage. */
+/** The kinds of flags, each with its own parser and its own type name in the usage. */
 export type FlagKind = "string" | "bool" | "int" | "int64" | "uint" | "duration" | "stringSlice";
 
 /** One flag: `--name`, and `-short` where it has one. */
@@ -18,7 +18,7 @@ export interface Flag {
   readonly hidden?: boolean;
   /** Values that a shell offers. */
   readonly choices?: readonly string[];
-  /** The command does nothing without it. */
+  /** Whether the command fails without this flag. */
   readonly isRequired?: boolean;
 }
 
@@ -29,7 +29,7 @@ export interface Command<Context> {
   readonly short: string;
   readonly long?: string;
   readonly example?: string;
-  /** Under which title of its parent's `groups` it stands. */
+  /** The title in its parent's `groups` under which it is listed. */
   readonly group?: string;
   readonly flags?: readonly Flag[];
   /** Flags that the commands below have, too. */
@@ -49,7 +49,7 @@ export interface Command<Context> {
   readonly run?: (context: Context) => Promise<void> | void;
 }
 
-/** A command in its place: the way from the root down to it. */
+/** The path of commands from the root to a command. */
 export type CommandPath<Context> = readonly [Command<Context>, ...Command<Context>[]];
 
 /** Returns the command at the end of a path. */
@@ -91,7 +91,7 @@ export function localFlags<Context>(path: CommandPath<Context>): Flag[] {
   return [...(command.flags ?? []), ...(command.commonFlags ?? [])];
 }
 
-/** Returns the flags that a command has from those above it. */
+/** Returns the flags that a command inherits from its ancestors. */
 export function inheritedFlags<Context>(path: CommandPath<Context>): Flag[] {
   return path
     .slice(0, -1)

@@ -1,11 +1,11 @@
 /**
- * Finds the words that a shell may offer for the last one of a command line. The output has the form that the scripts of cobra read, so those that
- * another etcdctl installed go on working: a line for each word, with its meaning behind a tab, and a number that says what else.
+ * Completes the last word of a command line for a shell. The output has cobra's format, so completion scripts installed
+ * by Go's etcdctl keep working: one line per word, with its description after a tab, and a final directive number.
  */
 import { type Command, flagsOf, helpFlag, lastOf, nameOf } from "./command.ts";
 import { findCommand, firstArgument } from "./find-command.ts";
 
-/** Numbers behind the colon: names of files may follow, or they may not. */
+/** Cobra's completion directives: whether the shell may also offer file names. */
 const directives = { files: 0, noFiles: 4 } as const;
 
 /** Words to offer, each perhaps with a tab and its meaning. */

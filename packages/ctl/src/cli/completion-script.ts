@@ -1,6 +1,6 @@
 /**
- * The scripts that tell a shell how to complete a program's command line: each queries the program itself, by its hidden command
- * `__complete`, so that they never grow old.
+ * The shell completion scripts. Each queries the program through its hidden command `__complete`, so an installed
+ * script never becomes outdated.
  */
 
 /** Shells that there is a script for. */
@@ -24,7 +24,7 @@ export function completionScript(shell: Shell, program: string): string {
   }
 }
 
-/** Bash cuts words at `=` and `:` too; they are put together again before the program sees them. */
+/** Returns the Bash script. Bash also splits words at `=` and `:`, so the script rejoins them for the program. */
 function bashScript(program: string, name: string): string {
   return `# bash completion for ${program}
 __${name}_complete() {

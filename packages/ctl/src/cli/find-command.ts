@@ -1,16 +1,16 @@
 /**
- * Finds the command that a line of words means. Flags may stand before its name, names may be shortened as long as only one
- * command begins that way, and the rest of the words is left for the flags' own parser.
+ * Finds the command that a command line selects. Flags may precede its name, and names may be abbreviated to a unique
+ * prefix. The remaining words are left for the flag parser.
  */
 import { type Command, type CommandPath, flagsOf, helpFlag, lastOf, nameOf } from "./command.ts";
 
-/** The command, and the words without its names. */
+/** The command, and the words other than command names. */
 export interface Found<Context> {
   readonly path: CommandPath<Context>;
   readonly words: readonly string[];
 }
 
-/** Goes down from the root as far as the words name commands. */
+/** Descends from the root for as long as the words name subcommands. */
 export function findCommand<Context>(root: Command<Context>, words: readonly string[]): Found<Context> {
   let path: CommandPath<Context> = [root];
   let left = words;
@@ -58,7 +58,7 @@ export function suggestionsFor<Context>(root: Command<Context>, typed: string): 
   return names.filter((name) => name.startsWith(wanted) || distance(wanted, name.toLowerCase()) <= 2).sort();
 }
 
-/** Least number of letters to put in, take out or change (Levenshtein). */
+/** Returns the Levenshtein distance between two words. */
 function distance(one: string, other: string): number {
   let row = Array.from({ length: other.length + 1 }, (_, at) => at);
   for (let i = 1; i <= one.length; i++) {

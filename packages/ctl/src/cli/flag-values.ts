@@ -1,6 +1,6 @@
 /**
- * The values of a command's flags: presets at first, then what was typed or found in the environment. A value is read when it is
- * set, so that a command meets only values it can use.
+ * The values of a command's flags: the defaults, overridden by the command line or the environment. A value is parsed
+ * when it is set, so a command sees only valid values.
  */
 import { formatGoDuration, readGoDuration } from "@etcd-ts/proto";
 import { clampInteger, goQuote, parseBoolean, parseInteger, type Read } from "../text/index.ts";

@@ -1,11 +1,11 @@
 /**
- * Takes flags out of the words of a command line, wherever they stand: `--name value`, `--name=value`, `-n value`, `-nvalue`,
- * `-n=value`, `-abc` for three switches. `--` ends them. The words of refusals are those of the library pflag.
+ * Extracts flags from any position in a command line: `--name value`, `--name=value`, `-n value`, `-nvalue`,
+ * `-n=value`, and `-abc` for three boolean flags. `--` ends the flags. The error messages match pflag's.
  */
 import { goQuote } from "../text/index.ts";
 import type { FlagValues } from "./flag-values.ts";
 
-/** Arguments that are no flags, or the words of a refusal. */
+/** The positional arguments, or an error message. */
 export type Arguments =
   | {
       readonly ok: true;
@@ -32,7 +32,7 @@ export function parseFlags(words: readonly string[], values: FlagValues): Argume
 }
 
 interface Taking {
-  /** Words that follow, the next one last. */
+  /** The remaining words, in reverse order. */
   readonly rest: string[];
   readonly values: FlagValues;
 }

@@ -93,7 +93,7 @@ for (const { line, ...expected } of [
   { line: "g k" },
   { line: "--loud get k" },
 ]) {
-  test(`tool ${line} is understood`, async () => {
+  test(`tool ${line} is parsed`, async () => {
     const { seen, err, code } = await run(...line.split(" "));
     assert.deepEqual({ seen, err, code }, { seen: [{ ...presets, ...expected }], err: "", code: 0 });
   });
@@ -127,11 +127,11 @@ test("an unknown command is rejected with suggestions", async () => {
   assert.equal(code, 1);
 });
 
-test("a beginning that two commands share is unknown", async () => {
+test("a prefix that two commands share is an unknown command", async () => {
   assert.match((await run("me")).err, /^Error: unknown command "me"/);
 });
 
-test("help shows the commands by group, and a command's flags with their presets", async () => {
+test("help shows the commands by group, and a command's flags with their defaults", async () => {
   assert.match((await run("help")).out, /\n\nThings\n {2}get {9}Gets it\n {2}member {6}Members\n/);
   const { out } = await run("get", "--help");
   const flags = `  -a, --all             all of them
@@ -144,7 +144,7 @@ test("help shows the commands by group, and a command's flags with their presets
   assert.equal(out.split("Flags:\n")[1], flags);
 });
 
-test("a command that only has others below it shows its help", async () => {
+test("a command that only has subcommands shows its help", async () => {
   const { out, code } = await run("member", "x");
   assert.match(out, /^Members\n\nUsage:\n {2}tool member \[command\]\n\nAvailable Commands:\n {2}list {8}Lists\n/);
   assert.equal(code, 0);

@@ -1,6 +1,6 @@
 /**
- * Runs one command line from its words to an exit code: finds the command, reads its flags, shows help on request.
- * All usage errors are reported here, in the words of the cobra library.
+ * Runs one command line and returns its exit code: finds the command, parses its flags, and shows help on request. All
+ * usage errors are reported here, in cobra's wording.
  */
 import { goQuote } from "../text/index.ts";
 import { type Command, type CommandPath, flagsOf, helpFlag, lastOf, nameOf, spellPath } from "./command.ts";
@@ -10,7 +10,7 @@ import { FlagValues } from "./flag-values.ts";
 import { parseFlags } from "./parse-flags.ts";
 import { formatHelp, formatUsage } from "./usage.ts";
 
-/** Where a program's texts go. */
+/** The output streams of a program. */
 export interface Output {
   out(text: string): void;
   err(text: string): void;
@@ -20,7 +20,7 @@ export interface Output {
 export interface Invocation<Context> {
   readonly path: CommandPath<Context>;
   readonly flags: FlagValues;
-  /** Words that are no flags, without the command's names. */
+  /** The positional arguments, without the command names. */
   readonly args: readonly string[];
   /** The number of arguments before `--`; undefined if there is no `--`. */
   readonly dashAt: number | undefined;
@@ -32,7 +32,7 @@ export interface Program<Context> {
   /** A line that follows every help. */
   readonly helpNote?: string;
   readonly output: Output;
-  /** Makes what a command's `run` gets. */
+  /** Creates the context that a command's `run` receives. */
   readonly contextOf: (invocation: Invocation<Context>) => Context;
 }
 
@@ -90,7 +90,7 @@ function unknownCommand<Context>(root: Command<Context>, word: string): string {
   return `unknown command ${goQuote(word)} for ${goQuote(nameOf(root))}${hint}`;
 }
 
-/** Most commands look at their arguments themselves, later. */
+/** Validates the arguments of commands that declare them. Most commands check their own later. */
 function wrongArguments<Context>(
   path: CommandPath<Context>,
   { args, flags }: { readonly args: readonly string[]; readonly flags: FlagValues },

@@ -1,6 +1,4 @@
-/**
- * Help and usage of a command, laid out as cobra does: what it is, how it is called, the commands below it by group, its flags.
- */
+/** Formats a command's help and usage as cobra does: description, usage line, subcommands by group, and flags. */
 import { goQuote } from "../text/index.ts";
 import {
   type Command,
@@ -14,7 +12,7 @@ import {
   spellPath,
 } from "./command.ts";
 
-/** Least width of the column of names. */
+/** The minimum width of the name column. */
 const nameColumnMin = 11;
 
 /** Returns what `--help` shows of a command. */
@@ -67,11 +65,11 @@ const valueWords = {
   duration: " duration",
   stringSlice: " strings",
 };
-/** Presets that say nothing, and are not shown; "0" is a text like any other. */
+/** Returns whether a default is the zero value of its type, which is not shown. For a string flag, "0" is not a zero value. */
 const isNothing = ({ kind, preset }: Flag): boolean =>
   preset === "" || (kind !== "string" && ["0", "0s", "false"].includes(preset));
 
-/** Returns a line for each flag: its names, the kind of its value, what it does, and its preset unless that is nothing. */
+/** Returns a line for each flag: its names, value type, description, and default unless that is a zero value. */
 export function formatFlags(flags: readonly Flag[]): string {
   const lines = flags
     .toSorted((one, other) => (one.name < other.name ? -1 : 1))

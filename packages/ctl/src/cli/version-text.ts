@@ -1,7 +1,7 @@
 /** The output of the `version` commands. Scripts parse the first two lines, which are etcd's. */
 import type { Shell } from "../ports/index.ts";
 
-/** The release of etcd whose command line this is. */
+/** The etcd release whose command line this emulates. */
 const releaseVersion = "3.7.1";
 
 /** Returns the etcd release and API that a program implements, and the version of etcd-ts. */

@@ -103,7 +103,7 @@ export interface DataFiles {
   cancelRecovery?(dataDir: string, timeoutMs: number): Promise<boolean>;
   /** Makes Go's etcd start on the directory of a member. Rejects when the member runs for longer than `timeoutMs`. */
   exportStore(from: Exporting, timeoutMs: number): Promise<Exported>;
-  /** Copies what a stopped member has of API 2. */
+  /** Copies the v2 data of a stopped member. */
   backUp(from: Directory, to: Directory): Promise<void>;
   /** Whether a directory holds the store of one of our members. */
   hasStore(dataDir: string): Promise<boolean>;

@@ -11,7 +11,7 @@ export type Piece = string | Uint8Array;
 
 /** The way in which another program ended. */
 export interface Ending {
-  /** Its exit code; undefined when a signal ended it, or when it could not be started. */
+  /** Its exit code; undefined if it was killed by a signal or could not be started. */
   readonly code: number | undefined;
   /** Go's words for an ending that was not good: `exit status 3`. */
   readonly reason: string | undefined;
@@ -36,7 +36,7 @@ export interface FileWriter {
   close(): Promise<void>;
 }
 
-/** The surroundings that a shell gives to a program. */
+/** The environment that a shell provides to a program. */
 export interface Shell {
   /** Words after the program's name. */
   readonly words: readonly string[];
@@ -49,13 +49,13 @@ export interface Shell {
   readonly size: { readonly columns: number; readonly rows: number };
   out(piece: Piece): void;
   err(piece: Piece): void;
-  /** Reads what is typed or piped in, to its end. */
+  /** Reads standard input to its end. */
   readInput(): Promise<Uint8Array>;
   /** Reads the next line; undefined at the end. A byte order mark at the start of the input is skipped. */
   readLine(): Promise<Line | undefined>;
   /** Prompts for a secret without echoing it; from a pipe, reads a whole line. */
   promptSecret(prompt: string, stream?: "out" | "err"): Promise<string>;
-  /** Calls back when the user interrupts or ends the program, instead of ending it; returns how to take that back. */
+  /** Calls `listener` instead of exiting when the program is interrupted or terminated. Returns a function that removes it. */
   onInterrupt(listener: () => void): () => void;
   /**
    * Runs another program with our output, and with more environment variables. When `stop` aborts, the program and its descendants
@@ -87,7 +87,7 @@ export interface Shell {
   discover(domain: string, serviceName: string): Promise<string[]>;
   /** Restores a revision of a backup archive into a temporary store, which `use` may read until it has finished. */
   readArchive<Result>(reading: ArchiveReading, use: UseArchive<Result>): Promise<Result>;
-  /** Fetches a page over HTTP; rejects when there is no response, with Go's words for why. */
+  /** Fetches a page over HTTP. Rejects with Go's error text if there is no response. */
   fetchPage(question: PageRequest): Promise<PageResponse>;
   /**
    * Returns the transport of a client, which reloads changed certificate files. Throws if one of them is unusable.
@@ -101,7 +101,7 @@ export interface Shell {
 /** A request for a page. */
 export interface PageRequest {
   readonly url: string;
-  /** `GET` where nothing else is said. */
+  /** The HTTP method; default: `GET`. */
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
@@ -110,7 +110,7 @@ export interface PageRequest {
   readonly tls?: PageTls;
 }
 
-/** Certificates as paths, empty where there is none. */
+/** Paths of the TLS files, each empty if it is not set. */
 export interface PageTls {
   readonly cert: string;
   readonly key: string;
@@ -140,7 +140,7 @@ export class ExitError extends Error {
   }
 }
 
-/** Exit codes of etcdctl, which scripts know. */
+/** The exit codes of etcdctl, on which scripts depend. */
 export const exitCodes = {
   error: 1,
   badConnection: 2,

@@ -129,7 +129,7 @@ export function healthView(list: readonly EndpointHealth[]): View {
   };
 }
 
-/** Go writes a list that was never begun as null. */
+/** Formats a list as Go does, which writes a nil slice as null. */
 function listJson(items: readonly string[]): string {
   return items.length === 0 ? "null" : `[${items.join(",")}]`;
 }

@@ -21,7 +21,7 @@ import { goQuote, terminalText } from "../text/index.ts";
 import { messageJson } from "./message-json.ts";
 import { headerFields, leaseName, messageForms, type Style, type View } from "./view.ts";
 
-/** Shows what a read found. */
+/** Shows the keys that a range returned. */
 export function rangeView(response: RangeResponse): View {
   return {
     ...messageForms(RangeType, response),
@@ -36,7 +36,7 @@ export function rangeView(response: RangeResponse): View {
   };
 }
 
-/** Shows that a value was written, and perhaps what was there before. */
+/** Shows the result of a put, with the previous value if it was requested. */
 export function putView(response: PutResponse): View {
   const { header, prevKv } = response;
   return {
@@ -92,7 +92,7 @@ export function txnView(response: TxnResponse): View {
   };
 }
 
-/** Responses within a transaction stand in an object `Response`, as they did before 3.7. */
+/** Formats a transaction's response. Each nested response is wrapped in an object `Response`, as before 3.7. */
 function txnJson({ header, succeeded, responses }: TxnResponse): string {
   const members: string[] = [];
   if (header !== undefined) members.push(`"header":${messageJson(ResponseHeader, header)}`);

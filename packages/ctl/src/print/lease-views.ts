@@ -1,6 +1,4 @@
-/**
- * Responses about leases. Their JSON has the members of the header beside the lease's own, and names of its own in each response.
- */
+/** Views of lease responses. Their JSON has the header's fields next to the lease's, with different field names in each response. */
 import {
   type LeaseGrantResponse,
   type LeaseKeepAliveResponse,
@@ -37,7 +35,7 @@ export function grantView({ header, id, ttl, error }: LeaseGrantResponse): View 
   };
 }
 
-/** Shows that a lease is no more. */
+/** Shows that a lease was revoked. */
 export function revokeView(id: bigint, response: LeaseRevokeResponse): View {
   return {
     json: () => messageJson(LeaseRevokeType, response),

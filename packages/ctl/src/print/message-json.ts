@@ -1,10 +1,10 @@
 /**
- * Messages as JSON, as Go writes the structures of etcd's client library: names as in the .proto files, what is zero or empty left
- * out, bytes in base64, numbers and enumerations as numbers.
+ * Formats messages as JSON, as Go does for the structs of etcd's client library: field names from the .proto files,
+ * zero values omitted, bytes in base64, and numbers and enums as numbers.
  */
 import type { FieldInfo, MessageType } from "@etcd-ts/proto";
 
-/** Returns a text in quotes, with what could end a script element escaped. */
+/** Quotes a text for JSON, and escapes the characters that are unsafe in HTML, as Go does. */
 export function quoteJson(text: string): string {
   return JSON.stringify(text).replace(
     /[<>&\u2028\u2029]/g,
@@ -28,7 +28,7 @@ export function messageJson<T>(type: MessageType<T>, message: T): string {
   return `{${membersOf(type, message).join(",")}}`;
 }
 
-/** Returns the members of a message's JSON, for what is printed as one object with others. */
+/** Returns the members of a message's JSON object, for merging into another object. */
 export function membersOf<T>(type: MessageType<T>, message: T): string[] {
   const values = message as Readonly<Record<string, unknown>>;
   const members: string[] = [];

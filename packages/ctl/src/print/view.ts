@@ -13,7 +13,7 @@ export type Format = (typeof formats)[number];
 /** Returns a value as lines of text that are safe for a terminal. */
 export type ValueDecoder = (pair: { readonly key: Uint8Array; readonly value: Uint8Array }) => string;
 
-/** How bytes and ids are written. */
+/** How bytes and IDs are formatted. */
 export interface Style {
   readonly isHex: boolean;
   /** Leaves the keys out of the simple form. */
@@ -31,7 +31,7 @@ export interface View {
   table?(): Rows;
 }
 
-/** Pieces to print, or the reason why there are none. */
+/** The pieces to print, or the reason why the view cannot be shown. */
 export type Shown =
   | { readonly ok: true; readonly pieces: Iterable<Piece> }
   | { readonly ok: false; readonly error: string };
@@ -63,7 +63,7 @@ export interface MessageForms {
   protobuf(): Uint8Array;
 }
 
-/** Returns the two forms that need no words of their own. */
+/** Returns the two generic formats, which need no message-specific code. */
 export function messageForms<T>(type: MessageType<T>, message: T): MessageForms {
   return { json: () => messageJson(type, message), protobuf: () => type.encode(message) };
 }

@@ -1,6 +1,6 @@
 /**
- * Keys and values are bytes, arguments are texts. A text may hold any bytes: those that are no UTF-8 stand in it as the lone
- * surrogates U+DC80 to U+DCFF, which no valid text holds, so nothing is lost on the way from the command line to the server.
+ * Converts between keys and values, which are bytes, and arguments, which are strings. Invalid UTF-8 bytes are represented by the lone
+ * surrogates U+DC80 to U+DCFF, which valid text never contains, so nothing is lost between the command line and the server.
  */
 const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const encoder = new TextEncoder();
@@ -20,7 +20,7 @@ export function textOf(bytes: Uint8Array): string {
   }
 }
 
-/** Returns the bytes of a text: UTF-8, and what `textOf` could not read as it was. */
+/** Encodes a text as UTF-8, and restores the invalid bytes that `textOf` preserved. */
 export function bytesOf(text: string): Uint8Array {
   if (!loneByte.test(text)) return encoder.encode(text);
   const parts: number[] = [];
@@ -44,7 +44,7 @@ export interface Rune {
   readonly size: number;
 }
 
-/** Cuts bytes into characters as Go does, byte by byte where they are no UTF-8. */
+/** Splits bytes into characters as Go does, with one result for each invalid byte. */
 export function* runesOf(bytes: Uint8Array): Generator<Rune> {
   for (let at = 0; at < bytes.length; ) {
     const first = bytes[at]!;

@@ -1,4 +1,4 @@
-/** Says in the words of Go why a file could not be used. */
+/** Formats file errors in Go's wording. */
 
 /** Formats a file error as Go does: `open x: no such file or directory`. */
 export function fileErrorText(error: Error & { readonly syscall?: string; readonly path?: string }): string {

@@ -3,13 +3,13 @@
  */
 import { goQuote } from "./go-quote.ts";
 
-/** A value, or the words with which Go refuses its text. */
+/** A parsed value, or Go's error message for its text. */
 export type Read<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: string };
 
 const digitsOf: Readonly<Record<number, RegExp>> = { 2: /^[01]+$/, 8: /^[0-7]+$/, 10: /^\d+$/, 16: /^[\da-f]+$/i };
 const prefixes: Readonly<Record<string, number>> = { "0x": 16, "0o": 8, "0b": 2 };
 
-/** How a number is written and held. */
+/** The syntax and the range of an integer type. */
 export interface IntegerKind {
   /** 0 reads the base from the text: `0x1f`, `0o17`, `017`, `0b11`, and underscores between digits. */
   readonly base: 0 | 10 | 16;

@@ -5,7 +5,7 @@ import { crc32c } from "@node-rs/crc32";
 import { type DataFile, type DataFiles, ExitError, exitCodes } from "../ports/index.ts";
 import { fileErrorText, textOf } from "../text/index.ts";
 
-/** Opens a database file, lets `use` read it and closes it; ends the program when that cannot be done. */
+/** Opens a database file, passes it to `use`, and closes it. Exits the program on failure. */
 export async function readingDatabase<T>(
   files: DataFiles,
   path: string,
@@ -31,12 +31,12 @@ export function isDamage(error: unknown): error is Error {
 
 /** A summary of a database file's content. */
 export interface DatabaseStatus {
-  /** Of all names, keys and values in the file. */
+  /** The hash of all bucket names, keys and values in the file. */
   readonly hash: number;
   readonly revision: number;
   readonly totalKey: number;
   readonly totalSize: number;
-  /** The release whose form the file has; empty before 3.6. */
+  /** The storage version of the file; empty before 3.6. */
   readonly version: string;
 }
 

@@ -3,7 +3,7 @@ import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
-/** Describes `etcdutl rebuild` and runs it. */
+/** Defines the command `etcdutl rebuild`. */
 export const rebuildCommand: Command<UtlSession> = {
   use: "rebuild --data-dir {dir}",
   short: "Makes a stopped member rebuild its corrupt store from its peers",

@@ -3,7 +3,7 @@ import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
-/** Describes `etcdutl recover-quorum` and runs it. */
+/** Defines the command `etcdutl recover-quorum`. */
 export const recoverQuorumCommand: Command<UtlSession> = {
   use: "recover-quorum --data-dir {dir} [options]",
   short: "Makes a stopped member the only member of its cluster, after quorum loss",

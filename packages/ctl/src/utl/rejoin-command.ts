@@ -3,7 +3,7 @@ import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
-/** Describes `etcdutl rejoin` and runs it. */
+/** Defines the command `etcdutl rejoin`. */
 export const rejoinCommand: Command<UtlSession> = {
   use: "rejoin --data-dir {dir} [--keep-data]",
   short: "Makes a quarantined member set its data aside and join as a new member",

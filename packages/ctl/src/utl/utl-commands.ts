@@ -138,7 +138,7 @@ export const snapshotCommand: Command<UtlSession> = {
   commands: [withJournalTarget(restoreCommand), statusCommand, ...archiveCommands],
 };
 
-/** Describes `etcdutl hashkv` and runs it. */
+/** Defines the command `etcdutl hashkv`. */
 export const hashKvCommand: Command<UtlSession> = {
   use: "hashkv <filename>",
   short: "Prints the KV history hash of a given file",
@@ -168,7 +168,7 @@ async function checkDirectory({ files }: UtlSession, dataDir: string): Promise<v
   throw new ExitError(exitCodes.error, `stat ${dataDir}/member/store: no such file or directory`);
 }
 
-/** Describes `etcdutl defrag` and runs it. */
+/** Defines the command `etcdutl defrag`. */
 export const defragCommand: Command<UtlSession> = {
   use: "defrag",
   short: "Defragments the storage of the etcd",
@@ -192,7 +192,7 @@ export const defragCommand: Command<UtlSession> = {
   },
 };
 
-/** Describes `etcdutl export` and runs it: the way back to Go's etcd. */
+/** Defines the command `etcdutl export`, for migrating back to Go etcd. */
 export const exportCommand: Command<UtlSession> = {
   use: "export --data-dir {dir}",
   short: "Converts the data directory of a stopped member for use by Go etcd, or saves a snapshot of it",
@@ -266,7 +266,7 @@ export const backupCommand: Command<UtlSession> = {
   },
 };
 
-/** Describes `etcdutl migrate`, which has nothing to change: the store of our members has one form for all releases they speak. */
+/** Defines the command `etcdutl migrate`, which changes nothing: etcd-ts has one storage format for all emulated releases. */
 export const migrateCommand: Command<UtlSession> = {
   use: "migrate",
   short: "Migrates schema of etcd data dir files to make them compatible with different etcd version",

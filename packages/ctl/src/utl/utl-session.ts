@@ -1,6 +1,4 @@
-/**
- * Everything that a command of `etcdutl` works with: flags, arguments, files, and a way to show what it found.
- */
+/** The context of an `etcdutl` command: flags, arguments, files and output. */
 import type { FlagValues, Invocation, Program } from "../cli/index.ts";
 import { type Archives, type DataFiles, ExitError, exitCodes, type Provisioning, type Shell } from "../ports/index.ts";
 import { type Format, formats, showView, type View } from "../print/index.ts";

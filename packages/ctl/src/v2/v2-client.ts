@@ -138,7 +138,7 @@ function formOf(fields: Readonly<Record<string, string>>): string {
   return pairs.join("&");
 }
 
-/** Reads a response; throws in etcdctl's words when it is no JSON. */
+/** Parses a response. Throws with etcdctl's message if it is not JSON. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);

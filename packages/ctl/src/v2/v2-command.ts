@@ -9,7 +9,7 @@ import type { V2Session } from "./v2-session.ts";
 export interface V2Command {
   readonly name: string;
   readonly usage: string;
-  /** Arguments as they stand in the usage. */
+  /** The arguments, as shown in the usage. */
   readonly args?: string;
   readonly about?: string;
   readonly flags?: readonly Flag[];
@@ -37,7 +37,7 @@ export function v2Text(name: string, usage: string, letter?: string): Flag {
   return { name, kind: "string", preset: "", usage, ...(letter && { short: letter }) };
 }
 
-/** Makes a flag that takes a whole number, 0 at first. */
+/** Creates an integer flag whose default is 0. */
 export function v2Number(name: string, usage: string): Flag {
   return { name, kind: "int", preset: "0", usage };
 }

@@ -14,7 +14,7 @@ const { Auth } = services;
 /** Changes of users and roles have no deadline in etcdctl. */
 const unhurried = { timeoutMs: undefined };
 
-/** Switches authentication on; a root user without the root role gets it first, as etcdctl has it. */
+/** Enables authentication. As in Go's etcdctl, a root user without the root role is granted it first. */
 async function enableAuth(session: Session): Promise<void> {
   const client = await session.client();
   const options = { timeoutMs: session.timeoutMs };
@@ -28,7 +28,7 @@ async function enableAuth(session: Session): Promise<void> {
   }
 }
 
-/** Describes `etcdctl auth` and runs it. */
+/** Defines the command `etcdctl auth`. */
 export const authCommand: Command<Session> = {
   use: "auth <enable or disable>",
   short: "Enable or disable authentication. Use `etcdctl auth --help` to see subcommands",
@@ -136,7 +136,7 @@ const revokePermissionCommand: Command<Session> = {
   },
 };
 
-/** Describes `etcdctl role` and runs it. */
+/** Defines the command `etcdctl role`. */
 export const roleCommand: Command<Session> = {
   use: "role <subcommand>",
   short: "Role related commands. Use `etcdctl role --help` to see subcommands",

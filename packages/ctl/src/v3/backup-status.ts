@@ -55,7 +55,7 @@ function rowOf({ endpoint, state, url, newestRestorable, lastSnapshot, lagSecond
   ];
 }
 
-/** Describes `etcdctl snapshot backup-status` and runs it. */
+/** Defines the command `etcdctl snapshot backup-status`. */
 export const backupStatusCommand: Command<Session> = {
   use: "backup-status",
   short: "Prints the status of the continuous backup (--backup-url) of each endpoint",

@@ -45,7 +45,7 @@ interface Load {
   readonly valueBytes: number;
 }
 
-/** Checks that nobody's keys are in the way. */
+/** Checks that the prefix has no existing keys. */
 async function prepare(
   session: Session,
   sizes: { keyBytes: number; valueBytes: number },
@@ -126,7 +126,7 @@ const perfCommand: Command<Session> = {
         const dueMs = begin + (begun++ / rate) * 1000;
         if (dueMs >= endMs) return;
         await shell.sleep(Math.max(0, dueMs - shell.elapsedMs()));
-        // A cluster that lags behind gets no more than the time there is.
+        // Stop at the deadline, even if the cluster is behind.
         if (shell.elapsedMs() >= endMs) return;
         await writeOne(session, load, statistics);
         line.update({ done: Math.floor((shell.elapsedMs() - begin) / 1000), total: perfSeconds });
@@ -210,7 +210,7 @@ const datascaleCommand: Command<Session> = {
   },
 };
 
-/** Describes `etcdctl check` and runs it. */
+/** Defines the command `etcdctl check`. */
 export const checkCommand: Command<Session> = {
   use: "check <subcommand>",
   short: "commands for checking properties of the etcd cluster. Use `etcdctl check --help` to see subcommands",

@@ -6,7 +6,7 @@ import type { FlagValues } from "../cli/index.ts";
 import { ExitError, exitCodes, type Shell } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
 
-/** A cluster and the way to it; `--dest-…` flags describe another one than the global flags. */
+/** A cluster and its connection settings. The `--dest-…` flags describe a second one. */
 export interface Cluster {
   readonly endpoints: readonly string[];
   readonly cert: string;
@@ -81,7 +81,7 @@ export async function fetchIdentity(
   return { username: user, password: await shell.promptSecret(prompt, promptStream) };
 }
 
-/** Times that the global flags give for connections. */
+/** The connection timeouts from the global flags. */
 export interface Timeouts {
   readonly dialTimeoutMs: number;
   readonly keepaliveIntervalMs: number;
@@ -116,7 +116,7 @@ export async function connectTo(
   try {
     return new EtcdClient(options);
   } catch (error) {
-    // Endpoints that are none; all else is a bug.
+    // A RangeError means invalid endpoints. Anything else is a bug.
     if (!(error instanceof RangeError)) throw error;
     throw new ExitError(exitCodes.badConnection, error.message);
   }

@@ -1,6 +1,4 @@
-/**
- * Errors in the words of etcd's own tools: its texts alone where they are its own, and gRPC's form for all others.
- */
+/** Formats errors as etcd's tools do: etcd's own messages alone, and all others in gRPC's format. */
 import { EtcdError } from "@etcd-ts/client";
 import { grpcCodeNames } from "@etcd-ts/proto";
 

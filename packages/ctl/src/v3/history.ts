@@ -13,7 +13,7 @@ import { numberFlag, switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
-/** Describes `etcdctl history` and runs it. */
+/** Defines the command `etcdctl history`. */
 export const historyCommand: Command<Session> = {
   use: "history [options] <key>",
   short: "Shows the revision history of a key since the last compaction",
@@ -69,7 +69,7 @@ interface Stretch {
 /** Interval of progress requests: the server responds once the watch has caught up. */
 const retryMs = 50;
 
-/** Returns the changes from a revision on, or the revision of the compaction that took some of them. */
+/** Returns the changes from a revision on, or the compaction revision if some of them are compacted. */
 async function changesFrom(
   session: Session,
   { key, from, revision, until }: Stretch,

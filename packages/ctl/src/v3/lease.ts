@@ -110,7 +110,7 @@ async function renewLease(
   }
 }
 
-/** Describes `etcdctl lease` and runs it. */
+/** Defines the command `etcdctl lease`. */
 export const leaseCommand: Command<Session> = {
   use: "lease <subcommand>",
   short: "Lease related commands. Use `etcdctl lease --help` to see subcommands",

@@ -21,7 +21,7 @@ function interruptSignal({ shell }: Session): AbortSignal {
   return interrupt.signal;
 }
 
-/** A turn that has come. */
+/** A lock or a leadership that has been acquired. */
 interface Turn {
   readonly key: Uint8Array;
   /** A fencing token: it is higher for each later holder. */
@@ -38,7 +38,7 @@ interface TurnOptions extends ContenderOptions {
   readonly errorPrefix: string;
 }
 
-/** Waits for the turn, holds it and gives it up. Of several failures it reports a loss first, and a failed release last. */
+/** Acquires the lock or leadership, holds it and releases it. Of several failures it reports a loss first, and a failed release last. */
 async function takeTurn(session: Session, { hold, errorPrefix, ...options }: TurnOptions): Promise<void> {
   // The password prompt comes first, while Ctrl-C still ends the program.
   await session.client();
@@ -71,7 +71,7 @@ async function showAndWait(session: Session, { key, lost, interrupt }: Turn): Pr
   });
 }
 
-/** Describes `etcdctl lock` and runs it. */
+/** Defines the command `etcdctl lock`. */
 export const lockCommand: Command<Session> = {
   use: "lock <lockname> [exec-command arg1 arg2 ...]",
   short: "Acquires a named lock",
@@ -96,7 +96,7 @@ export const lockCommand: Command<Session> = {
   },
 };
 
-/** Shows who leads, now and after every change, until the user interrupts. */
+/** Shows the leader, now and after every change, until the user interrupts. */
 async function observe(session: Session, name: Uint8Array): Promise<void> {
   const client = await session.client();
   const signal = interruptSignal(session);
@@ -121,7 +121,7 @@ async function observe(session: Session, name: Uint8Array): Promise<void> {
   }
 }
 
-/** Describes `etcdctl elect` and runs it. */
+/** Defines the command `etcdctl elect`. */
 export const electCommand: Command<Session> = {
   use: "elect <election-name> [proposal]",
   short: "Observes and participates in leader election",

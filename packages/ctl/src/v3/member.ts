@@ -113,7 +113,7 @@ const promoteCommand: Command<Session> = {
   },
 };
 
-/** Describes `etcdctl member` and runs it. */
+/** Defines the command `etcdctl member`. */
 export const memberCommand: Command<Session> = {
   use: "member <subcommand>",
   short: "Membership related commands. Use `etcdctl member --help` to see subcommands",

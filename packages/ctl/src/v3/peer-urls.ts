@@ -3,7 +3,7 @@ import { ExitError, exitCodes } from "../ports/index.ts";
 
 const form = /^(?<scheme>[a-z][a-z0-9+.-]*):\/\/(?<host>[^/?#]*)(?<path>[^?#]*)/i;
 
-/** Returns the URLs of a comma-separated list in their order; ends the program when one is none. */
+/** Parses a comma-separated list of URLs, in order. Exits the program if one is invalid. */
 export function parsePeerUrls(list: string): string[] {
   const refuse = (reason: string): ExitError => new ExitError(exitCodes.error, reason);
   const urls = list.split(",").map((url) => url.trim());

@@ -7,7 +7,7 @@ import { formatBytes } from "../print/index.ts";
 const barCells = 30;
 const intervalMs = 100;
 
-/** How far a work is. */
+/** The progress of a long operation. */
 export interface Progress {
   readonly done: number;
   /** The total amount of work; undefined until it is known. */
@@ -30,7 +30,7 @@ export class ProgressLine {
     this.#isBytes = isBytes;
   }
 
-  /** Draws the line anew, at most ten times a second. */
+  /** Redraws the line, at most ten times a second. */
   update({ done, total }: Progress): void {
     if (!this.#isTerminal) return;
     const nowMs = this.#shell.elapsedMs();
@@ -44,7 +44,7 @@ export class ProgressLine {
     this.#draw(`${bar} ${Math.floor(share * 100)}%  ${amount(done)} of ${amount(total)}`);
   }
 
-  /** Takes the line away from the terminal. */
+  /** Erases the line from the terminal. */
   clear(): void {
     if (this.#isShown) this.#shell.err("\r\u001b[K");
     this.#isShown = false;

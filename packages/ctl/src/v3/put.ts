@@ -42,7 +42,7 @@ export async function putRequest(
   return { key: bytesOf(key), value, lease: lease.value, prevKv, ignoreValue, ignoreLease };
 }
 
-/** Describes `etcdctl put` and runs it. */
+/** Defines the command `etcdctl put`. */
 export const putCommand: Command<Session> = {
   use: "put [options] <key> <value> (<value> can also be given from stdin)",
   short: "Puts the given key into the store",

@@ -17,7 +17,7 @@ const secrets = new Set(["password", "user", "auth-jwt-token"]);
 
 /** Options of a call, and how the program ends when it fails. */
 export interface SessionCall extends CallOptions {
-  /** 1 where nothing else is said. */
+  /** The exit code; default: 1. */
   readonly exitCode?: number;
   /** Text printed before the reason, which then follows in parentheses. */
   readonly complaint?: string;
@@ -119,7 +119,7 @@ export class Session {
     }
   }
 
-  /** Returns the end of the program that an error means. Whom the cluster does not know never got a connection. */
+  /** Converts an error into the program's exit. An authentication failure counts as a connection error. */
   failure(
     error: unknown,
     { exitCode = exitCodes.error, complaint }: { exitCode?: number | undefined; complaint?: string | undefined } = {},

@@ -41,7 +41,7 @@ const saveCommand: Command<Session> = {
 
 const failure = (reason: string): ExitError => new ExitError(exitCodes.interrupted, reason);
 
-/** Writes beside the file and takes its name at the end, so that a file of that name is always whole; returns the server's version. */
+/** Saves to a temporary file and renames it at the end, so that the file is never partial. Returns the server's version. */
 async function saveSnapshot(session: Session, path: string): Promise<string> {
   const { shell, flags } = session;
   const partPath = `${path}.part`;
@@ -112,7 +112,7 @@ function forwarded(name: string, own: readonly Flag[]): Command<Session> {
   };
 }
 
-/** Describes `etcdctl snapshot` and runs it. */
+/** Defines the command `etcdctl snapshot`. */
 export const snapshotCommand: Command<Session> = {
   use: "snapshot <subcommand>",
   short: "Manages etcd node snapshots",

@@ -1,6 +1,6 @@
 /**
- * `etcdctl top`: request rates per member and per client, and keys, watchers and writes per key prefix, refreshed every few seconds.
- * It is more than etcd's own etcdctl can.
+ * `etcdctl top`: request rates per member and per client, and keys, watchers and writes per key prefix, refreshed every
+ * few seconds. Go's etcdctl has no such command.
  */
 import { services } from "@etcd-ts/client";
 import type { inspectpb, WatchResponse } from "@etcd-ts/proto";
@@ -33,7 +33,7 @@ interface Part {
   deletes: number;
 }
 
-/** Describes `etcdctl top` and runs it. */
+/** Defines the command `etcdctl top`. */
 export const topCommand: Command<Session> = {
   use: "top [options] [prefix]",
   short: "Shows live requests by member and client, and keys and writes by prefix",
@@ -118,7 +118,7 @@ function memberTable({ before, after, intervalMs }: Looks): string {
   return formatTable({ titles: ["endpoint", "requests/s", "most", "watchers", "keys"], rows });
 }
 
-/** The keys below a prefix, in parts, counted once and then kept up to date by a watch. */
+/** The keys below a prefix, grouped by path segments, counted once and then kept up to date by a watch. */
 class KeySpace {
   readonly #session: Session;
   readonly #prefix: Uint8Array;
@@ -131,7 +131,7 @@ class KeySpace {
     this.#depth = depth;
   }
 
-  /** Goes from the first key of one part to the first of the next; returns the revision that was counted at. */
+  /** Counts each group by skipping from its first key to the next group's. Returns the revision of the count. */
   async count(): Promise<number> {
     const end = this.#prefix.length === 0 ? new Uint8Array(1) : prefixEnd(this.#prefix);
     let key = this.#prefix.length === 0 ? new Uint8Array(1) : this.#prefix;
@@ -182,7 +182,7 @@ class KeySpace {
     const rows = parts.slice(0, rowsMax).map(([name, { keys, puts, deletes }]) => {
       const start = bytesOf(name);
       const end = start.at(-1) === slash ? prefixEnd(start) : new Uint8Array(0);
-      // One of them is this command.
+      // Subtract this command's own watch.
       const watchers = watched === undefined ? [] : [String(Math.max(0, countWatchers(watched, { start, end }) - 1))];
       const rates = [perSecond(puts, intervalMs), perSecond(deletes, intervalMs)];
       return [goQuote(name).slice(1, -1), String(keys), ...watchers, ...rates];
@@ -206,7 +206,7 @@ class KeySpace {
     }
   }
 
-  /** Returns the first parts of a key with the slash behind them, or the whole key when it has no more. */
+  /** Returns the leading path segments of a key with their trailing slash, or the whole key if it has no more segments. */
   #partOf(key: Uint8Array): Uint8Array {
     let at = this.#prefix.length;
     // A key that begins with a slash has no part before it.

@@ -80,7 +80,7 @@ const requestCommands: Command<Session> = {
   ],
 };
 
-/** Reads a request as it would stand behind `etcdctl`. */
+/** Parses a request that is written like the arguments of `etcdctl`. */
 async function parseRequest({ shell }: Session, line: string): Promise<RequestOp> {
   const words = splitLine(line);
   if (words.length < 2) throw invalid(`invalid txn compare request: ${line}`);

@@ -25,7 +25,7 @@ const badNumber = "bad number of arguments";
 const endWithPrefix = "`range_end` and `--prefix` are mutually exclusive";
 const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 
-/** Describes `etcdctl watch` and runs it. */
+/** Defines the command `etcdctl watch`. */
 export const watchCommand: Command<Session> = {
   use: "watch [options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]",
   short: "Watches events stream on keys or prefixes",
@@ -90,7 +90,7 @@ interface Following {
   readonly onOpen?: (watch: ResumedWatch) => void;
 }
 
-/** Prints events until the server refuses to go on. */
+/** Prints events until the server cancels the watch. */
 async function followWatch(session: Session, { request, program, onOpen }: Following): Promise<void> {
   const { shell } = session;
   let isCut = false;
@@ -141,7 +141,7 @@ async function runForEvents(
   }
 }
 
-/** Reads `watch …` and `progress` line by line; several watches go on at once, and a program that fails ends them all. */
+/** Reads `watch …` and `progress` commands line by line. The watches run concurrently, and a failing program ends all of them. */
 async function readWatches(session: Session): Promise<void> {
   const { shell } = session;
   const open = new Set<ResumedWatch>();

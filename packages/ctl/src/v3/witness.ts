@@ -58,7 +58,7 @@ const removeCommand: Command<Session> = {
   },
 };
 
-/** Describes `etcdctl witness` and runs it. */
+/** Defines the command `etcdctl witness`. */
 export const witnessCommand: Command<Session> = {
   use: "witness <subcommand>",
   short: "Witness related commands. Use `etcdctl witness --help` to see subcommands",

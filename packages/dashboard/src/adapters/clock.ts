@@ -25,8 +25,8 @@ export function oncePerFrame(run: () => void): () => void {
 }
 
 /**
- * Runs something at once and again so many milliseconds after it has ended, as long as the page is visible; a page that comes back into sight
- * does not wait. Without a pause it runs once. The returned function ends that, and aborts the signal that each run gets. `run` must not throw.
+ * Runs a function at once, and again after each pause, while the page is visible. A page that becomes visible again does not wait.
+ * Without a pause it runs once. The returned function stops it, and aborts the signal that each run gets. `run` must not throw.
  */
 export function repeatWhileVisible(
   pauseMs: number | undefined,

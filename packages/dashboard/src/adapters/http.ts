@@ -1,6 +1,6 @@
 /** Requests to the member that served this page. URLs are relative to the page, so they work under any path and proxy. */
 
-/** A request; `timeoutMs` ends it when nothing has come by then. */
+/** A request, which is aborted if nothing has arrived within `timeoutMs`. */
 export interface HttpRequest {
   readonly method: "GET" | "POST" | "PUT" | "DELETE";
   readonly path: string;
@@ -16,7 +16,7 @@ export interface HttpReply {
   readonly text: string;
 }
 
-/** Sends a request and returns its response; throws when there is none, or when it was ended. */
+/** Sends a request and returns its response. Throws if there is none, or if it was aborted. */
 export async function sendRequest(request: HttpRequest): Promise<HttpReply> {
   const response = await start(request);
   return { status: response.status, text: await response.text() };

@@ -9,12 +9,12 @@ export interface PlotLine {
   readonly isDashed?: boolean;
 }
 
-/** A graph as it begins. */
+/** The initial options of a graph. */
 export interface PlotOptions {
   readonly element: HTMLElement;
   readonly lines: readonly PlotLine[];
   readonly heightPx: number;
-  /** Writes a figure beside the axis. */
+  /** Formats a value for the axis. */
   readonly format: (value: number) => string;
   /** Whether round figures are powers of two. */
   readonly isBinary: boolean;
@@ -78,7 +78,7 @@ export class Plot {
     if (widthPx > 0 && widthPx !== this.#plot.width) this.#plot.setSize({ width: widthPx, height: this.#plot.height });
   }
 
-  /** Takes the graph out of its element. */
+  /** Removes the graph from its element. */
   remove(): void {
     this.#plot.destroy();
   }
@@ -105,7 +105,7 @@ export class Plot {
 
 const powersOfTwo = Array.from({ length: 50 }, (_, power) => 2 ** power);
 
-/** Lines have no dots, but for values that stand alone: no line leads there. */
+/** Dots are drawn only for isolated values, which no line would show. */
 const lonePoints: UPlot.Series.Points = {
   show: false,
   size: 4,
@@ -155,7 +155,7 @@ function timesOf(moments: readonly number[]): string[] {
 /** Returns the colour that a variable of the style sheet holds now. */
 type ColorReader = (variable: string) => string;
 
-/** Colours of the style sheet depend on the scheme; only an element that wears one knows it. */
+/** The style sheet's colours depend on the colour scheme, so they must be read from an element that uses them. */
 function colorReader(element: HTMLElement): ColorReader {
   const colors = new Map<string, string>();
   return (variable) => {

@@ -1,9 +1,9 @@
-/** Small texts that outlive a reload: for this tab, or for good. Browsers that allow none forget them, and nothing else changes. */
+/** Stores small texts across reloads, for this tab or permanently. If the browser forbids storage, they are silently lost. */
 
-/** How long a text is kept: until the tab is closed, or for good. */
+/** How long a text is stored: until the tab is closed, or permanently. */
 export type Keeping = "tab" | "always";
 
-/** Returns the text that was kept under a name. */
+/** Returns the text stored under a name. */
 export function keptText(name: string, keeping: Keeping): string | undefined {
   try {
     return storageOf(keeping).getItem(name) ?? undefined;
@@ -12,7 +12,7 @@ export function keptText(name: string, keeping: Keeping): string | undefined {
   }
 }
 
-/** Keeps a text under a name; undefined forgets it. */
+/** Stores a text under a name; undefined deletes it. */
 export function keepText(name: string, text: string | undefined, keeping: Keeping): void {
   try {
     if (text === undefined) storageOf(keeping).removeItem(name);

@@ -11,10 +11,10 @@ export type Change = Omit<ChangeReport, "key" | "value"> & {
 
 /** A batch of changes, in the order in which they were made. The first response is empty and signals that the stream is open. */
 export interface Changes {
-  /** Revision behind which to go on after a break. */
+  /** The revision after which to resume if the stream breaks. */
   readonly revision: number;
   readonly changes: readonly Change[];
-  /** Whether others are left out: too many at once, or compacted meanwhile. */
+  /** Whether some changes were omitted, because there were too many or they were compacted. */
   readonly isCut: boolean;
 }
 

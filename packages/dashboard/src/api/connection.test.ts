@@ -23,7 +23,7 @@ function memberThatSays(status: number, value: object | string, lines: readonly 
   return { connection: new Connection({ sendRequest, readLines }), requests };
 }
 
-test("every request has the page's own header, and the token once there is one", async () => {
+test("every request has the dashboard's header, and the token after a login", async () => {
   const { connection, requests } = memberThatSays(200, {});
   await connection.ask("api/cluster");
   connection.authorization = "token";
@@ -81,7 +81,7 @@ test("a put sends the last seen revision, and reports a concurrent change", asyn
   assert.deepEqual(success, [{ request_put: { key: btoa("a"), value: btoa("mine"), ignore_lease: true } }]);
 });
 
-test("ids are read and written as etcd does, those with a high bit too", () => {
+test("IDs are parsed and formatted as in etcd, including those with the high bit set", () => {
   for (const [decimal, hex] of [
     ["7587869", "73c81d"],
     ["-2", "fffffffffffffffe"],
@@ -110,7 +110,7 @@ test("changes include their bytes, and indicate when some were omitted", async (
   assert.equal(requests[0]!.path, "api/changes?prefix=%2B%2B8%3D&from=3");
 });
 
-test("permissions cover single keys, ranges and everything behind a key", () => {
+test("permissions cover single keys, ranges and open-ended ranges", () => {
   const granted = [
     { kind: "readwrite", key: "app/", rangeEnd: "app0" },
     { kind: "write", key: "one", rangeEnd: "" },

@@ -2,20 +2,20 @@
 import type { HttpReply, HttpRequest } from "../adapters/index.ts";
 import { errorOfReply, RequestError } from "./request-error.ts";
 
-/** How requests are sent; the adapters to the browser, or fakes. */
+/** The HTTP transport: the browser's adapters, or fakes. */
 export interface Http {
   readonly sendRequest: (request: HttpRequest) => Promise<HttpReply>;
   readonly readLines: (request: HttpRequest) => AsyncGenerator<string, HttpReply | undefined, undefined>;
 }
 
-/** A request with what most have in common left out. */
+/** A request's options, all of which have defaults. */
 export interface Call {
   readonly method?: HttpRequest["method"];
   /** An object is sent as JSON, a text as a form. */
   readonly body?: object | string;
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs?: number;
-  /** Instead of the token, for APIs with users of their own. */
+  /** Replaces the token, for APIs with separate users. */
   readonly authorization?: string | undefined;
 }
 
@@ -30,7 +30,7 @@ export class Connection {
     this.#http = http;
   }
 
-  /** Returns the response to a request, read from JSON; throws a `RequestError` for any other than success. */
+  /** Returns a request's parsed JSON response. Throws a `RequestError` unless it succeeded. */
   async ask<T>(path: string, call: Call = {}): Promise<T> {
     const reply = await this.reply(path, call);
     if (reply.status < 200 || reply.status > 299) throw errorOfReply(reply);

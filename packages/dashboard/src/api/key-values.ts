@@ -10,7 +10,7 @@ export interface KeyValue {
   readonly modRevision: number;
   /** How often it was written since it was created. */
   readonly version: number;
-  /** Undefined for a key that stays. */
+  /** Undefined for a key without a lease. */
   readonly lease: string | undefined;
 }
 
@@ -28,7 +28,7 @@ export interface RawKeyValue {
 export interface RangeOptions {
   readonly key: ByteString;
   readonly rangeEnd?: ByteString;
-  /** As of this revision instead of now. */
+  /** Reads at this revision instead of the current one. */
   readonly revision?: number;
   readonly limit?: number;
   readonly form?: "keys" | "count";
@@ -180,7 +180,7 @@ export function hexId(decimal: string): string {
   return BigInt.asUintN(64, BigInt(decimal)).toString(16);
 }
 
-/** Returns an id as JSON holds it, from hexadecimal digits. */
+/** Converts a hexadecimal ID to the signed decimal form that JSON uses. */
 export function decimalId(hex: string): string {
   return BigInt.asIntN(64, BigInt(`0x${hex}`)).toString();
 }

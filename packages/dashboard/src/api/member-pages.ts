@@ -15,7 +15,7 @@ export class MemberPages {
     return this.#connection.ask("api/cluster", { signal });
   }
 
-  /** Returns figures of a member from a moment on, on the clock of that member. */
+  /** Returns a member's figures since a time on that member's clock. */
   history(
     member: string,
     { sinceMs, signal }: { sinceMs: number | undefined; signal: AbortSignal },
@@ -24,7 +24,7 @@ export class MemberPages {
     return this.#connection.ask(`api/history?member=${member}${since}`, { signal });
   }
 
-  /** Returns the locks that are held, the most wanted first. */
+  /** Returns the held locks, those with the most waiters first. */
   locks(signal: AbortSignal): Promise<readonly LockReport[]> {
     return this.#connection.ask("api/locks", { signal });
   }

@@ -1,4 +1,4 @@
-/** The rights of users, as far as the page has to know before it offers something. The member still authorizes every request. */
+/** A user's permissions, which decide which actions the page offers. The member still authorizes every request. */
 import type { ByteString } from "../lib/byte-string.ts";
 import type { Permission, Users } from "./users.ts";
 

@@ -1,6 +1,6 @@
 /** Failed requests, classified by what the user can do about them. */
 
-/** Reasons by which the page acts; the text of the member says more. */
+/** The kinds of failure that the page handles differently. The member's message has the details. */
 export type Failure =
   | "unreachable"
   | "login"
@@ -33,11 +33,11 @@ const failureByCode: Readonly<Record<number, Failure>> = {
   16: "login",
 };
 
-/** Returns the error for a response that is none of success. */
+/** Returns the error for an unsuccessful response. */
 export function errorOfReply({ status, text }: { readonly status: number; readonly text: string }): RequestError {
   const { code, message, cause } = readError(text);
   const words = [message, cause].filter(Boolean).join(": ") || text.trim().slice(0, 300) || `status ${status}`;
-  // An API that knows the path names errors in JSON.
+  // An API that serves the path would report its error as JSON.
   if (status === 404 && code === undefined && message === undefined) return new RequestError("off", words);
   const byStatus: Failure =
     status === 401 ? "login" : status === 403 ? "forbidden" : status >= 502 ? "unavailable" : "refused";

@@ -2,7 +2,7 @@
 import type { ByteString } from "../lib/byte-string.ts";
 import type { Connection } from "./connection.ts";
 
-/** Keys that a role opens: one, or all from `key` to before `rangeEnd`. */
+/** The keys that a role grants access to: one key, or the range from `key` to before `rangeEnd`. */
 export interface Permission {
   readonly kind: "read" | "write" | "readwrite";
   readonly key: ByteString;
@@ -10,7 +10,7 @@ export interface Permission {
   readonly rangeEnd: ByteString;
 }
 
-/** Changes that need a user's name, and what else; by the name of their method. */
+/** The changes to a user and their extra arguments, keyed by method name. */
 export interface UserChange {
   readonly name: string;
   readonly password?: string;
@@ -37,7 +37,7 @@ export class Users {
     return token;
   }
 
-  /** Whether anybody needs a login at all. */
+  /** Returns whether authentication is enabled. */
   async isEnabled(): Promise<boolean> {
     return (await this.#ask<{ enabled?: boolean }>("status")).enabled ?? false;
   }
@@ -47,7 +47,7 @@ export class Users {
     await this.#ask("enable");
   }
 
-  /** Lets everybody in again, without a login. */
+  /** Disables authentication for the whole cluster. */
   async disable(): Promise<void> {
     await this.#ask("disable");
   }
@@ -87,7 +87,7 @@ export class Users {
     return (await this.#ask<{ roles?: string[] }>("role/list")).roles ?? [];
   }
 
-  /** Returns what a role opens. */
+  /** Returns the permissions that a role grants. */
   async permissionsOf(role: string): Promise<readonly Permission[]> {
     const { perm = [] } = await this.#ask<{ perm?: RawPermission[] }>("role/get", { role });
     return perm.map(({ permType = "READ", key = "", range_end = "" }) => ({

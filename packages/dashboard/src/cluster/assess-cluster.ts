@@ -15,7 +15,7 @@ export interface Assessment {
 
 /** Fraction of a quota at which the page warns. */
 const fullShare = 0.8;
-/** Entries that a healthy member may be behind for a moment. */
+/** The number of entries by which a healthy member may briefly lag. */
 const lagMax = 5_000;
 
 /** Assesses the cluster as one member sees it. */

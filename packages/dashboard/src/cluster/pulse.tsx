@@ -1,4 +1,4 @@
-/** How busy the cluster was in the last hour, a line for each member: an odd one out is seen without knowing what is normal. */
+/** The cluster's load in the last hour, with one line per member, so that an outlier is visible without a baseline. */
 import type { ClusterReport } from "@etcd-ts/server";
 import { Graph, type GraphLine, timesOfAll, useHistories } from "../graphs/index.ts";
 import { formatMs, threeDigits } from "../lib/format.ts";

@@ -42,7 +42,7 @@ test("a backward clock jump starts a new window", () => {
   assert.deepEqual([window.timesMs, window.sum(["put"])], [[5_000], [3]]);
 });
 
-test("members that were started at different times are drawn at the same moments", () => {
+test("members that started at different times share one time axis", () => {
   const old = new FigureWindow("hour");
   const young = new FigureWindow("hour");
   old.add(answer(10_000, 5000, [1, 2, 3, 4]));

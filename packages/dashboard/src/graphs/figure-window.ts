@@ -1,10 +1,10 @@
 /**
- * The figures of one member over the last minutes or the last hour, put together from many responses: each brings the steps since the one before. Responses may
- * overlap, and a member that started lately has coarse steps only for its first seconds.
+ * One member's figures over the last minutes or the last hour, merged from many responses, each with the steps since
+ * the previous one. Responses may overlap, and a recently started member has coarse steps only for its first seconds.
  */
 import type { FigureName, HistoryReport } from "@etcd-ts/server";
 
-/** How long back, and in which steps. */
+/** The selectable time spans, and the step of each. */
 export const spans = {
   live: { stepMs: 1_000, steps: 120 },
   hour: { stepMs: 5_000, steps: 720 },
@@ -15,7 +15,7 @@ export type SpanName = keyof typeof spans;
 /** The member reports one-second samples for the last two minutes, and coarser ones before that. */
 const fineMs = 120_000;
 
-/** Returns the steps from the first to the last that any of these windows knows: members are compared at the same moments. */
+/** Returns the times from the first to the last step of any of these windows, so that members share one time axis. */
 export function timesOfAll(windows: readonly FigureWindow[], span: SpanName): number[] {
   const known = windows.map(({ timesMs }) => timesMs).filter(({ length }) => length > 0);
   if (known.length === 0) return [];
@@ -25,10 +25,10 @@ export function timesOfAll(windows: readonly FigureWindow[], span: SpanName): nu
   return Array.from({ length: Math.round((endMs - startMs) / stepMs) + 1 }, (_, step) => startMs + step * stepMs);
 }
 
-/** Figures by step; `add` brings new ones, the oldest go. */
+/** Figures by step. `add` appends new steps and drops the oldest. */
 export class FigureWindow {
   readonly #span: (typeof spans)[SpanName];
-  /** Beginnings of the steps, in order, without a hole. */
+  /** The start times of the steps, in order and without a gap. */
   #timesMs: number[] = [];
   readonly #series = new Map<FigureName, (number | null)[]>();
 
@@ -36,7 +36,7 @@ export class FigureWindow {
     this.#span = spans[span];
   }
 
-  /** Beginnings of the steps that are known. */
+  /** The start times of the known steps. */
   get timesMs(): readonly number[] {
     return this.#timesMs;
   }
@@ -81,7 +81,7 @@ export class FigureWindow {
     });
   }
 
-  /** The calendar of the member was put right, or the page slept for long. */
+  /** Starts over, because the member's clock was adjusted or the page was suspended for long. */
   #beginAnew(response: HistoryReport): void {
     this.#timesMs = [];
     this.#series.clear();

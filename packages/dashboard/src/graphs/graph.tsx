@@ -99,7 +99,7 @@ function Canvas({ data, lines, format, isBinary, heightPx, setPoint }: CanvasOpt
   return <div ref={element} class="canvas" aria-hidden="true" />;
 }
 
-/** A figure that was measured longer ago is none of now. */
+/** A figure that is more than this many steps old is not shown as current. */
 const recentSteps = 5;
 
 function currentValue({ values, isLive }: GraphLine): number | null | undefined {

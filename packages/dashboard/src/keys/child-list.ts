@@ -1,14 +1,14 @@
 /**
- * The names below one prefix, of which only those are loaded that have been shown. What is not loaded yet is a gap, and a gap knows how many
- * keys it hides; how many rows that makes is exact where each key is a row, and else a guess that every loaded slice corrects.
+ * The names below one prefix, of which only those that have been shown are loaded. An unloaded range is a gap, which knows its number
+ * of keys. Its number of rows is exact if each key is a row, and otherwise an estimate that every loaded slice corrects.
  *
- * Invariants: slices are in the order of names, and no name is in two; no two gaps stand side by side.
+ * Invariants: slices are sorted by name and disjoint; no two gaps are adjacent.
  */
 import type { ByteString } from "../lib/byte-string.ts";
 
 /** A name below a prefix. */
 export interface Child {
-  /** The part behind the prefix; a folder's ends with the separator. */
+  /** The part after the prefix. A folder's name ends with the separator. */
   readonly name: ByteString;
   /** The number of keys that start with the prefix and this name; undefined if they are not counted. */
   readonly count: number | undefined;
@@ -26,18 +26,18 @@ export interface Gap {
   readonly rows: number;
 }
 
-/** Names to request so that a row can be shown: behind a name, or from so many keys on. */
+/** The names to request in order to show a row: after a name, or from an offset. */
 export interface WantedPage {
   readonly gap: Gap;
-  /** Undefined for the first names of all. */
+  /** The name to continue after; undefined at the start of the list. */
   readonly after: ByteString | undefined;
-  /** Undefined where the names follow those that are there. */
+  /** The number of keys to skip; undefined if the names directly follow loaded ones. */
   readonly offset: number | undefined;
   /** Rows of the gap that stay above what is loaded. */
   readonly rowsBefore: number;
 }
 
-/** Names to request so that some that are there already become what they are now. */
+/** A request that refreshes names that are already loaded. */
 export interface Renewal {
   /** Undefined in a list without names. */
   readonly slice: Slice | undefined;
@@ -45,9 +45,9 @@ export interface Renewal {
   readonly limit: number;
 }
 
-/** Names that are requested at once. */
+/** The number of names requested at once. */
 export const sliceLength = 200;
-/** Rows to load above the one that is wanted, so that a little scrolling finds them. */
+/** Extra rows to load above the requested one, so that a little scrolling needs no request. */
 const leadRows = 60;
 
 /** See the top of this file. */
@@ -64,19 +64,19 @@ export class ChildList {
     return this.#parts;
   }
 
-  /** Number of rows, those of open folders left out. */
+  /** The number of rows, excluding the contents of open folders. */
   get rows(): number {
     return this.#parts.reduce((sum, part) => sum + rowsIn(part), 0);
   }
 
-  /** Returns what to request so that the row of a gap gets its name. */
+  /** Returns the page to request in order to load one row of a gap. */
   wantedPageFor(gap: Gap, row: number): WantedPage {
     const at = this.#parts.indexOf(gap);
     const after = nameAtEnd(this.#parts[at - 1]);
     if (row < sliceLength) return { gap, after, offset: undefined, rowsBefore: 0 };
     const before = this.#parts.slice(0, at).reduce((sum, part) => sum + keysIn(part), 0);
     const isAtEnd = this.#parts[at + 1] !== undefined && gap.rows - row <= sliceLength - leadRows;
-    // The last of them is there already, which shows that nothing is left between.
+    // The request overlaps the loaded names by one, which proves that nothing is missing between them.
     const rowsBefore = isAtEnd ? gap.rows - sliceLength + 1 : row - leadRows;
     const offset = before + Math.floor(rowsBefore * (gap.keys / gap.rows));
     return { gap, after, offset, rowsBefore };
@@ -127,7 +127,7 @@ export class ChildList {
     return { slice, after, limit: (slice?.children.length ?? 0) + sliceLength };
   }
 
-  /** Puts the response to a renewal in the place of what was there; returns the names that are gone. */
+  /** Replaces a slice with its refreshed names, and returns the names that no longer exist. */
   renew({ slice, after }: Renewal, { children, isLast }: Slice & { readonly isLast: boolean }): readonly ByteString[] {
     const at = slice === undefined ? 0 : this.#parts.indexOf(slice);
     if (at < 0 || (slice === undefined && this.#parts.length > 0)) return [];
@@ -142,7 +142,7 @@ export class ChildList {
       (nextName === undefined || name < nextName);
     const renewed = [
       ...[...old.values()].filter(({ name }) => name === after),
-      // Names that are as they were stay the same objects, so that their rows are not drawn anew.
+      // Unchanged names keep their objects, so that their rows are not redrawn.
       ...children
         .filter(({ name }) => isIn(name))
         .map((child) => (isAlike(old.get(child.name), child) ? old.get(child.name)! : child)),
@@ -168,7 +168,7 @@ export class ChildList {
     } else if (change === 1) this.#insert({ name, count: 1, isFolder }, at < 0 ? this.#parts.length : at);
   }
 
-  /** Puts a name before or into the part that ends behind it. */
+  /** Inserts a name before or into the first part that ends after it. */
   #insert(child: Child, at: number): void {
     const part = this.#parts[at];
     const before = this.#parts[at - 1];

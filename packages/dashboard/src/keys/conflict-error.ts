@@ -12,7 +12,7 @@ export class ConflictError extends Error {
     this.present = found[0];
   }
 
-  /** Returns the sentence alone, for people. */
+  /** Returns only the message, for display. */
   override toString(): string {
     return this.message;
   }

@@ -18,7 +18,7 @@ import {
 
 const signs = { same: " ", removed: "−", added: "+" };
 const words = { same: "", removed: "removed: ", added: "added: " };
-/** Lines to show; nobody reads more of a difference. */
+/** Maximum number of diff lines to show. */
 const linesMax = 2_000;
 
 /** Shows how a value changed; `before` is undefined if the key did not exist. */

@@ -1,4 +1,4 @@
-/** The way to a key: a choice of the space, a field for the beginning of its name, and the tree of those that begin so. */
+/** The key browser: a choice of key space, a prefix field, and the tree of matching keys. */
 import { useState } from "preact/hooks";
 import { moveTo } from "../adapters/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
@@ -132,7 +132,7 @@ function Tools({ space, onSeparator, onAdd }: Pick<FinderOptions, "space" | "onS
   );
 }
 
-/** Keeps the text as the user types it, until the prefix becomes another by other means. */
+/** The prefix field. It keeps the text as typed until the prefix changes in another way. */
 function PrefixField({
   prefix,
   onType,

@@ -16,7 +16,7 @@ import { ValueView } from "./value-view.tsx";
 /** How often to poll the key for changes. */
 const lookMs = 2_000;
 
-/** The key to show; `onCount` is called when it comes or goes by this page. */
+/** The key to show. `onCount` is called when this page creates or deletes it. */
 export interface KeyPaneOptions {
   readonly space: KeySpace;
   readonly name: ByteString;

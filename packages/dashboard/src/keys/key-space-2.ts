@@ -94,7 +94,7 @@ function entryOf(key: ByteString, { value = "", ttl, modifiedIndex = 0, createdI
   };
 }
 
-/** A write without a time to live makes a key stay, so the one that it has is sent again. */
+/** A write without a TTL removes the key's TTL, so the current one is sent again. */
 function lifeOf(lifetime: Lifetime, seen: Entry | undefined): { readonly ttl?: number } {
   if (typeof lifetime === "number") return { ttl: lifetime };
   if (lifetime === "always" || seen?.expiresMs === undefined) return {};

@@ -7,7 +7,7 @@ import { ConflictError } from "./conflict-error.ts";
 import type { Entry, KeySpace, Lifetime } from "./key-space.ts";
 import type { LoadChildren } from "./key-tree.ts";
 
-/** Keys that are deleted at once: a change of many more holds up others. */
+/** The number of keys deleted per request. A much larger delete would delay other clients. */
 const removedAtOnce = 5_000;
 
 interface RawChild {
@@ -56,7 +56,7 @@ export function keySpace3(connection: Connection, separator: string): KeySpace {
       const lease = await leaseFor(lifetime === "keep" && seen?.lease === undefined ? "always" : lifetime);
       const result = await keyValues.put({ key, value, seenRevision: seen?.revision ?? 0, lease });
       if (result.isDone) return "done";
-      // Nothing hangs on the lease that was made for this.
+      // No key is attached to the lease that was granted for this write.
       if (typeof lifetime === "number" && lease !== undefined) await leases.revoke(lease).catch(() => undefined);
       return presentOf(result.present);
     },

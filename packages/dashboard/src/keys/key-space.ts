@@ -2,7 +2,7 @@
 import type { ByteString } from "../lib/byte-string.ts";
 import type { LoadChildren } from "./key-tree.ts";
 
-/** A key as it was read, with the revision that a change of it has to name. */
+/** A key as it was read, with the revision that guards a change to it. */
 export interface Entry {
   readonly key: ByteString;
   readonly value: ByteString;
@@ -31,18 +31,18 @@ export interface Writing {
 /** `done`, or the key as another client left it meanwhile: undefined when it is gone. */
 export type Outcome = "done" | { readonly present: Entry | undefined };
 
-/** Measure of all keys below a prefix at one moment. */
+/** The size of all keys below a prefix at one time. */
 export interface Extent {
   /** Number of keys; undefined where it is not known beforehand. */
   readonly keys: number | undefined;
-  /** Another one after every change of the space. */
+  /** A number that changes with every change of the key space. */
   readonly revision: number;
 }
 
 /** Reads and changes keys of one space. */
 export interface KeySpace {
   readonly name: "v3" | "v2";
-  /** Begins every key; `/` in v2. */
+  /** The prefix of every key; `/` in v2. */
   readonly root: ByteString;
   /** The separator that ends a folder's name; empty if there are no folders. */
   readonly separator: string;
@@ -55,9 +55,9 @@ export interface KeySpace {
   revisionOf(key: ByteString, signal: AbortSignal): Promise<number>;
   /** Returns a key as it was before this state; undefined when it did not exist. Missing where no history is kept. */
   readonly before?: (entry: Entry) => Promise<Entry | undefined>;
-  /** Writes a key, unless it is another than `seen` meanwhile. */
+  /** Writes a key, unless it has changed since `seen`. */
   write(writing: Writing): Promise<Outcome>;
-  /** Deletes a key, unless it is another than `seen` meanwhile. */
+  /** Deletes a key, unless it has changed since `seen`. */
   remove(seen: Entry): Promise<Outcome>;
   /**
    * Deletes all keys with a prefix, in batches. In v3 it stops with a `ConflictError` at keys created or changed since

@@ -6,10 +6,10 @@ import type { Entry } from "./key-space.ts";
 import { keySpace2 } from "./key-space-2.ts";
 import { keySpace3 } from "./key-space-3.ts";
 
-/** By the end of a path; `status` is 200 where it is not given. */
+/** Fake responses, keyed by the end of a path; `status` defaults to 200. */
 type Answers = Readonly<Record<string, { readonly status?: number; readonly json: object }>>;
 
-/** A member that answers by the last part of the path, and the requests that it got. */
+/** Returns a fake member that responds by the last part of the path, and records the requests. */
 function memberWith(responses: Answers) {
   const requests: { readonly path: string; readonly method: string; readonly body: string | undefined }[] = [];
   const sendRequest = async ({ path, method, body }: HttpRequest): Promise<HttpReply> => {
@@ -32,7 +32,7 @@ const seen: Entry = {
   expiresMs: undefined,
 };
 
-test("v3 lists names behind the last one, or from a place on", async () => {
+test("v3 lists names after a given name, or from an offset", async () => {
   const { connection, requests } = memberWith({ children: { json: [{ name: btoa("b/"), count: 12, isKey: false }] } });
   const { load } = keySpace3(connection, "/");
   const found = await load({ prefix: "a/", after: "a", offset: undefined, limit: 1 });
@@ -69,7 +69,7 @@ test("v3 keeps a key's lease, and adds none to a key without one", async () => {
   );
 });
 
-test("v3 deletes many keys piece by piece, and stops at one that changed", async () => {
+test("v3 deletes many keys in batches, and stops at one that changed", async () => {
   const kvs = Array.from({ length: 5_000 }, (_, at) => ({ key: btoa(`a/${at + 10_000}`) }));
   const responses = [{ kvs }, { succeeded: true }, { kvs: kvs.slice(0, 3) }, {}];
   const requests: string[] = [];
@@ -139,7 +139,7 @@ test("v2 lists the names in a directory that start with the prefix", async () =>
   assert.equal(requests[0]!.path, "api/v2/keys/app/?sorted=true");
 });
 
-test("v2 writes only over the index that was seen, and keeps a time to live", async () => {
+test("v2 writes only if the index is unchanged, and keeps the TTL", async () => {
   const changed = memberWith({ a: { status: 412, json: { errorCode: 101, message: "Compare failed" } } });
   const space = keySpace2(changed.connection, undefined);
   const writing = {

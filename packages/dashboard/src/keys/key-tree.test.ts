@@ -16,7 +16,7 @@ function naiveChildren(keys: readonly string[], prefix: string): Child[] {
   return [...counts].map(([name, count]) => ({ name, count, isFolder: name.endsWith("/") }));
 }
 
-/** Answers as a member does: by the last name, or by the place of a key. */
+/** Returns a fake member that lists names after a given name, or from an offset. */
 function memberWith(keys: readonly string[]): { readonly load: LoadChildren; readonly asked: () => number } {
   let asked = 0;
   const load: LoadChildren = async ({ prefix, after, offset, limit }) => {
@@ -52,7 +52,7 @@ async function readAll(tree: KeyTree): Promise<string[]> {
 const treeOf = (keys: readonly string[], load: LoadChildren) =>
   new KeyTree({ prefix: "", keys: keys.length, separator: "/" }, { load, onChange: () => {} });
 
-test("a folder of a million keys shows any row after one question", async () => {
+test("a folder of a million keys shows any row after one request", async () => {
   const total = 1_000_000;
   const nameAt = (at: number) => String(at).padStart(7, "0");
   let asked = 0;
@@ -106,7 +106,7 @@ test("scrolling shows every name once and in order, after any earlier jumps", as
   );
 });
 
-test("folders open and close in their place", async () => {
+test("folders expand and collapse in place", async () => {
   const keys = ["a", "b/1", "b/2/x", "b/2/y", "c"];
   const tree = treeOf(keys, memberWith(keys).load);
   await readAll(tree);

@@ -28,7 +28,7 @@ export interface TreeRow {
   /** Place among all rows, from 0. */
   readonly row: number;
   readonly depth: number;
-  /** Everything that stands before the name. */
+  /** The part of the key before the name. */
   readonly prefix: ByteString;
   readonly child: Child | undefined;
   readonly isOpen: boolean;
@@ -71,7 +71,7 @@ export interface TreeOptions {
   readonly prefix: ByteString;
   readonly keys: number | undefined;
   readonly separator: string;
-  /** Prefixes of folders to open as soon as they come into sight. */
+  /** The prefixes of folders to open as soon as they become visible. */
   readonly open?: readonly ByteString[];
 }
 
@@ -88,7 +88,7 @@ export class KeyTree {
   readonly #onChange: () => void;
   readonly #root: Folder;
   readonly #separator: string;
-  /** Folders that were open before, and have not come into sight since. */
+  /** Folders that were open before, and have not become visible since. */
   readonly #wanted: Set<ByteString>;
   /** Rows that were looked at last. */
   #visible = { from: 0, to: 0 };
@@ -106,7 +106,7 @@ export class KeyTree {
     return rowsOf(this.#root);
   }
 
-  /** Prefixes of all open folders, for a tree that takes the place of this one. */
+  /** The prefixes of all open folders, for a tree that replaces this one. */
   get open(): readonly ByteString[] {
     return [...prefixesOf(this.#root), ...this.#wanted];
   }
@@ -133,7 +133,7 @@ export class KeyTree {
     this.#onChange();
   }
 
-  /** Returns the row of the folder that a row is in; undefined at the top. Looks at the rows just before it, as far as the user would scroll. */
+  /** Returns the row of a row's parent folder; undefined at the top level. It searches only a limited number of preceding rows. */
   parentRow({ row, depth }: TreeRow): number | undefined {
     for (let end = row; depth > 0 && end > 0; end -= parentStep) {
       const parent = this.#rowsBetween({ from: Math.max(0, end - parentStep), to: end }).findLast(
@@ -264,7 +264,7 @@ function walkNames(folder: Folder, children: readonly Child[], way: Walk): void 
   way.at += children.length;
 }
 
-/** Looks for a name in an ordered list, by halves. */
+/** Finds a name in a sorted list by binary search. */
 function placeOf(children: readonly Child[], name: ByteString): number | undefined {
   let low = 0;
   let high = children.length;

@@ -1,4 +1,4 @@
-/** Keys: at the left a tree to find one, at the right the one that was found. Both are in the address, so they can be shared as a link. */
+/** The keys view: a tree on the left, and the selected key on the right. Both are in the URL, so they can be shared as a link. */
 import { useMemo, useRef, useState } from "preact/hooks";
 import { moveTo, oncePerFrame } from "../adapters/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
@@ -13,7 +13,7 @@ import { KeyTree } from "./key-tree.ts";
 import { NewKey } from "./new-key.tsx";
 import { RemoveAll } from "./remove-all.tsx";
 
-/** Returns the place where a key is open, with its neighbours beside it. */
+/** Returns the location that shows a key together with its neighbours. */
 export function placeOfKey(key: ByteString, space: KeySpace["name"] = "v3"): string {
   const folder = key.slice(0, key.lastIndexOf("/") + 1);
   return placeText(`keys/${space}`, { prefix: shownText(folder), key: shownText(key) });
@@ -36,7 +36,7 @@ export function KeysView({ place }: { readonly place: Place }) {
   const go: GoToKeys = (to) => {
     const about = { prefix, key: chosen!, ...to };
     const text = placeText(`keys/${space.name}`, { prefix: shownText(about.prefix), key: shownText(about.key) });
-    // Letters that are typed one by one are no steps to go back to.
+    // Typing replaces the history entry, so that Back does not step through each letter.
     moveTo(text, { replace: to.key === undefined });
   };
   const { tree, asked, again } = useTree(space, prefix);
@@ -95,10 +95,10 @@ interface MeasuredTree extends Extent {
   readonly prefix: ByteString;
 }
 
-/** Makes a tree once the number of its keys is known, keeps it up to date, and draws the view anew when its rows change. */
+/** Creates a tree once its key count is known, keeps it up to date, and re-renders when its rows change. */
 function useTree(space: KeySpace, prefix: ByteString) {
   const [, redraw] = useState(0);
-  // Stays until there is another one, for the letters that were typed since.
+  // The previous tree stays visible until the one for the newly typed prefix is ready.
   const last = useRef<MeasuredTree>(undefined);
   const isOutdated = useRef(false);
   const make = ({ keys }: Extent): KeyTree => {

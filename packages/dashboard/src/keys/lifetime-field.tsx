@@ -1,4 +1,4 @@
-/** How long a key is to live, as a choice with a number of seconds. */
+/** The form field for a key's TTL: a choice and a number of seconds. */
 import type { Lifetime } from "./key-space.ts";
 
 /** The choice that was made; `hasOne` means that the key has a time to live, which can be kept. */

@@ -6,10 +6,10 @@ import { Dialog } from "../ui/index.ts";
 import type { KeySpace, Lifetime } from "./key-space.ts";
 import { LifetimeField } from "./lifetime-field.tsx";
 
-/** Where the key is to be, and the callback for its creation. */
+/** The location of the new key, and the callback for its creation. */
 export interface NewKeyOptions {
   readonly space: KeySpace;
-  /** Stands in the field at first. */
+  /** The initial content of the name field. */
   readonly prefix: ByteString;
   readonly onCreated: (key: ByteString) => void;
   readonly onClose: () => void;

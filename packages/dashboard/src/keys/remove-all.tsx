@@ -4,7 +4,7 @@ import { counted } from "../lib/format.ts";
 import { Dialog, KeyText } from "../ui/index.ts";
 import type { Extent, KeySpace } from "./key-space.ts";
 
-/** Which keys are meant, as they were when the user looked at them. */
+/** The keys to delete, as the user last saw them. */
 export interface RemoveAllOptions {
   readonly space: KeySpace;
   readonly prefix: ByteString;

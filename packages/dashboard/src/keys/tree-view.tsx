@@ -1,4 +1,4 @@
-/** The rows of a tree that are in sight. One element has the focus and the arrow keys, however many rows there are. */
+/** The visible rows of a tree. One element has the focus and handles the arrow keys for all rows. */
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { oncePerFrame, onResize } from "../adapters/index.ts";
 import { explain } from "../api/index.ts";
@@ -18,7 +18,7 @@ export interface TreeViewOptions {
   readonly onChoose: (key: ByteString) => void;
 }
 
-/** Shows a tree in as much room as there is. */
+/** Shows a tree that fills the available space. */
 export function TreeView({ tree, chosen, onChoose }: TreeViewOptions) {
   const list = useRef<HTMLDivElement>(null);
   const [viewPx, setViewPx] = useState(600);

@@ -4,14 +4,14 @@
  */
 import { strictText } from "@etcd-ts/data";
 
-/** Bytes, a character for each one. */
+/** A string with one character per byte. */
 export type ByteString = string;
 
 const encoder = new TextEncoder();
-/** Arguments that every browser takes in one call. */
+/** The number of arguments that every browser accepts in one call. */
 const argumentsMax = 8_192;
 
-/** Returns the bytes that stand for a text in UTF-8. */
+/** Returns the UTF-8 encoding of a text. */
 export function utf8Bytes(text: string): ByteString {
   return fromArray(encoder.encode(text));
 }

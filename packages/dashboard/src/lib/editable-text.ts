@@ -1,6 +1,6 @@
 /**
- * Values as text that can be edited in a browser and given back unchanged. Text fields know one kind of line end; a value that has another one
- * gets it back, and one that has both, or is no text, is edited as hexadecimal digits.
+ * Converts values to text that can be edited in a browser and converted back unchanged. Text fields normalize line endings, so a
+ * value's own kind is restored afterwards. A value with mixed line endings or binary data is edited as hexadecimal digits.
  */
 import { type ByteString, utf8Bytes, utf8Text } from "./byte-string.ts";
 import { bytesOfHex, hexText } from "./hex-lines.ts";
@@ -11,7 +11,7 @@ export interface EditableText {
   readonly form: "lines" | "crlf-lines" | "hex";
 }
 
-/** Characters that nobody can see or type. */
+/** Control characters that cannot be seen or typed. */
 const unseen = /(?![\t\n])\p{Cc}/u;
 
 /** Returns a value in the first form that keeps every byte. */

@@ -24,9 +24,9 @@ const cases: readonly (readonly [made: string, expected: string])[] = [
   [counted(1000, "key"), "1,000 keys"],
 ];
 
-for (const [made, expected] of cases) test(`a figure reads ${expected}`, () => assert.equal(made, expected));
+for (const [made, expected] of cases) test(`a number is formatted as ${expected}`, () => assert.equal(made, expected));
 
-test("listed() joins names as a sentence has them", () => {
+test("listed() joins names as an English list", () => {
   assert.deepEqual(
     [listed([]), listed(["a"]), listed(["a", "b"]), listed(["a", "b", "c"])],
     ["", "a", "a and b", "a, b and c"],

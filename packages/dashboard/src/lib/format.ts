@@ -1,7 +1,7 @@
 /** Formats numbers for display: short, of even width, and precise enough to act on. A dash marks an unknown value. */
 
 const dash = "–";
-/** `toLocaleString` would make one for each number. */
+/** `toLocaleString` would create a formatter for each number. */
 const counts = new Intl.NumberFormat("en-US");
 const units = ["B", "KiB", "MiB", "GiB", "TiB"];
 const secondMs = 1_000;
@@ -14,7 +14,7 @@ export function formatCount(count: number | null | undefined): string {
   return count == null ? dash : counts.format(Math.round(count));
 }
 
-/** Returns a size in bytes with three digits that count: `1.5 GiB`. */
+/** Formats a size with three significant digits: `1.5 GiB`. */
 export function formatBytes(bytes: number | null | undefined): string {
   if (bytes == null) return dash;
   let amount = bytes;
@@ -26,13 +26,13 @@ export function formatBytes(bytes: number | null | undefined): string {
   return `${unit === 0 ? Math.round(amount) : threeDigits(amount)} ${units[unit]}`;
 }
 
-/** Returns a time that something took: `0.42 ms`, `1.3 s`. */
+/** Formats a duration: `0.42 ms`, `1.3 s`. */
 export function formatMs(ms: number | null | undefined): string {
   if (ms == null) return dash;
   return ms < secondMs ? `${threeDigits(ms)} ms` : formatSpan(ms, "short");
 }
 
-/** Returns a figure with three digits that count: `0.42`, `12.5`, `1,250`. */
+/** Formats a number with three significant digits: `0.42`, `12.5`, `1,250`. */
 export function threeDigits(value: number): string {
   if (value === 0) return "0";
   const digits = value >= 100 ? 0 : value >= 10 ? 1 : 2;
@@ -56,13 +56,13 @@ export function formatShare(share: number): string {
   return `${threeDigits(share * 100)} %`;
 }
 
-/** Returns the time of day of a moment, by the browser's clock: `14:05:09`. */
+/** Formats a time of day in the browser's time zone: `14:05:09`. */
 export function formatTime(atMs: number): string {
   const at = new Date(atMs);
   return padded([at.getHours(), at.getMinutes(), at.getSeconds()], ":");
 }
 
-/** Returns the day and the time of a moment: `2026-03-01 14:05:09`. */
+/** Formats a date and time: `2026-03-01 14:05:09`. */
 export function formatMoment(atMs: number): string {
   const at = new Date(atMs);
   return `${padded([at.getFullYear(), at.getMonth() + 1, at.getDate()], "-")} ${formatTime(atMs)}`;
@@ -77,7 +77,7 @@ export function counted(count: number, word: string): string {
   return `${formatCount(count)} ${word}${count === 1 ? "" : "s"}`;
 }
 
-/** Returns names as a sentence has them: `a`, `a and b`, `a, b and c`. */
+/** Joins names as an English list: `a`, `a and b`, `a, b and c`. */
 export function listed(names: readonly string[]): string {
   return names.length < 2 ? (names[0] ?? "") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
 }

@@ -1,4 +1,4 @@
-/** Bytes as the tools of the command line show them: place, bytes in hexadecimal, letters. */
+/** Formats bytes as a hex dump: offset, hexadecimal bytes, and characters. */
 import type { ByteString } from "./byte-string.ts";
 
 const perLine = 16;
@@ -21,7 +21,7 @@ export function hexText(bytes: ByteString): string {
   return lines.map((line) => Array.from(line, hexOf).join(" ")).join("\n");
 }
 
-/** Returns the bytes that pairs of hexadecimal digits stand for; undefined for any other text. */
+/** Decodes pairs of hexadecimal digits; undefined for any other text. */
 export function bytesOfHex(text: string): ByteString | undefined {
   const digits = text.replace(/\s+/g, "");
   if (!/^([0-9a-f]{2})*$/i.test(digits)) return undefined;

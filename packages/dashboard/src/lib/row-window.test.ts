@@ -10,7 +10,7 @@ test("a short list is drawn at its own height", () => {
   assert.deepEqual([heightPx, from, to, topPx], [2600, 0, 28, 0]);
 });
 
-test("the rows in sight cover the view, at any place of a list of any length", () => {
+test("the visible rows cover the viewport at any scroll position, for any list length", () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 5_000_000 }), fc.double({ min: 0, max: 1, noNaN: true }), (rows, share) => {
       const { heightPx } = rowWindow({ ...view, rows, scrollPx: 0 });

@@ -1,6 +1,6 @@
 /**
- * Which rows of a long list are in sight. Browsers end elements at some millions of pixels, so a list with more rows is drawn in a shorter one, whose
- * scroll bar then moves by more than a pixel of rows for each of its own.
+ * Computes which rows of a long list are visible. Browsers limit an element's height to a few million pixels, so a
+ * longer list is drawn in a shorter element, whose scroll position is scaled.
  */
 
 /** The list, and how far it is scrolled. */
@@ -16,15 +16,15 @@ export interface RowWindow {
   /** Height of the whole list. */
   readonly heightPx: number;
   readonly from: number;
-  /** Place behind the last row to draw. */
+  /** The index after the last row to draw. */
   readonly to: number;
-  /** Place of the first row to draw. */
+  /** The offset of the first row to draw. */
   readonly topPx: number;
 }
 
-/** Firefox ends at 17.9 million. */
+/** Firefox limits an element's height to 17.9 million pixels. */
 const heightMaxPx = 15_000_000;
-/** Rows above and below what is in sight, so that scrolling shows no gaps. */
+/** Extra rows above and below the visible ones, so that scrolling shows no gaps. */
 const spareRows = 4;
 
 /** Returns the rows in sight, with some more on both sides. */

@@ -8,7 +8,7 @@ export interface LoggedChange extends Change {
   readonly atMs: number;
 }
 
-/** Changes that are kept; nobody reads further back. */
+/** Maximum number of changes to keep. */
 export const changesMax = 500;
 
 /** Keeps changes as they come. */
@@ -22,17 +22,17 @@ export class ChangeLog {
     return this.#kept;
   }
 
-  /** Number of all changes that came, kept or not. */
+  /** The total number of changes received, including dropped ones. */
   get count(): number {
     return this.#count;
   }
 
-  /** Whether some of them never came. */
+  /** Whether the server omitted some changes. */
   get isCut(): boolean {
     return this.#isCut;
   }
 
-  /** Takes changes in, in the order in which they were made. */
+  /** Adds changes, in the order in which they were made. */
   add({ changes, isCut }: Omit<Changes, "revision">, atMs: number): void {
     this.#isCut ||= isCut;
     const fresh = changes.map((change, at) => ({ ...change, atMs, number: this.#count + at }));

@@ -97,7 +97,7 @@ export function FollowView({ place }: { readonly place: Place }) {
   );
 }
 
-/** Watches while the page is visible; a watch that breaks goes on behind the last change that came. */
+/** Watches while the page is visible. A broken watch resumes after the last change received. */
 function useChanges(prefix: ByteString): {
   readonly log: ChangeLog;
   readonly error: unknown;

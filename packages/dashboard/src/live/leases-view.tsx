@@ -1,4 +1,4 @@
-/** Leases with the time that is left and the keys that go with them; those first that end next. */
+/** Leases with their remaining TTL and their keys, sorted by expiry. */
 import { useState } from "preact/hooks";
 import { type Lease, Leases } from "../api/index.ts";
 import { placeOfKey } from "../keys/index.ts";
@@ -6,7 +6,7 @@ import { counted, formatCount, formatSpan } from "../lib/format.ts";
 import { Awaited, type Column, Dialog, KeyText, type Place, Table, useApp, useNow, useRequest } from "../ui/index.ts";
 
 const everyMs = 5_000;
-/** Each is a question of its own. */
+/** Limited, because each lease needs its own request. */
 const leasesShown = 50;
 const keysShown = 8;
 

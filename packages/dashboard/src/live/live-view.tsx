@@ -1,4 +1,4 @@
-/** Everything that goes on now: changes, locks, leases, slow requests, watchers. Only the part that is shown sends requests. */
+/** The live views: changes, locks, leases, slow requests and watchers. Only the visible tab sends requests. */
 import type { ClusterReport } from "@etcd-ts/server";
 import { moveTo } from "../adapters/index.ts";
 import { Choice, type Place } from "../ui/index.ts";

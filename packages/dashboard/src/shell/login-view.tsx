@@ -5,7 +5,7 @@ import { Notice, useSubmit } from "../ui/index.ts";
 import { QuorumNotice } from "./quorum-notice.tsx";
 import type { Session } from "./use-session.ts";
 
-/** The session to begin; `onDone` is called when it has. */
+/** The session to log in to. `onDone` is called after the login. */
 export interface LoginViewOptions {
   readonly session: Session;
   readonly onDone: () => void;

@@ -1,4 +1,4 @@
-/** The bar above every view: where to go, how the cluster is, who looks, in which colours. */
+/** The bar above every view: navigation, cluster health, the current user and the colour scheme. */
 import { useEffect, useState } from "preact/hooks";
 import { keepText, keptText, showTheme, type Theme } from "../adapters/index.ts";
 import type { Assessment } from "../cluster/index.ts";

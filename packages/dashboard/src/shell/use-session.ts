@@ -1,4 +1,4 @@
-/** The login of the user, for as long as the tab is open, and what they may do. */
+/** The user's login, which lasts while the tab is open, and their permissions. */
 import { useCallback, useEffect, useState } from "preact/hooks";
 import { keepText, keptText } from "../adapters/index.ts";
 import {
@@ -13,11 +13,11 @@ import {
 const tokenName = "etcd-token";
 const userNameName = "etcd-user";
 
-/** A login, or none, and how to change that. */
+/** The current login, if any, and the functions that change it. */
 export interface Session {
   readonly userName: string | undefined;
   readonly permissions: Permissions;
-  /** Takes a user's token from the member; throws when it refuses them. */
+  /** Logs in and stores the token. Throws if the member rejects the login. */
   readonly logIn: (name: string, password: string) => Promise<void>;
   readonly logOut: () => void;
 }
@@ -41,7 +41,7 @@ export function useSession(connection: Connection): Session {
   useEffect(() => {
     setPermissions(userName === undefined ? allPermissions : noPermissions);
     if (userName === undefined) return;
-    // The member authorizes every request anyway: without a response too much is offered, never done.
+    // The member authorizes every request anyway, so a failure here only makes the page offer too many actions.
     permissionsOf(new Users(connection), userName).then(setPermissions, () => setPermissions(allPermissions));
   }, [connection, userName]);
   const logIn = useCallback(

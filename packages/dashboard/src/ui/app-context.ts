@@ -1,4 +1,4 @@
-/** Things that all views share: the way to the member, and what the user may do. */
+/** State that all views share: the connection to the member, and the user's permissions. */
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
 import type { Connection, Permissions } from "../api/index.ts";

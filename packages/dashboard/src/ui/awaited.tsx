@@ -1,17 +1,17 @@
-/** The three things that a list can say before it has rows: that it is on its way, that it failed, that there is nothing. */
+/** The three states of a list without rows: loading, failed and empty. */
 import type { ComponentChildren } from "preact";
 import { explain } from "../api/index.ts";
 import { Notice } from "./state-mark.tsx";
 import type { RequestState } from "./use-request.ts";
 
-/** A response that is awaited, the words for an empty one, and how to show it. */
+/** A pending response, the text for an empty result, and the function that renders it. */
 export interface AwaitedOptions<T> {
   readonly asked: RequestState<readonly T[]>;
   readonly empty: ComponentChildren;
   readonly children: (rows: readonly T[]) => ComponentChildren;
 }
 
-/** Shows rows when there are any, and else says why not. */
+/** Shows the rows, or the reason why there are none. */
 export function Awaited<T>({ asked: { value, error }, empty, children }: AwaitedOptions<T>) {
   return (
     <>

@@ -1,6 +1,6 @@
-/** A few things to choose one from, side by side. */
+/** A row of buttons for selecting one option. */
 
-/** The choices by name, and the one that counts now. */
+/** The options by name, and the selected one. */
 export interface ChoiceOptions<T extends string> {
   /** The label of the choice for screen readers. */
   readonly name: string;

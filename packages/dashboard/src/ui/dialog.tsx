@@ -1,4 +1,4 @@
-/** Questions in front of the page. The browser keeps the focus inside, and closes them with Escape. */
+/** Modal dialogs. The browser keeps the focus inside, and closes them with Escape. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { explain } from "../api/index.ts";
@@ -7,13 +7,13 @@ import { Notice } from "./state-mark.tsx";
 /** A dialog as its opener describes it. */
 export interface DialogOptions {
   readonly title: string;
-  /** The word on the button that does it. */
+  /** The label of the submit button. */
   readonly action: string;
   readonly isDangerous?: boolean;
   /** Whether there is nothing to submit yet. */
   readonly isDisabled?: boolean;
   readonly children: ComponentChildren;
-  /** Does it; the dialog closes unless this throws, and says then why. */
+  /** Performs the action. The dialog closes on success, and shows the error if this throws. */
   readonly onSubmit: () => Promise<void>;
   readonly onClose: () => void;
 }

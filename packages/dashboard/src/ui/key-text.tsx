@@ -1,4 +1,4 @@
-/** Keys as text that stays in order: each name is a unit of its own, whatever direction its letters run, and escapes look unlike letters. */
+/** Renders keys so that bidirectional text cannot reorder them: each name is isolated, and escapes are styled differently from letters. */
 import type { ByteString } from "../lib/byte-string.ts";
 import { shownText } from "../lib/shown-text.ts";
 

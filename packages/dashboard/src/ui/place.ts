@@ -2,27 +2,27 @@
 import { useEffect, useState } from "preact/hooks";
 import { currentPlace, onMove } from "../adapters/index.ts";
 
-/** A place, taken apart into its three pieces. */
+/** A location in the page, split into its three parts. */
 export interface Place {
   readonly view: string;
   readonly part: string;
   readonly about: URLSearchParams;
 }
 
-/** Returns the text behind `#` for a place. */
+/** Returns the URL fragment for a location. */
 export function placeText(path: string, about: Readonly<Record<string, string | undefined>> = {}): string {
   const given = Object.entries(about).filter((entry): entry is [string, string] => Boolean(entry[1]));
   return given.length === 0 ? path : `${path}?${new URLSearchParams(given)}`;
 }
 
-/** Reads the text behind `#` in the address. */
+/** Parses the URL fragment into a location. */
 export function parsePlace(text: string): Place {
   const [path = "", about = ""] = text.split(/\?(.*)/s);
   const [view = "", part = ""] = path.split("/");
   return { view, part, about: new URLSearchParams(about) };
 }
 
-/** Returns the place that the address names now, and draws the view anew when it moves. */
+/** Returns the location in the current URL, and re-renders the view when it changes. */
 export function usePlace(): Place {
   const [text, setText] = useState(currentPlace);
   useEffect(() => onMove(() => setText(currentPlace())), []);

@@ -4,7 +4,7 @@ import type { ComponentChildren } from "preact";
 /** One table column: its heading, and how it renders a row. */
 export interface Column<T> {
   readonly name: string;
-  /** Figures stand at the right, so that their digits are below each other. */
+  /** Right-aligns the column, so that the digits of numbers line up. */
   readonly isFigure?: boolean;
   /** Whether the column fills the remaining width, and wraps longer text. */
   readonly isWide?: boolean;

@@ -18,7 +18,7 @@ export interface RequestState<T> {
 
 /** The request; a change of `about` starts a new one. */
 export interface RequestOptions {
-  /** Pause between two questions; without it there is one. */
+  /** The polling interval. Without it, the request is sent once. */
   readonly everyMs?: number;
   readonly about?: readonly unknown[];
 }
@@ -54,7 +54,7 @@ export function useRequest<T>(
   return { ...held, sentMs, again };
 }
 
-/** Draws a view anew every second, for times that pass in it, and returns the present moment. */
+/** Re-renders a view every second, so that elapsed times update, and returns the current time. */
 export function useNow(): number {
   const [now, setNow] = useState(nowMs);
   useEffect(() => repeatWhileVisible(1000, async () => setNow(nowMs())), []);

@@ -1,4 +1,7 @@
-/** JSON in lines, with every name, figure and text as it was written: parsing and writing anew would round large numbers and drop doubles. */
+/**
+ * Pretty-prints JSON, and keeps every name, number and string as written. Parsing and re-serializing would round large numbers and drop duplicate
+ * names.
+ */
 
 const spaces = /\s/;
 const indent = "  ";

@@ -1,4 +1,4 @@
-/** Compares two texts line by line: the fewest lines that went and came, in order. */
+/** Computes a line diff of two texts, with the fewest removed and added lines. */
 
 /** One line of a comparison. */
 export interface ComparedLine {
@@ -7,7 +7,7 @@ export interface ComparedLine {
   readonly text: string;
 }
 
-/** Pairs of lines that are compared at most; beyond, everything between the first and the last change counts as replaced. */
+/** Maximum number of line pairs to compare. Beyond it, everything between the first and the last change counts as replaced. */
 const pairsMax = 4_000_000;
 
 /** Returns the lines of both texts, with removed lines before the lines that replace them. */
@@ -49,7 +49,7 @@ function compareMiddle(old: readonly string[], fresh: readonly string[]): Compar
   return lines;
 }
 
-/** Lengths of the longest common subsequence of what is left behind each pair of places. */
+/** Returns the length of the longest common subsequence of the suffixes at each pair of positions. */
 function commonLengths(old: readonly string[], fresh: readonly string[]): Uint32Array {
   const width = fresh.length + 1;
   const lengths = new Uint32Array((old.length + 1) * width);

@@ -1,4 +1,4 @@
-/** Text from bytes that anybody may have written. */
+/** Converts untrusted bytes to readable text. */
 
 const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 

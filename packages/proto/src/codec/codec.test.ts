@@ -135,7 +135,7 @@ test("repeated occurrences of a message are merged, and their lists concatenated
   assert.deepEqual(user.roles, ["a", "b"]);
 });
 
-test("repeated numbers are read packed and one by one", () => {
+test("repeated numbers are decoded in both packed and unpacked form", () => {
   assert.deepEqual(WatchCreateRequest.decode(hex("2a0200012801")).filters, [0, 1, 1]);
   assert.deepEqual(WatchCreateRequest.encode(WatchCreateRequest.create({ filters: [0, 1] })), hex("2a020001"));
   assert.deepEqual(raftpb.ConfState.decode(hex("0a0201020803")).voters, [1n, 2n, 3n]);

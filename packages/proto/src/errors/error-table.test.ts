@@ -17,7 +17,7 @@ import {
 const golden = new URL("../../src/errors/testdata/errors.txt", import.meta.url);
 const codes = Object.keys(wireErrors) as EtcdErrorCode[];
 
-test("every code, status and text is the one of the golden file", () => {
+test("every code, status and text matches the golden file", () => {
   const rows = codes.map((code) => {
     const { grpc, http, text } = wireErrors[code];
     return `${code} ${grpcCodeNames[grpc]} ${http} ${text}`;
@@ -26,7 +26,7 @@ test("every code, status and text is the one of the golden file", () => {
   assert.equal(`${[...rows, ...v2Rows].join("\n")}\n`, readFileSync(golden, "utf8"));
 });
 
-test("no two errors share a text, so that a text leads back to its key", () => {
+test("no two errors share a text, so that a text identifies its error", () => {
   for (const code of codes) assert.equal(errorCodeOfText(wireErrors[code].text), code);
   assert.equal(errorCodeOfText("etcdserver: no such text"), undefined);
 });

@@ -38,7 +38,7 @@ export function encodeConfChangeV2(change: ConfChangeV2): Uint8Array {
   return Uint8Array.from(out);
 }
 
-/** Decodes a version 1 change, or returns undefined when the bytes are none. The context is a view into the input. */
+/** Decodes a version 1 change; undefined if the bytes are invalid. The context is a view into the input. */
 export function decodeConfChange(bytes: Uint8Array): ConfChange | undefined {
   const change: ConfChange = { id: 0n, type: 0, nodeId: 0n, context: noBytes };
   const complete = readFields(bytes, (field, reader) => {
@@ -51,7 +51,7 @@ export function decodeConfChange(bytes: Uint8Array): ConfChange | undefined {
   return complete && isKnownType(change.type) ? change : undefined;
 }
 
-/** Decodes a version 2 change, or returns undefined when the bytes are none. No bytes at all leave a joint configuration. */
+/** Decodes a version 2 change; undefined if the bytes are invalid. Empty input means leaving a joint configuration. */
 export function decodeConfChangeV2(bytes: Uint8Array): ConfChangeV2 | undefined {
   const change: ConfChangeV2 = { transition: 0, changes: [], context: noBytes };
   const complete = readFields(bytes, (field, reader) => {

@@ -1,4 +1,4 @@
-// Membership changes: their bytes, and that no sequence of them leads to a membership that contradicts itself.
+// Tests the encoding of membership changes, and that no sequence of them produces an inconsistent membership.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -31,7 +31,7 @@ test("changes of both versions survive a round trip", () => {
   fc.assert(fc.property(v2, (change) => assert.deepEqual(decodeConfChangeV2(encodeConfChangeV2(change)), change)));
 });
 
-test("the bytes are raftpb's", () => {
+test("the encoding matches raftpb", () => {
   const none = new Uint8Array(0);
   assert.deepEqual([...encodeConfChange({ id: 0n, type: 0, nodeId: 2n, context: none })], [0x10, 0, 0x18, 2]);
   assert.deepEqual(
@@ -42,11 +42,11 @@ test("the bytes are raftpb's", () => {
   assert.deepEqual([...encodeConfChangeV2(change)], [0x08, 2, 0x12, 4, 0x08, 3, 0x10, 5]);
 });
 
-test("no bytes at all leave a joint configuration", () => {
+test("an empty change leaves a joint configuration", () => {
   assert.deepEqual(decodeConfChangeV2(new Uint8Array(0)), { transition: 0, changes: [], context: new Uint8Array(0) });
 });
 
-test("any bytes are decoded or refused, never worse", () => {
+test("arbitrary bytes are decoded or rejected, and never throw", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       for (const decoded of [decodeConfChange(bytes), decodeConfChangeV2(bytes)]) {
@@ -81,7 +81,7 @@ function assertSound(state: ConfState): void {
   });
 }
 
-test("every sequence of possible changes leads through sound memberships", () => {
+test("every sequence of valid changes produces only consistent memberships", () => {
   fc.assert(
     fc.property(fc.array(smallChange, { maxLength: 12 }), (changes) => {
       let state: ConfState = { ...emptyConfState(), voters: [1n] };
@@ -99,7 +99,7 @@ test("every sequence of possible changes leads through sound memberships", () =>
   );
 });
 
-test("a membership that contradicts itself is refused", () => {
+test("an inconsistent membership is rejected", () => {
   const base = { ...emptyConfState(), voters: [1n] };
   for (const wrong of [{ learners: [1n] }, { learnersNext: [1n] }, { autoLeave: true }]) {
     assert.equal(restoreMembership({ ...base, ...wrong }).ok, false);

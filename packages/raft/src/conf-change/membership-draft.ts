@@ -29,7 +29,7 @@ export class MembershipDraft {
     return this.#voters.size;
   }
 
-  /** Nodes that were added, or removed and added again: whatever was known of them is void. */
+  /** Nodes that were added, or removed and added again. Their earlier progress is invalid. */
   get fresh(): ReadonlySet<bigint> {
     return this.#fresh;
   }
@@ -37,7 +37,7 @@ export class MembershipDraft {
   /** Applies changes one after the other. */
   apply(changes: readonly ConfChangeSingle[]): void {
     for (const { type, nodeId } of changes) {
-      // Node 0 stands for a change that the application decided to refuse after it was committed.
+      // Node 0 marks a change that the application rejected after it was committed.
       if (nodeId === 0n) continue;
       if (type === ConfChangeType.addNode) this.#makeVoter(nodeId);
       else if (type === ConfChangeType.addLearnerNode) this.#makeLearner(nodeId);

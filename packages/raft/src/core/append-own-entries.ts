@@ -13,7 +13,7 @@ export function newEntry(type: EntryType = EntryType.normal, data: Uint8Array = 
   return { type, term: 0, index: 0, data };
 }
 
-/** Gives entries their places at the end of the log and takes them over; false when too much is uncommitted already. */
+/** Assigns term and index to the entries, and appends them. Returns false if too much is uncommitted already. */
 export function appendOwnEntries(raft: Raft, entries: Entry[]): boolean {
   if (!admitSize(raft, payloadsSize(entries))) return false;
   let index = raft.log.lastIndex();
@@ -37,7 +37,7 @@ function admitSize(raft: Raft, sizeBytes: number): boolean {
   return true;
 }
 
-/** Takes applied entries off the count; it is an estimate that must not exceed the truth, so it stops at zero. */
+/** Subtracts applied entries from the uncommitted size. That is an underestimate, so it stops at zero. */
 export function releaseSize(raft: Raft, sizeBytes: number): void {
   raft.uncommittedSize = Math.max(0, raft.uncommittedSize - sizeBytes);
 }

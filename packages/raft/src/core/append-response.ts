@@ -8,7 +8,7 @@ import type { Raft } from "./raft.ts";
 import { releasePendingReads } from "./reads.ts";
 import { broadcastAppend, maybeCommit, sendAppend, sendNewEntries } from "./replication.ts";
 
-/** Takes the response of a follower, or this leader's own once its entries are durable. */
+/** Handles a follower's append response, or this leader's own once its entries are durable. */
 export function handleAppendResponse(raft: Raft, from: Progress, message: Message): void {
   from.recentActive = true;
   from.silentTicks = 0;
@@ -51,7 +51,7 @@ function resumeReplication(raft: Raft, from: Progress, index: number): void {
   } else if (from.state === ProgressState.replicate) {
     from.inflights.freeUpTo(index);
   } else if (from.match + 1 >= raft.log.firstIndex()) {
-    // Any snapshot will do that lets the log take over, wherever the follower got it.
+    // Any snapshot from which the log can continue is enough, wherever the follower got it.
     from.becomeProbe();
     from.becomeReplicate();
   }

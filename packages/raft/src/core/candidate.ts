@@ -11,7 +11,7 @@ import { becomeFollower, becomeLeader } from "./roles.ts";
 import type { StepOutcome } from "./step-outcome.ts";
 import { seekCastingVote } from "./witness.ts";
 
-/** Handles a message of this node's term, or of none, or a vote for the term it requests. */
+/** Handles a message of this node's term, one without a term, or a vote for the term that it requests. */
 export function stepCandidate(raft: Raft, message: Message): StepOutcome {
   switch (message.type) {
     case MessageType.prop:

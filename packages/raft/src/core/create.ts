@@ -1,4 +1,4 @@
-// Bringing a node to life from what its storage remembers.
+// Creates a node from the state in its storage.
 
 import type { CheckedConfig } from "../config.ts";
 import { fail } from "../invariant.ts";
@@ -18,7 +18,7 @@ export function createRaft(config: CheckedConfig): Raft {
   return raft;
 }
 
-/** The stored commit index may lie before the snapshot: it need not be synced when it moves, and a snapshot proves more. */
+/** The stored commit index may be below the snapshot's, because it need not be synced when it advances. The snapshot then takes precedence. */
 function loadHardState(raft: Raft, { term, vote, commit }: HardState): void {
   const last = raft.log.lastIndex();
   if (commit > last) fail(`stored commit ${commit} lies beyond the last index ${last}`);

@@ -1,4 +1,4 @@
-// Elections: standing for one, and voting in one (Raft paper, 5.2 and 5.4.1; pre-vote: thesis, 9.6; transfers: thesis, 3.10).
+// Elections: campaigning and voting (Raft paper, 5.2 and 5.4.1; pre-vote: thesis, 9.6; transfers: thesis, 3.10).
 
 import { type Message, MessageType, newMessage } from "../message.ts";
 import type { Progress } from "../tracker/index.ts";
@@ -14,7 +14,7 @@ export type Campaign = "pre-election" | "election" | "transfer";
 /** Context of vote requests in a leadership transfer, which a follower grants even while its leader is active; etcd's text. */
 const transferContext = new TextEncoder().encode("CampaignTransfer");
 
-/** Stands for election if this node may. */
+/** Starts an election if this node is eligible. */
 export function hup(raft: Raft, campaign: Campaign): void {
   // The witness may take longer than an election timeout, and its owner bounds the wait.
   if (raft.role === Role.leader || raft.witness?.awaited?.type === "vote") return;
@@ -88,8 +88,8 @@ export function isInLease(raft: Raft, request: Message): boolean {
 }
 
 /**
- * Votes. A learner votes too: it may have been promoted without knowing it, and its vote may be the one that is needed.
- * The response carries the requested term, because a pre-candidate requests a term that no node has entered yet.
+ * Handles a vote request. A learner votes too: it may have been promoted without knowing it, and its vote may be needed. The response
+ * carries the requested term, because a pre-candidate requests a term that no node has entered yet.
  */
 export function takeVoteRequest(raft: Raft, request: Message): void {
   const pre = request.type === MessageType.preVote;

@@ -14,10 +14,10 @@ import type { StepOutcome } from "./step-outcome.ts";
 import { takeTransfer } from "./transfer.ts";
 import { leadsWithHalf } from "./witness-policy.ts";
 
-/** Handles a message of this node's term, or of none. */
+/** Handles a message of this node's term, or one without a term. */
 export function stepLeader(raft: Raft, message: Message): StepOutcome {
   if (message.type === MessageType.prop) {
-    // The message's entries are the sender's; the log's own get their places in it.
+    // Copy the entries: those in the message belong to the sender, and appending sets their term and index.
     const entries: Entry[] = [];
     for (const { type, data } of message.entries) entries.push(newEntry(type, data));
     return proposeOnLeader(raft, entries) === "accepted" ? "ok" : "dropped";
@@ -78,6 +78,6 @@ export function takeSnapshotStatus(from: Progress, ok: boolean): void {
   // After a failed transfer, the snapshot's index must not be used as the point to resume from.
   if (!ok) from.pendingSnapshot = 0;
   from.becomeProbe();
-  // Whether it arrived or not, the next word is the follower's: its response, or a heartbeat's.
+  // Whether or not the snapshot arrived, wait for the follower's next append or heartbeat response.
   from.appendsPaused = true;
 }

@@ -17,8 +17,8 @@ import { broadcastAppend, broadcastNewEntries, maybeCommit } from "./replication
 import { becomeFollower } from "./roles.ts";
 
 /**
- * Applies a committed change. One that is not possible means that the members disagree, and cannot be survived. While a
- * snapshot waits to be stored its membership is in force already, and a change applied late comes from before it.
+ * Applies a committed change. An invalid one means that the members have diverged, which is fatal. While a snapshot
+ * waits to be stored, its membership is already in effect, so a change applied then is from before it.
  */
 export function applyConfChange(raft: Raft, change: ConfChange | ConfChangeV2): ConfState {
   if (raft.log.unstable.snapshot !== undefined) return raft.tracker.confState;

@@ -16,7 +16,7 @@ import type { Raft } from "./raft.ts";
 import { broadcastAppend } from "./replication.ts";
 import { wouldBlockHalf } from "./witness-policy.ts";
 
-/** Whether a proposal was taken (by this node or by the leader it was passed to), or dropped for the proposer to try again. */
+/** Whether a proposal was accepted (appended here or forwarded to the leader), or dropped, so that the proposer must retry. */
 export type ProposeResult = "accepted" | "dropped";
 
 /** Appends proposals on the leader; the log takes ownership of the entries. It accepts all or none, except for `wouldBlockHalf`. */

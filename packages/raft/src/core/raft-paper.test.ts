@@ -14,7 +14,7 @@ const message = (type: MessageType, more: Partial<Message>): Message => ({
   ...more,
 });
 
-test("5.1: a node that meets a higher term becomes a follower of it", () => {
+test("5.1: a node that sees a higher term becomes a follower in that term", () => {
   const group = new Group({ voters: 3 });
   group.elect(1);
   group.node(1).step(message(MessageType.app, { term: 9, index: 1, logTerm: 1 }));
@@ -52,7 +52,7 @@ test("5.2: a leader sends heartbeats, and they keep followers from standing for 
   assert.ok(typesSent(group).includes(MessageType.heartbeat));
 });
 
-test("5.2: a candidate that gets the votes of a majority leads, one that does not does not", () => {
+test("5.2: a candidate becomes leader exactly if a majority votes for it", () => {
   const won = new Group({ voters: 5 });
   won.cut(4, 5);
   won.elect(1);
@@ -169,7 +169,7 @@ test("5.4.1: a node refuses its vote to a candidate whose log is older than its 
   }
 });
 
-test("5.4.2: entries of earlier terms are committed by committing one of the own term, not by counting", () => {
+test("5.4.2: entries of earlier terms are committed only through an entry of the current term, not by counting replicas", () => {
   const group = new Group({ voters: 3, logs: [[1, 2]] });
   group.node(1).campaign();
   group.work(group.node(1));
@@ -293,7 +293,7 @@ test("thesis 6.4: followers serve reads with their leader's read index", () => {
   assert.deepEqual(group.readStates[1], [{ index: 2, context: bytes("r") }]);
 });
 
-/** The types of the messages that a read on a node of three brings about, once a leader is settled. */
+/** Returns the types of the messages that a read causes in a group of three with a stable leader. */
 function messagesOfRead(group: Group, id: number): number[] {
   group.tickAll(1);
   const before = group.sent.length;

@@ -66,7 +66,7 @@ export class Raft {
     return self !== undefined && !self.isLearner && this.log.unstable.snapshot === undefined;
   }
 
-  /** Starts a term, or the same term over in another role: forgets everything that belonged to the role before. */
+  /** Starts a new term, or a new role in the same term, and clears the state of the previous role. */
   reset(term: number): void {
     if (this.term !== term) {
       this.term = term;

@@ -11,8 +11,8 @@ import type { Raft } from "./raft.ts";
 import { broadcastHeartbeat } from "./replication.ts";
 
 /**
- * Takes a read on the leader. Until the leader has committed an entry of its term it may not know the latest commit index,
- * not even when it is the only voter: the index on its disk may be older than what it applied before it was restarted.
+ * Handles a read on the leader. Until the leader has committed an entry of its term it may not know the latest commit
+ * index, even as the only voter: the index on its disk may be older than what it applied before a restart.
  */
 export function takeRead(raft: Raft, request: Message): void {
   if (request.entries.length !== 1) return;
@@ -20,7 +20,7 @@ export function takeRead(raft: Raft, request: Message): void {
   else if (raft.pendingReads.length < maxUnconfirmedReads) raft.pendingReads.push(request);
 }
 
-/** Takes up the reads that waited for the first commit of the term. */
+/** Resumes the reads that waited for the first commit of the term. */
 export function releasePendingReads(raft: Raft): void {
   if (raft.pendingReads.length === 0 || !hasCommittedInTerm(raft)) return;
   const requests = raft.pendingReads;
@@ -34,7 +34,7 @@ export function respondToConfirmedReads(raft: Raft): void {
   for (const { request, index } of confirmed) respondToRead(raft, request, index);
 }
 
-/** Takes the leader's response on the node that requested the read. */
+/** Handles the leader's response on the node that requested the read. */
 export function handleReadIndexResponse(raft: Raft, answer: Message): void {
   if (answer.entries.length !== 1) return;
   raft.readStates.push({ index: answer.index, context: answer.entries[0]!.data });

@@ -80,7 +80,7 @@ export function broadcastHeartbeat(raft: Raft): void {
   for (const progress of raft.tracker.all) if (progress.id !== raft.id) sendHeartbeat(raft, progress, context);
 }
 
-/** A heartbeat may commit only what the follower is known to hold: its log may differ beyond. */
+/** Sends a heartbeat. Its commit index is capped at the follower's match index, because the logs may differ beyond it. */
 function sendHeartbeat(raft: Raft, to: Progress, context: Uint8Array): void {
   const commit = Math.min(to.match, raft.log.released);
   const message = newMessage(MessageType.heartbeat, to.id);
@@ -97,7 +97,7 @@ export function limitCommit(raft: Raft, limit: number | undefined): void {
   if (raft.role === Role.leader && raft.log.released > before) broadcastAppend(raft);
 }
 
-/** Commits what a quorum holds; true when the commit index moved, and should be broadcast. */
+/** Advances the commit index to what a quorum has. Returns true if it moved and should be broadcast. */
 export function maybeCommit(raft: Raft): boolean {
   const half = raft.witness?.role === "holding" ? halfAgreedOn(raft, matchOf) : 0;
   return raft.log.maybeCommit(Math.max(raft.tracker.committedIndex(), half), raft.term);

@@ -1,8 +1,8 @@
-// How far the application has been given entries to apply, and how far it has applied. What was handed out and not yet confirmed is
-// bounded in bytes, across Readys, so that a slow application is not flooded.
-// Invariant: applied <= applying <= committed index of the log.
+// Tracks which entries were handed to the application, and which it has applied. The unconfirmed ones are limited in
+// bytes, across Readys, so that a slow application is not flooded. Invariant: applied <= applying <= committed index of
+// the log.
 
-/** Bounds what the application has to apply at once. */
+/** Tracks applied entries, and limits how many are handed to the application at once. */
 export class ApplyCursor {
   readonly #limitBytes: number;
   #outstandingBytes = 0;
@@ -31,7 +31,7 @@ export class ApplyCursor {
     return this.#limitBytes - this.#outstandingBytes;
   }
 
-  /** Everything up to an index was handed out. `more` says that more was committed and did not fit. */
+  /** Records that everything up to an index was handed out. `more` means that further committed entries did not fit. */
   accept(index: number, { sizeBytes, more }: { sizeBytes: number; more: boolean }): void {
     this.applying = index;
     this.#outstandingBytes += sizeBytes;

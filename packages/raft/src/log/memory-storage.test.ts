@@ -44,7 +44,7 @@ test("a compacted log remembers the term before its first entry", () => {
   assert.equal(storage.term(3), 9);
 });
 
-test("snapshots do not go back", () => {
+test("an older snapshot does not replace a newer one", () => {
   const storage = storageOf(entry(1, 1), entry(2, 1));
   const snapshot = storage.createSnapshot(2, { data: noBytes });
   assert.notEqual(snapshot, "out-of-date");

@@ -113,7 +113,7 @@ test("commit never moves back, nor beyond the log", () => {
   assert.throws(() => log.commitTo(4), /commit 4 lies beyond the last index 3/);
 });
 
-test("the best guess where logs part is the last position of a term that is not higher", () => {
+test("the conflict hint is the last position whose term is not higher", () => {
   const log = logOf([1, 3, 3, 5]);
   assert.deepEqual(log.findConflict(4, 4), { index: 3, term: 3 });
   assert.deepEqual(log.findConflict(3, 2), { index: 1, term: 1 });

@@ -1,5 +1,5 @@
-// What Raft reads back of the durable log. The application owns the writing: whatever a Ready requires it to store must show
-// here before the Ready is advanced (or its storage message acknowledged).
+// Raft's read-only view of the durable log. The application does the writing: everything that a Ready asks it to store
+// must be visible here before the Ready is advanced, or its storage message is acknowledged.
 
 import type { ConfState, Entry, HardState, Snapshot } from "../types.ts";
 

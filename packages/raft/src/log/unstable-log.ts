@@ -20,7 +20,7 @@ export class UnstableLog {
     this.offsetInProgress = offset;
   }
 
-  /** The last index known here, 0 when the storage knows better. */
+  /** The last index in the unstable log; 0 if it is empty and the storage must be asked. */
   lastIndex(): number {
     if (this.entries.length > 0) return this.offset + this.entries.length - 1;
     return this.snapshot === undefined ? 0 : this.snapshot.metadata.index;
@@ -78,7 +78,7 @@ export class UnstableLog {
     this.snapshotInProgress = false;
   }
 
-  /** Adds entries, replacing whatever is here from the first of them on. `from` skips that many of the given entries. */
+  /** Adds entries, replacing any existing ones from their first index on. `from` skips that many of the given entries. */
   append(entries: readonly Entry[], from: number): void {
     const first = entries[from]!.index;
     if (first <= this.offset) this.#restart(first);

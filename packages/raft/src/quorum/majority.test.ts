@@ -48,7 +48,7 @@ function enumeratedResult({ voters, granted, rejected }: Tally): VoteResult {
   return outcomes.some(Boolean) ? VoteResult.pending : VoteResult.lost;
 }
 
-test("a vote is decided when the silent voters cannot change it", () => {
+test("a vote is decided when the outstanding votes cannot change it", () => {
   fc.assert(fc.property(tally, (of) => assert.equal(voteResult(of), enumeratedResult(of))));
 });
 

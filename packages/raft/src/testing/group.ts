@@ -74,7 +74,7 @@ export class Group {
     this.#side = new Set(ids.map(BigInt));
   }
 
-  /** Lets a node stand for election, and everything follow from it. */
+  /** Starts an election at a node, and delivers all resulting messages. */
   elect(id: number): void {
     this.node(id).campaign();
     this.settle();

@@ -13,7 +13,7 @@ test("the same seed gives the same numbers, and a different seed different ones"
   assert.notDeepEqual(draw(1), draw(1 + 2 ** 40));
 });
 
-test("the first numbers of seed 1 never change, or recorded seeds would lose their meaning", () => {
+test("the first numbers of seed 1 never change, so that recorded seeds stay reproducible", () => {
   const random = new SeededRandom(1);
   assert.deepEqual([random.below(1000), random.below(1000), random.uint64()], [163, 863, 1162553306725681610n]);
 });

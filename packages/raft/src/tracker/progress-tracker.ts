@@ -16,12 +16,12 @@ export interface InflightLimits {
 /** A membership to take over. */
 export interface Installation {
   confState: ConfState;
-  /** Nodes whose progress starts from nothing even if they are tracked already. */
+  /** Nodes whose progress is reset even if they are already tracked. */
   fresh: ReadonlySet<bigint>;
   lastIndex: number;
 }
 
-/** The membership and what is known of each member. */
+/** The membership, and the replication progress of each member. */
 export class ProgressTracker {
   readonly #limits: InflightLimits;
   #confState: ConfState = emptyConfState();
@@ -66,7 +66,7 @@ export class ProgressTracker {
     return this.#all.filter((progress) => !progress.isLearner);
   }
 
-  /** Takes a membership over; nodes that stay keep their progress. */
+  /** Installs a membership. Nodes that remain keep their progress. */
   install({ confState, fresh, lastIndex }: Installation): void {
     const byId = new Map<bigint, Progress>();
     const learners = new Set(confState.learners);

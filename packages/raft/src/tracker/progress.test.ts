@@ -52,7 +52,7 @@ test("a rejection of an append that was acknowledged since is stale", () => {
   assert.equal(replicating.maybeDecrease(5, 4), false);
 });
 
-test("after a snapshot the follower is probed from beyond it", () => {
+test("after a snapshot the follower is probed from the index after it", () => {
   const progress = progressAt(3, 5);
   progress.becomeSnapshot(8);
   assert.equal(progress.paused, true);

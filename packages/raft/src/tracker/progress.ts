@@ -7,7 +7,7 @@
 import { fail } from "../invariant.ts";
 import { Inflights } from "./inflights.ts";
 
-/** How a leader treats a follower at present. */
+/** The mode in which a leader replicates to a follower. */
 export const ProgressState = { probe: "probe", replicate: "replicate", snapshot: "snapshot" } as const;
 /** One of the values of the constant of the same name. */
 export type ProgressState = (typeof ProgressState)[keyof typeof ProgressState];
@@ -115,7 +115,7 @@ export class Progress {
     return true;
   }
 
-  /** Takes a rejection of the append at `rejected`; false when the rejection is stale. `hint` is the highest index worth probing. */
+  /** Handles a rejection of the append at `rejected`; false if the rejection is stale. `hint` is the highest index worth probing. */
   maybeDecrease(rejected: number, hint: number): boolean {
     if (this.state === ProgressState.replicate) {
       if (rejected <= this.match) return false;

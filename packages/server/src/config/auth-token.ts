@@ -1,11 +1,9 @@
-/**
- * The flag `--auth-token`: `simple`, or `jwt` with its options behind commas. Source: etcd's auth/options.go.
- */
+/** The flag `--auth-token`: `simple`, or `jwt` followed by comma-separated options. Source: etcd's auth/options.go. */
 import { parseGoDuration } from "../lib/go-duration.ts";
 import type { SigningConfig } from "../ports/index.ts";
 import type { Parsed } from "../state/membership/index.ts";
 
-/** The kind of tokens that users get when they log in; `none`: only certificates name them. */
+/** The kind of token that users get when they log in. With `none`, only certificates authenticate them. */
 export type AuthTokenConfig =
   | { readonly kind: "simple" | "none" }
   | { readonly kind: "jwt"; readonly signing: SigningConfig; readonly unknownOptions: readonly string[] };

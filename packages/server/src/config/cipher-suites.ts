@@ -1,7 +1,7 @@
 /**
- * TLS cipher suites by Go's names, as `--cipher-suites` takes them, and OpenSSL's names for the same suites.
- * Source: the registries of Go's crypto/tls and of `openssl ciphers -stdname`. RC4 and 3DES, which OpenSSL no longer
- * builds, have no name there: lists that hold them among others are in use.
+ * TLS cipher suites by Go's names, as `--cipher-suites` takes them, and OpenSSL's names for the same suites. Source:
+ * the registries of Go's crypto/tls and of `openssl ciphers -stdname`. RC4 and 3DES, which OpenSSL no longer builds,
+ * have no OpenSSL name, but are accepted because existing lists include them.
  */
 const openSslNames: Readonly<Record<string, string>> = {
   TLS_RSA_WITH_RC4_128_SHA: "",

@@ -1,6 +1,6 @@
 /**
- * Cuts a command line into flags as Go's `flag` package does: `-x v`, `--x v`, `-x=v`; a switch takes its value only
- * after `=`; the first word that is no flag ends the flags. Values are not read here, only found.
+ * Splits a command line into flags as Go's `flag` package does: `-x v`, `--x v`, `-x=v`. A boolean flag takes a value
+ * only after `=`, and the first non-flag word ends the flags. Values are located here, but not parsed.
  */
 import { redactDatabaseUrl } from "../lib/redact-url.ts";
 import type { Parsed } from "../state/membership/index.ts";

@@ -11,7 +11,7 @@ export function isLegacy(compat: Compat): compat is LegacyCompat {
   return compat.startsWith("0.");
 }
 
-/** The versions reported to clients: of those releases whose responses were recorded. */
+/** The versions reported to clients, which are those of the releases whose responses were recorded. */
 export const reportedVersions: Readonly<Record<Compat, string>> = {
   "0.2": "0.2.0-rc1",
   "0.3": "0.3.0",

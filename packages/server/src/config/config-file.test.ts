@@ -36,7 +36,7 @@ test("with a config file, flags and environment variables are ignored with a war
   ]);
 });
 
-test("the file can be named by a variable", () => {
+test("the file can be named by an environment variable", () => {
   const result = parseConfig({
     argv: [],
     env: { ETCD_CONFIG_FILE: "/x" },
@@ -58,7 +58,7 @@ test("clients may be told apart by common name, as in etcd's file", () => {
   assert.deepEqual(accepted(text).config.clientTls.allowedCommonNames, ["a", "b"]);
 });
 
-test("JSON is YAML", () => {
+test("a JSON file is accepted as YAML", () => {
   const text = JSON.stringify({ name: "j", "client-transport-security": { "cert-file": "c", "key-file": "k" } });
   assert.equal(accepted(text).config.clientTls.certFile, "c");
 });
@@ -68,11 +68,11 @@ test("an empty file and empty values leave the defaults", () => {
   assert.equal(accepted("wal-dir:\nclient-transport-security:\n").config.walDir, undefined);
 });
 
-test("integers beyond a double are exact before they are cut to size", () => {
+test("integers beyond 2^53 are parsed exactly before they are clamped", () => {
   assert.equal(accepted("quota-backend-bytes: 9223372036854775807").config.quotaBackendBytes, Number.MAX_SAFE_INTEGER);
 });
 
-test("a file is read as editors save it: UTF-16 or a mark in front, lines that end in any way", () => {
+test("a file may be UTF-16, start with a byte order mark, and have any line endings", () => {
   const text = "# ü\nname: mé\npre-vote: false\n";
   const utf16 = Buffer.from(text, "utf16le");
   const saved = {
@@ -201,7 +201,7 @@ for (const [text, error] of refusals)
     assert.match(result.error, error);
   });
 
-test("a document of nested sections cannot go deeper than the table", () => {
+test("sections cannot nest deeper than the flag table allows", () => {
   const deep = `${"discovery-config: {client: {secure: {cert: {".repeat(1)}}}}}`;
   const parsed = parseConfigFile(deep, { parseYaml, warn() {} });
   assert.ok(!parsed.ok);

@@ -22,7 +22,7 @@ const sections = new Set(
   }),
 );
 
-/** Reads YAML, every value as the text that was written; throws when it is none. */
+/** Parses YAML, and keeps every value as the text that was written. Throws on invalid YAML. */
 export type ParseYaml = (text: string) => unknown;
 
 interface Reading {
@@ -57,7 +57,7 @@ export function parseConfigFile(text: string, { parseYaml, warn }: Reading): Par
 interface Place {
   /** The section's path, with a trailing dot. */
   readonly prefix: string;
-  /** Collects the keys that are no settings. */
+  /** Collects the keys that are not known settings. */
   readonly unknown: UnknownSetting[];
   readonly warn: (line: string) => void;
 }
@@ -88,7 +88,7 @@ function collect(section: Record<string, unknown>, { prefix, warn, unknown }: Pl
   return { ok: true, value: flags };
 }
 
-/** Nothing behind the colon, or YAML's words for it. */
+/** Returns whether a value is empty or one of YAML's spellings of null. */
 function isUnset(value: unknown): boolean {
   return value === null || value === undefined || (typeof value === "string" && /^(~|null|Null|NULL|)$/.test(value));
 }

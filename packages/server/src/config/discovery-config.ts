@@ -1,6 +1,6 @@
 /**
- * The `--discovery…` flags: at most one way to find the founders of a cluster, and what that way needs. Contradictions are
- * refused in etcd's words; each release names the flags that it has.
+ * The `--discovery…` flags: at most one method to discover a cluster's initial members, and its settings. Conflicts are
+ * rejected with etcd's messages, which name the flags of the emulated release.
  */
 import type { Settings } from "./settings.ts";
 
@@ -12,7 +12,7 @@ export type DiscoveryConfig =
       readonly url: string;
       readonly proxy: string;
       readonly fallsBack: boolean;
-      /** Machines that one of before 2.0 contacts when the service is unavailable. */
+      /** The peers that a pre-2.0 machine contacts when the discovery service is unavailable. */
       readonly peers: readonly string[];
     }
   /** A running cluster is joined through members of it. */
@@ -48,7 +48,7 @@ export function joins(settings: Settings): boolean {
   return settings.list("peers").length > 0 && settings.text("discovery") === "";
 }
 
-/** The way that was chosen, if any. */
+/** Returns the selected discovery method, if any. */
 export function readDiscovery(settings: Settings): DiscoveryConfig | undefined {
   const { url, domain, endpoints } = readWays(settings);
   if (domain !== "") return { kind: "srv", domain, serviceName: settings.text("discovery-srv-name") };
@@ -94,7 +94,7 @@ function readWays(settings: Settings) {
   };
 }
 
-/** Older releases know no v3 discovery, 3.7 no v2 discovery; requesting it under 3.7 is still reported. */
+/** Names the discovery flags of a release. Older ones have no v3 discovery, and 3.7 has no v2 discovery, but requesting it is still reported. */
 function waysOf({ compat }: Settings, url: string): string {
   if (compat !== "3.7") return '"initial-cluster", "discovery" or "discovery-srv"';
   if (url === "") return '"initial-cluster", "discovery-endpoints" or "discovery-srv"';
@@ -105,7 +105,7 @@ function readV3(settings: Settings, endpoints: readonly string[]): V3DiscoveryCo
   const written = settings.text("discovery-user");
   const colon = written.indexOf(":");
   const password = settings.text("discovery-password");
-  // A timeout of zero or less would fail every attempt, so it stands for none.
+  // A timeout of zero or less would fail every attempt, so it means no timeout.
   const timeoutMs = (name: string) => (settings.number(name) > 0 ? settings.number(name) : Number.POSITIVE_INFINITY);
   const splits = password === "" && colon >= 0;
   return {

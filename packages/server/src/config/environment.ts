@@ -43,7 +43,10 @@ export function readEnvironment(env: Environment, { typed, compat, warn }: Readi
   return { ok: true, value: flags };
 }
 
-/** Of the names that later releases dropped, only experiments count: the others have been ignored since 3.5, and may be anybody's. */
+/**
+ * Of the flags that later releases dropped, only experimental ones count. The others have been ignored since 3.5, and their variables may belong to
+ * another program.
+ */
 function isFlagOf(compat: Compat, { name, isOld, only04 }: FlagRow): boolean {
   const isForgotten = isOld === true && compat === "3.7" && !name.startsWith("experimental-");
   return !isForgotten && !(only04 && !isLegacy(compat));

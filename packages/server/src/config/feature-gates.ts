@@ -37,7 +37,7 @@ export interface Feature {
   readonly isEnabled: boolean;
 }
 
-/** Returns every feature with whether it is at work: what has no effect here is at its default. */
+/** Returns every feature and whether it is enabled. One that has no effect in this server is reported at its default. */
 export function readFeatures(settings: Settings): Feature[] {
   const given = settings.gates("feature-gates");
   return Object.entries(gates).map(([name, { on, missed }]) => ({

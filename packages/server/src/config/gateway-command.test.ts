@@ -19,7 +19,7 @@ test("a gateway has etcd's defaults", () => {
   });
 });
 
-test("endpoints may have schemes, and values may follow a space or a sign", () => {
+test("endpoints may have schemes, and values may follow a space or an equals sign", () => {
   const config = parse(
     "start",
     "--endpoints",

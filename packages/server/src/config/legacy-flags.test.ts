@@ -17,7 +17,7 @@ function accepted(line: string, env: Readonly<Record<string, string>> = {}): Ser
   return result.config;
 }
 
-test("every flag that help names is the one that is read", () => {
+test("every flag in the help is also parsed", () => {
   for (const row of flagGroups.flatMap(({ rows }) => rows)) assert.equal(flagRows.get(row.name), row, row.name);
 });
 

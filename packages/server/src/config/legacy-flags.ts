@@ -1,12 +1,12 @@
 /**
- * The command lines of releases before 2.0, put into today's flags. Each had one address for clients and one for peers, whose
- * scheme followed from the certificates, and a name of its own for nearly everything; 0.2 had one letter for most.
+ * Translates the command lines of releases before 2.0 into current flags. Those releases had one client and one peer address, whose
+ * scheme followed from the certificates, and different names for nearly every flag. 0.2 mostly used single letters.
  */
 import type { TypedFlag } from "./command-line.ts";
 import type { LegacyCompat } from "./compat.ts";
 import { type FlagRow, flagRows } from "./flag-table.ts";
 
-/** Today's flag, or one of the addresses that several of today's flags are made from. */
+/** A current flag, or one of the addresses from which several current flags are derived. */
 type Meaning =
   | string
   | { readonly ignored: true; readonly isSwitch?: true }
@@ -66,7 +66,7 @@ const meanings02: Readonly<Record<string, Meaning>> = {
   r: ignored,
 };
 
-/** Whether a word of a command line can only be 0.2's. */
+/** Returns whether a flag exists only in 0.2. */
 export function isFlagOf02(name: string): boolean {
   return Object.hasOwn(meanings02, name) && !flagRows.has(name);
 }

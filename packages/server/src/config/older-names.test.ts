@@ -15,7 +15,7 @@ function accepted(argv: string | readonly string[], env: Environment = {}) {
   return result.config;
 }
 
-test("names that 3.4, 3.5 and 3.6 had count, behind those of today", () => {
+test("flag names of 3.4, 3.5 and 3.6 are accepted, and current names take precedence", () => {
   const old = [...flagRows.values()].filter((row) => row.isOld);
   for (const row of old) {
     accepted([`--${row.name}=${row.value}`]);

@@ -1,4 +1,4 @@
-/** Members as other projects start them, in our own words: each must start as it stands. */
+/** The member configurations that other projects use, paraphrased. Each must start unchanged. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseYaml } from "../adapters/index.ts";

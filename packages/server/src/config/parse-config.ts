@@ -1,6 +1,6 @@
 /**
- * From the command line, the environment and the config file to a `ServerConfig`. Pure: files are read through the
- * function passed in, nothing is printed, nothing stops the process; the caller does what the result says.
+ * Builds a `ServerConfig` from the command line, the environment and the config file. It is pure: it reads files
+ * through the function passed in, prints nothing and never exits. The caller acts on the result.
  */
 import { redactQuotedDatabaseUrls } from "../lib/redact-url.ts";
 import { type Parsed, quote } from "../state/membership/index.ts";
@@ -17,7 +17,7 @@ import { resolveRelativePaths } from "./relative-paths.ts";
 import type { ServerConfig } from "./server-config.ts";
 import { resolveSettings, type SettingSource, type SourcedFlag } from "./settings.ts";
 
-/** The words of the operator, and the two facts of the machine that the configuration depends on. */
+/** The operator's input, and the two facts about the machine that the configuration depends on. */
 export interface ConfigInput {
   /** The words after the program's name. */
   readonly argv: readonly string[];
@@ -30,7 +30,7 @@ export interface ConfigInput {
   readonly defaultHost?: string | undefined;
 }
 
-/** A configuration, a refusal, or a text to print before ending with 0. */
+/** A configuration, an error, or a text to print before exiting with 0. */
 export type ConfigResult =
   | { readonly ok: true; readonly config: ServerConfig; readonly warnings: readonly string[] }
   /** One line for the operator; `exitCode` 2 requests the usage text after it, as Go's flag package does. */
@@ -66,7 +66,7 @@ function requestedCompat({ argv, env }: Pick<ConfigInput, "argv" | "env">): stri
   return at < 0 ? env["ETCD_COMPAT"] : (/=(.*)/.exec(argv[at]!)?.[1] ?? argv[at + 1]);
 }
 
-/** The release before 2.0 whose command line this is: because it says so, or because of flags that only 0.2 had. */
+/** Returns the pre-2.0 release that this command line selects, either explicitly or through flags that only 0.2 had. */
 function legacyCompat({ argv, env }: ConfigInput): LegacyCompat | undefined {
   const words = namesOf(argv);
   const compat = findCompat(requestedCompat({ argv, env }) ?? "");
@@ -138,15 +138,15 @@ function lastOf(typed: readonly TypedFlag[], name: string): string | undefined {
 const mistyped =
   /^(invalid (boolean )?value .* for (flag )?-|flag provided but not defined|flag needs an argument|bad flag syntax)/;
 
-/** Returns the refusal; what Go's flag package refuses itself comes with the usage and exit code 2. */
+/** Returns a configuration error. Errors that Go's flag package would report include the usage and exit with code 2. */
 function refused(reason: string): ConfigResult {
   const error = redactQuotedDatabaseUrls(reason);
   return mistyped.test(error) ? { ok: false, error, exitCode: 2, usage: usageText } : { ok: false, error, exitCode: 1 };
 }
 
 /**
- * Reads UTF-8, and UTF-16 with its mark or without (the first character of YAML is of ASCII, so a zero byte identifies it; YAML 1.2.2,
- * section 5.2). Lines end with `\n` afterwards. Other bytes are refused with their line: they would be settings that nobody wrote.
+ * Decodes UTF-8, or UTF-16 with or without a byte order mark (YAML starts with an ASCII character, so a zero byte identifies it; YAML 1.2.2, section
+ * 5.2). Line endings become `\n`. Invalid bytes are rejected with their line number, because replacing them would silently change settings.
  */
 function decodeText(bytes: Uint8Array): Parsed<string> {
   const [first, second] = bytes;
@@ -156,7 +156,7 @@ function decodeText(bytes: Uint8Array): Parsed<string> {
   try {
     const text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
     const lines = text.replace(/\r\n?/g, "\n");
-    // Text copied from a web page may have unbreakable spaces before and behind its keys, which look like others.
+    // Text copied from a web page may have non-breaking spaces around its keys, which look like normal spaces.
     const value = lines.replace(/^[ \u00a0]*(- )?[\w-]*:?[ \u00a0]+/gm, (start) => start.replaceAll("\u00a0", " "));
     return { ok: true, value };
   } catch {

@@ -1,6 +1,6 @@
 /**
- * All flags with their values: what was set, or else the default of the release being imitated. Also the gate between
- * "known" and "works": a flag whose feature is not there yet may only have its default.
+ * The value of every flag: what was set, or else the emulated release's default. It also separates known flags from
+ * supported ones: a flag whose feature is not implemented may only have its default.
  */
 import type { MemberUrl, Parsed } from "../state/membership/index.ts";
 import { quote } from "../state/membership/index.ts";

@@ -11,7 +11,7 @@ function parse(line: string) {
   return result.ok ? result.config.tracing : result.error;
 }
 
-test("traces are off unless asked for, and then go to the usual port of this machine", () => {
+test("tracing is off by default, and its default collector is the standard port on localhost", () => {
   assert.equal(parse("--distributed-tracing-sampling-rate -1"), undefined);
   const usual = { address: "localhost:4317", serviceName: "etcd", instanceId: "", samplesPerMillion: 0 };
   assert.deepEqual(parse("--enable-distributed-tracing"), usual);

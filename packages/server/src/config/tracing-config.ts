@@ -4,14 +4,14 @@ import type { Settings } from "./settings.ts";
 
 const samplesMax = 1_000_000;
 
-/** Where traces go, under which name, and how many there are. */
+/** The collector, the service name and the sampling rate for traces. */
 export interface TracingConfig {
   /** Where the collector listens, `host:port`. */
   readonly address: string;
   readonly serviceName: string;
-  /** Distinguishes members; empty where nobody needs it. */
+  /** Distinguishes members in traces; empty by default. */
   readonly instanceId: string;
-  /** Counts among calls that bring no trace along. */
+  /** The sampling rate, per million, for requests that carry no trace context. */
   readonly samplesPerMillion: number;
 }
 

@@ -1,11 +1,11 @@
 /**
- * Decides about keys of a config file that are no settings. etcd ignores all of them silently. Here they are ignored with a warning,
+ * Handles unknown keys in a config file. etcd ignores all of them silently. Here they are ignored with a warning,
  * unless the member would then be less protected than the file asks for.
  */
 import type { TypedFlag } from "./command-line.ts";
 import { flagRows } from "./flag-table.ts";
 
-/** A key that is no setting at its place in the file. */
+/** A key that is not a known setting at its position in the file. */
 export interface UnknownSetting {
   /** The path of its section, followed by a dot; empty at the top level. */
   readonly prefix: string;

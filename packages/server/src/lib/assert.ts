@@ -6,7 +6,7 @@ export class AssertionError extends Error {
   override readonly name = "AssertionError";
 }
 
-/** Stops with the given message, a function when it is costly to build, unless the condition holds. */
+/** Throws an `AssertionError` unless the condition holds. Pass a function as `message` if the text is costly to build. */
 export function assert(condition: boolean, message: string | (() => string)): asserts condition {
   if (condition) return;
   throw new AssertionError(typeof message === "string" ? message : message());

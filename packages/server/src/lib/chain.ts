@@ -1,4 +1,4 @@
-/** Entries in an order, each linked to its neighbours, and to nothing once it is out: so what is gone keeps nothing else in memory. */
+/** A doubly linked list. A removed entry is unlinked from its neighbours, so that it keeps nothing else in memory. */
 
 /** The fields of an entry that belong to its chain. */
 export interface Linked<Entry> {
@@ -30,7 +30,7 @@ export class Chain<Entry extends Linked<Entry>> {
     else newer.older = entry;
   }
 
-  /** Takes an entry out that is here. */
+  /** Removes an entry, which must be in the list. */
   remove(entry: Entry): void {
     const { older, newer } = entry;
     if (older === undefined) this.#oldest = newer;

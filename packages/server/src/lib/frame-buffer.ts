@@ -1,6 +1,6 @@
 /**
- * Bytes of a stream as they arrive, to be taken in pieces of a given size. A piece inside one chunk is a view of it;
- * one that spans chunks is copied together once, when its last byte is there. Chunks are never written to.
+ * Buffers the chunks of a stream, to be read in pieces of a given size. A piece inside one chunk is a view of it. One
+ * that spans chunks is copied once, when its last byte has arrived. Chunks are never modified.
  */
 export class FrameBuffer {
   #chunks: Uint8Array[] = [];
@@ -20,7 +20,7 @@ export class FrameBuffer {
     this.#length += chunk.length;
   }
 
-  /** Takes the next byte; there must be one. */
+  /** Consumes the next byte, which must exist. */
   byte(): number {
     const first = this.#chunks[0]!;
     const byte = first[this.#at]!;
@@ -64,7 +64,7 @@ export class FrameBuffer {
     return joined;
   }
 
-  /** Moves on by bytes that the first chunk has. */
+  /** Consumes `count` bytes of the first chunk. */
   #pass(first: Uint8Array, count: number): void {
     this.#length -= count;
     this.#at += count;

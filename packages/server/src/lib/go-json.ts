@@ -11,7 +11,7 @@ export function isPlain(text: string): boolean {
   return plain.test(text);
 }
 
-/** Returns a text as Go quotes it in JSON, with what could end a script element escaped. */
+/** Quotes a text as Go's JSON encoder does, with the characters that are unsafe in HTML escaped. */
 export function quote(text: string): string {
   if (!needsEscape.test(text)) return `"${text}"`;
   return JSON.stringify(text).replace(
@@ -20,7 +20,7 @@ export function quote(text: string): string {
   );
 }
 
-/** Quotes a text that may be known to be plain: then it is not looked at again. */
+/** Quotes a text, and skips the scan for escapes if it is known to be plain. */
 export function quoteKnown(text: string, isKnownPlain: boolean): string {
   return isKnownPlain ? `"${text}"` : quote(text);
 }

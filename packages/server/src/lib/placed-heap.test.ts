@@ -41,7 +41,7 @@ test("a heap yields its items in order after any additions, updates and removals
   );
 });
 
-test("clear() leaves every item free to be added again", () => {
+test("clear() lets every item be added again", () => {
   const heap = heapOf();
   const items = [item(1), item(2), item(3)];
   for (const each of items) heap.update(each);

@@ -5,13 +5,13 @@
  */
 import { assert } from "./assert.ts";
 
-/** The field that a heap writes into its items, and nobody else. */
+/** The field that a heap maintains in its items. No other code may write it. */
 export interface HeapItem {
   /** Place in the heap, -1 while the item is in none. */
   heapPlace: number;
 }
 
-/** Items in the order that `isBefore` gives, the first at hand; each is in at most one heap, at most once. */
+/** A min-heap ordered by `isBefore`. An item is in at most one heap, at most once. */
 export class PlacedHeap<T extends HeapItem> {
   readonly #items: T[] = [];
   readonly #isBefore: (a: T, b: T) => boolean;

@@ -1,12 +1,12 @@
 /**
- * Things that come and go by the thousand a second, in no order. A `Set` would keep what left it until the next full collection, for the
- * reason given in queue-map.ts. Here an item knows its place, so that it can leave without a search.
+ * An unordered list for items that are added and removed thousands of times a second. A `Set` would retain removed items until the
+ * next full garbage collection, as queue-map.ts explains. Here an item stores its position, so removal needs no search.
  *
- * Invariant: an item in the list stands at `listPlace`, every other item has -1 there.
+ * Invariant: an item in the list is at index `listPlace`, which is -1 for every other item.
  */
 import { assert } from "./assert.ts";
 
-/** The field that a list writes into its items, and nobody else. */
+/** The field that a list maintains in its items. No other code may write it. */
 export interface ListItem {
   /** Place in the list, -1 while the item is in none. */
   listPlace: number;
@@ -36,7 +36,7 @@ export class PlacedList<T extends ListItem> {
     item.listPlace = -1;
   }
 
-  /** Returns a copy of the list, so that items may come and go while it is used. */
+  /** Returns a copy of the list, so that items can be added and removed during iteration. */
   all(): T[] {
     return [...this.#items];
   }

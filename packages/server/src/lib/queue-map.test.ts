@@ -14,7 +14,7 @@ function namesOf(map: QueueMap<Entry>): string[] {
 }
 
 test("a queue map behaves like a Map", () => {
-  // Ids that end alike share a bucket.
+  // IDs with the same low bits share a bucket.
   const id = fc.oneof(
     fc.bigInt({ min: 0n, max: 40n }),
     fc.bigInt({ min: 0n, max: 5n }).map((n) => n << 40n),

@@ -1,7 +1,7 @@
 /**
- * Entries by their id, oldest first, for entries that come and go by the thousand a second. `Map` would do, were it not for
- * V8's collector: a map replaces its table after every few removals, an old table points to its successor, and once one of them has grown
- * old, all that follow it are kept, with everything they ever held, until the next full collection.
+ * Entries by ID, oldest first, for entries that are added and removed thousands of times a second. A `Map` leaks under
+ * V8's collector: it replaces its table every few removals, and each old table points to its successor. Once one table
+ * is promoted to the old generation, all later ones and their entries stay alive until the next full collection.
  */
 import { assert } from "./assert.ts";
 import { Chain, type Linked } from "./chain.ts";
@@ -9,7 +9,7 @@ import { Chain, type Linked } from "./chain.ts";
 /** The fields of an entry that belong to this map. */
 export interface Queued<Entry> extends Linked<Entry> {
   readonly id: bigint;
-  /** The next entry whose id ends alike. */
+  /** The next entry in the same hash bucket, whose ID has the same low bits. */
   alike?: Entry | undefined;
 }
 
@@ -47,7 +47,7 @@ export class QueueMap<Entry extends Queued<Entry>> {
     this.#size++;
   }
 
-  /** Takes an entry out that is here. */
+  /** Removes an entry, which must be in the map. */
   remove(entry: Entry): void {
     this.#unhang(entry);
     this.#order.remove(entry);

@@ -5,11 +5,11 @@
 export class SampledTimer {
   readonly #nowMs: () => number;
   readonly #every: number;
-  /** How many are still to pass before one is timed. */
+  /** The number of operations until the next sample. */
   #untimed = 0;
   #lastMs = 0;
 
-  /** The first is timed, and then every `every`th. */
+  /** Times the first operation, and then one in `every`. */
   constructor(nowMs: () => number, every = 16) {
     this.#nowMs = nowMs;
     this.#every = every;

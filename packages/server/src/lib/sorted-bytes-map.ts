@@ -21,7 +21,7 @@ interface Chunk<V> {
 export class SortedBytesMap<V> {
   #chunks: Chunk<V>[] = [];
   #size = 0;
-  /** Stands on the chunks that no other map has. */
+  /** The owner mark of the chunks that no other map shares. */
   #mark = {};
 
   get size(): number {

@@ -1,10 +1,8 @@
 /**
- * The figures that a leader keeps of one follower: appends that were acknowledged, those that could not be sent, and how long responses took. An
- * append counts as acknowledged when the follower says that it holds its last
- * entry.
+ * A leader's statistics for one follower: acknowledged appends, appends that could not be sent, and response latency.
+ * An append counts as acknowledged when the follower reports that it has its last entry.
  *
- * Bound: the times of at most `timedMax` appends on their way are kept; further ones are counted without a
- * time.
+ * Bound: at most `timedMax` in-flight appends are timed; further ones are only counted.
  */
 import type { Message } from "@etcd-ts/raft";
 import type { FollowerStats } from "../ports/index.ts";

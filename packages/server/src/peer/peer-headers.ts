@@ -1,6 +1,6 @@
 /**
- * The headers by which members identify themselves to each other, and the checks that decide whether two may talk:
- * same cluster, versions that can live together. Texts and status codes are etcd's, because Go members act on them.
+ * The headers by which members identify themselves, and the checks for whether two may communicate: same cluster, and
+ * compatible versions. Texts and status codes are etcd's, because Go members act on them.
  */
 import { extensionKinds } from "../features/index.ts";
 import { compareMinor } from "../lib/compare-minor.ts";
@@ -86,7 +86,7 @@ export function releaseIn(headers: LinkHeaders): PeerRelease | undefined {
   return version === undefined ? undefined : { version, isOurs: false };
 }
 
-/** Why a request is refused with status 412; undefined when the two may talk. */
+/** Returns why a request is rejected with status 412; undefined if the two members are compatible. */
 export function incompatibility(headers: LinkHeaders, self: PeerIdentity): string | undefined {
   const remoteVersion = headers["x-server-version"] ?? oldestVersion;
   const remoteMinimum = headers["x-min-cluster-version"] ?? oldestVersion;

@@ -53,7 +53,7 @@ test("rates cover the last 200 appends and end a second after the last", () => {
   assert.equal(stats.appends.sendAppendRequestCount, 1_001);
 });
 
-test("an append is answered when the follower holds its last entry, and its latency is the time until then", () => {
+test("an append's latency is the time until the follower acknowledges its last entry", () => {
   const { clock, stats } = fixture();
   stats.sending(append(self, other, { index: 0, count: 2 }));
   clock.advance(10);
@@ -68,7 +68,7 @@ test("an append is answered when the follower holds its last entry, and its late
   assert.deepEqual(latencyMs, { current: 10, average: 15, standardDeviation: 5, minimum: 10, maximum: 20 });
 });
 
-test("what was refused or could not be sent has no latency", () => {
+test("a rejected or unsent append records no latency", () => {
   const { stats } = fixture();
   stats.sending(append(self, other));
   stats.failed(append(self, other));
@@ -80,7 +80,7 @@ test("what was refused or could not be sent has no latency", () => {
   assert.deepEqual([successCount, failCount, latencyMs.minimum], [0, 1, 2 ** 63]);
 });
 
-test("a follower that answers nothing costs a bounded amount", () => {
+test("an unresponsive follower uses bounded memory", () => {
   const { stats } = fixture();
   for (let i = 0; i < 5_000; i++) stats.sending(append(self, other, { index: i }));
   stats.received(answer(5_000));

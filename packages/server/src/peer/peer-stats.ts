@@ -8,9 +8,9 @@ import { FollowerCounters } from "./follower-counters.ts";
 
 const capacity = 200;
 const staleMs = 1_000;
-/** Of a message without its entries, about. */
+/** The approximate size of a message without its entries. */
 const messageBytes = 40;
-/** Of an entry without its data, about. */
+/** The approximate size of an entry without its data. */
 const entryBytes = 12;
 
 export class PeerStats {
@@ -35,7 +35,7 @@ export class PeerStats {
     this.#followers.delete(id);
   }
 
-  /** A message was handed to the way to its peer. */
+  /** Counts a message that was handed to the transport. */
   sending(message: Message): void {
     if (message.type !== MessageType.app) return;
     const nowMs = this.#clock.nowMs();
@@ -74,7 +74,7 @@ export class PeerStats {
     };
   }
 
-  /** Everybody followed; meaningful on the leader. */
+  /** The statistics of every tracked follower; meaningful only on the leader. */
   get followers(): readonly FollowerStats[] {
     return [...this.#followers.values()].map(({ stats }) => stats);
   }

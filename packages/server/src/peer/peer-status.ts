@@ -62,7 +62,7 @@ export class PeerStatus {
     log.warn("failed to reach a peer", { "peer-id": formatId(remote), action, error: reason });
   }
 
-  /** The peer is no member any more. */
+  /** Called when the peer is no longer a member. */
   forgotten(): void {
     this.#parts.metrics.active.set(0);
     this.#parts.metrics.known.set(0);

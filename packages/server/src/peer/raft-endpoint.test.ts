@@ -9,7 +9,7 @@ import { RaftEndpoint } from "./raft-endpoint.ts";
 const self = { memberId: 1n, clusterId: 7n, version: "3.7.1", advertisePeerUrls: ["http://10.0.0.1:2380"] };
 const stranger = { ...self, memberId: 2n, advertisePeerUrls: ["http://10.0.0.2:2380", "http://10.0.1.2:2380"] };
 
-/** Asks an endpoint for a stream; returns what it learns from that; member 3 was removed. */
+/** Requests a stream from an endpoint, and returns the peers that the endpoint learns from it. Member 3 was removed. */
 function learntFrom(sender: typeof self): string[] {
   const learnt: string[] = [];
   const receiver = { isRemoved: (id: bigint) => id === 3n } as unknown as PeerReceiver;
@@ -34,11 +34,11 @@ function learntFrom(sender: typeof self): string[] {
   return learnt;
 }
 
-test("a member that was added while this one was away becomes a peer by its own word", () => {
+test("a member that was added while this one was down becomes a peer from its request headers", () => {
   assert.deepEqual(learntFrom(stranger), ["2 at http://10.0.0.2:2380 http://10.0.1.2:2380"]);
 });
 
-test("nobody becomes a peer by its own word who was removed, is of another cluster, or tells no address", () => {
+test("request headers do not add a peer that was removed, is from another cluster, or has no URL", () => {
   assert.deepEqual(learntFrom({ ...stranger, memberId: 3n }), []);
   assert.deepEqual(learntFrom({ ...stranger, clusterId: 8n }), []);
   assert.deepEqual(learntFrom({ ...stranger, advertisePeerUrls: [] }), []);

@@ -29,7 +29,7 @@ const fitting: readonly (readonly [string, string, { addresses?: string[]; hosts
   ["a name, although the addresses are others", "10.0.0.1", { addresses: ["10.0.0.3"], hosts: ["m1.example.com"] }],
 ];
 for (const [name, remote, names] of fitting)
-  test(`fits: ${name}`, async () => assert.equal(await mismatch(remote, names), undefined));
+  test(`matches: ${name}`, async () => assert.equal(await mismatch(remote, names), undefined));
 
 const refused: readonly (readonly [string, string, { addresses?: string[]; hosts?: string[] }, string])[] = [
   [

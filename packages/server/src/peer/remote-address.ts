@@ -1,8 +1,8 @@
 /**
- * Whether a member's certificate belongs to the machine that shows it: one of its alternative names has to be the remote
- * address or a name of it. A stolen certificate is of no use elsewhere then. Names are resolved both ways, since many
- * machines have no reverse entry: the names of the address, then the addresses of the certificate's names. `*.domain`
- * fits names of any depth below it. A certificate without alternative names belongs anywhere, as in etcd.
+ * Checks that a member's certificate belongs to the machine that presents it: one of its SANs must be the remote
+ * address or a name for it. A stolen certificate is then useless elsewhere. Names are resolved both ways, because many
+ * machines have no reverse DNS entry: first the address's names, then the addresses of the certificate's names.
+ * `*.domain` matches names at any depth. As in etcd, a certificate without SANs is accepted from anywhere.
  */
 import type { HostLookup } from "../ports/index.ts";
 
@@ -67,7 +67,7 @@ function plainName(name: string): string {
   return name.replace(/\.$/, "").toLowerCase();
 }
 
-/** One text for every address: no zone, IPv4 as such although it arrived over IPv6, IPv6 at its shortest. */
+/** Returns an address in canonical form: no zone, IPv4-mapped addresses as IPv4, and IPv6 in its shortest form. */
 function plainAddress(address: string): string {
   const text = address.replace(/%.*$/, "").toLowerCase();
   const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/.exec(text)?.[1];

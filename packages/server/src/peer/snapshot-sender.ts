@@ -1,7 +1,7 @@
 /**
- * Sends one snapshot: a POST whose body is the announcing message in a frame, then the content as it comes. The content is etcd's database
- * file when the message carries the v2 tree. Otherwise it is this project's own form, which a header names; members that know it say so when
- * they are probed. No other member receives it: a Go member would replace its store with it, and could then neither continue nor restart.
+ * Sends one snapshot as a POST: the framed Raft message, then the streamed content. If the message carries the v2 tree, the content is
+ * etcd's database file. Otherwise it is the etcd-ts format, which a header declares and which members advertise when probed. Only
+ * those receive it: a Go member would replace its store with it, and could then neither continue nor restart.
  */
 import type { Message } from "@etcd-ts/raft";
 import type { Clock, Logger, PeerConnector, PeerIdentity } from "../ports/index.ts";

@@ -86,7 +86,7 @@ test("appends that follow each other are sent as entries alone", () => {
   assert.equal(hex(encoded(encoder, [second])), `01${length(2)}${body}${length(6)}`);
 });
 
-test("append streams survive any cut of the bytes, and any sequence of appends", () => {
+test("append streams decode for any split of the bytes and any sequence of appends", () => {
   const step = fc.record({
     jump: fc.boolean(),
     term: fc.integer({ min: 1, max: 3 }),
@@ -109,7 +109,7 @@ test("append streams survive any cut of the bytes, and any sequence of appends",
   );
 });
 
-test("message streams survive any cut of the bytes", () => {
+test("message streams decode for any split of the bytes", () => {
   fc.assert(
     fc.property(fc.array(fc.nat({ max: 1000 })), fc.array(fc.integer({ min: 1, max: 30 })), (indexes, cuts) => {
       const messages = indexes.map((index) => ({ ...newMessage(MessageType.appResp, 2n), from: 1n, index }));
@@ -136,7 +136,7 @@ test("malformed stream data is an error, not a hang or a crash", () => {
   assert.throws(() => new MessageDecoder().push(new Uint8Array(8).fill(0x7f), []), StreamFormatError);
 });
 
-test("random bytes never make a decoder fail otherwise than by its own errors", () => {
+test("random bytes make a decoder throw only its own errors", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       for (const decoder of [new AppendDecoder({ local: 1n, remote: 2n }), new MessageDecoder()]) {

@@ -17,7 +17,7 @@ import { guardRefusal, requestHeaders, textOf } from "./peer-headers.ts";
 import type { StreamDecoder } from "./stream-codec.ts";
 import type { UrlPicker } from "./url-picker.ts";
 
-/** Silence after which a stream counts as broken; a writer says something every third of it. */
+/** A stream that is silent for this long counts as broken. A writer sends something three times per period. */
 export const streamSilenceMs = 5_000;
 const pauseMsMin = 100;
 const pauseMsMax = 1_000;

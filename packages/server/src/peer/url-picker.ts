@@ -21,7 +21,7 @@ export class UrlPicker {
     this.#at = 0;
   }
 
-  /** Says that an address does not work. */
+  /** Reports that a URL has failed. */
   failed(url: string): void {
     if (this.current === url) this.#at = (this.#at + 1) % Math.max(1, this.#urls.length);
   }

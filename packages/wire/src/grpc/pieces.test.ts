@@ -113,7 +113,7 @@ describe("a reply in pieces", () => {
     assert.deepEqual(end.message, message);
   });
 
-  it("leaves other calls of the connection their turn", () => {
+  it("does not starve other calls of the connection", () => {
     const { link, producer, result } = serving(pattern(500_000));
     producer.go(100_000);
     let pong = false;
@@ -240,7 +240,7 @@ describe("the reader of a reply in pieces", () => {
     assert.equal(served.result()?.ok, true);
   });
 
-  it("is given up when it is slow again and again", () => {
+  it("is aborted when it is repeatedly slow", () => {
     const served = serving(pattern(3_000_000), { server: { limits: { ...limits, sendRateMin: 10_000_000 } } });
     assert.equal(readNowAndThen(served, 6_000), 1);
     assert.equal(served.producer.cancelCount, 1);

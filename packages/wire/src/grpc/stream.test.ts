@@ -109,7 +109,7 @@ describe("a streaming call", () => {
     assert.deepEqual([early.end?.code, early.end?.message], [11, "compacted"]);
   });
 
-  it("keeps messages until the handler has named its reader", () => {
+  it("buffers messages until the handler has set its reader", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");
     heard.stream.send(bytes("early"));

@@ -41,7 +41,7 @@ function echo(server: GrpcServer): void {
 }
 
 describe("a unary call", () => {
-  it("brings the message there and the reply back, however the bytes are cut", () => {
+  it("carries the request and the reply, however the bytes are split", () => {
     const cuts = fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1, maxLength: 5 });
     const sizes = fc.array(fc.integer({ min: 0, max: 40_000 }), { minLength: 1, maxLength: 8 });
     fc.assert(

@@ -82,7 +82,7 @@ describe("a request that is no gRPC call", () => {
       assert.deepEqual([link.asked.length, link.peer.goAway], [1, undefined]);
     });
 
-  it("is asked for its body when it waits for that", () => {
+  it("gets 100 Continue when it waits for that before sending its body", () => {
     const link = start();
     link.peer.headers(1, [...post, ["expect", "100-continue"]]);
     link.settle();
@@ -112,7 +112,7 @@ describe("a request that is no gRPC call", () => {
     assert.equal(link.peer.goAway, undefined);
   });
 
-  it("can be refused, so that its client asks again", () => {
+  it("can be refused, so that its client retries", () => {
     const link = start();
     link.peer.headers(1, page, true);
     link.settle();

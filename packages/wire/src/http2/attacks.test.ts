@@ -148,7 +148,7 @@ describe("work is not taken for a flood:", () => {
     assert.deepEqual([link.peer.goAway, link.server.connectionCount], [undefined, 1]);
   });
 
-  it("a thousand watches a second that are cancelled before they ask, and 8,000 calls given up at once", () => {
+  it("a thousand watches a second that are cancelled before their first request, and 8,000 calls cancelled at once", () => {
     const link = RawLink.greeted();
     let id = 1;
     for (let second = 0; second < 20; second++) {
@@ -298,7 +298,7 @@ describe("time is bounded for", () => {
     assertCalmed(link, "handshake took too long");
   });
 
-  it("a preface that drips in", () => {
+  it("a preface that arrives very slowly", () => {
     const link = new RawLink();
     for (const char of "PRI * HTTP/2") {
       link.peer.bytes(new TextEncoder().encode(char));
@@ -316,7 +316,7 @@ describe("time is bounded for", () => {
     assertCalmed(link, "headers took too long");
   });
 
-  it("a frame that never ends, however it drips in", () => {
+  it("a frame that never ends, however slowly it arrives", () => {
     const link = RawLink.greeted();
     link.peer.headers(1);
     link.peer.bytes(new Uint8Array([0, 0x40, 0, 0, 0, 0, 0, 0, 1]));
@@ -362,7 +362,7 @@ describe("time is bounded for", () => {
     assert.ok(link.peer.dataSize(1) < 100);
   });
 
-  it("a peer that is gone: it is asked after two hours and dropped 20 s later", () => {
+  it("a dead peer: it is pinged after two hours and dropped 20 s later", () => {
     const link = RawLink.greeted();
     link.advance(7_200_100);
     assert.equal(link.peer.frames.filter(({ type, flags }) => type === FrameType.ping && flags === 0).length, 1);

@@ -7,7 +7,7 @@ import { ReceiveWindow } from "./receive-window.ts";
 import { sniffProtocol } from "./sniff.ts";
 
 describe("the connection's receive window", () => {
-  it("never lets the peer's view and ours differ", () => {
+  it("keeps the peer's view of the window equal to ours", () => {
     const step = fc.record({
       received: fc.integer({ min: 0, max: 70_000 }),
       passedMs: fc.integer({ min: 0, max: 300 }),
@@ -68,7 +68,7 @@ describe("an abuse budget", () => {
 });
 
 describe("the frame reader", () => {
-  it("reads the same frames however the bytes are cut", () => {
+  it("reads the same frames however the bytes are split", () => {
     const frame = fc.record({
       type: fc.nat(255),
       flags: fc.nat(255),

@@ -137,7 +137,7 @@ describe("this server and @grpc/grpc-js answer the same calls alike", () => {
     );
   });
 
-  it("a chat", async () => {
+  it("a bidirectional stream", async () => {
     const heard = await both((client) => {
       return new Promise<{ sizes: number[]; code: number }>((resolve) => {
         const sizes: number[] = [];

@@ -93,7 +93,7 @@ describe("@grpc/grpc-js as client of this server", () => {
     assert.equal(await failure("/demo.Echo/Say", Buffer.alloc(2_097_153)), tooLarge);
   });
 
-  it("chats in both directions until its half close", async () => {
+  it("streams in both directions until its half close", async () => {
     const chat = client.makeBidiStreamRequest("/demo.Echo/Chat", same, same);
     const sizes: number[] = [];
     chat.on("data", (message: Buffer) => sizes.push(message.length));

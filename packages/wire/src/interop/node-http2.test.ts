@@ -8,7 +8,7 @@ import type { HttpService } from "../http/index.ts";
 import type { ByteStream } from "../http2/index.ts";
 
 describe("node:http2 (nghttp2) as client", () => {
-  it("has its Huffman code understood, octet by octet", async () => {
+  it("has its Huffman encoding decoded correctly for every octet", async () => {
     const server = new GrpcServer({ clock: new NodeClock() });
     const names: string[] = [];
     server.unary("/t.T/Headers", (call) => {

@@ -172,7 +172,7 @@ describe("clients of other makes", () => {
     await using(t, run("h2load", args), ({ stdout }) => assert.match(stdout, /5000 succeeded, 0 failed, 0 errored/));
   });
 
-  it("gRPC's C core calls in every way", async (t) => {
+  it("gRPC's C core makes every kind of call", async (t) => {
     const grpcio = await run("/usr/bin/python3", ["-c", "import grpc"]);
     const outcome =
       "code" in grpcio && grpcio.code === 0

@@ -12,7 +12,7 @@ function recorder(events: string[]) {
   };
 }
 
-test("bytes, the end and the close reach the other end in order, behind the turn in which they were sent", () => {
+test("data, end and close reach the other end in order, after the turn in which they were sent", () => {
   const clock = new ManualClock();
   const [near, far] = streamPair(clock);
   const nearEvents: string[] = [];

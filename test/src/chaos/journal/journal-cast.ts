@@ -17,7 +17,7 @@ const sharedWithRaft = [
 ];
 /** The manual's limit for a server that stops in the middle of an append. */
 const blockedMs = 4_000;
-/** From the moment at which the database accepts commits again. */
+/** The time allowed for reconnecting, from when the database accepts commits again. */
 const reconnectMs = 3_000;
 
 /** Kills servers and starts them with empty data directories. `meanwhile` runs while they are down. */

@@ -14,7 +14,7 @@ const { thing } = fc.letrec<{ thing: unknown }>((tie) => ({
   ),
 }));
 
-test("things are alike exactly when they are shown alike", () => {
+test("two values are alike exactly when they format identically", () => {
   fc.assert(
     fc.property(thing, thing, (left, right) => {
       assert.equal(isAlike(left, right), show(left) === show(right));

@@ -8,7 +8,7 @@ export function isAlike(left: unknown, right: unknown): boolean {
   return isSame(left, right) || show(left) === show(right);
 }
 
-/** Whether two things are the same through and through, the order of their fields included; true at most when their texts are equal. */
+/** Returns whether two values are deeply equal, including their field order. If so, their texts are equal too. */
 function isSame(left: unknown, right: unknown): boolean {
   if (left === right) return true;
   if (typeof left !== "object" || typeof right !== "object" || left === null || right === null) return false;

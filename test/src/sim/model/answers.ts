@@ -1,26 +1,26 @@
-/** Brings answers of the server into the form of the model's, so that the two can be compared as texts. */
+/** Converts the server's responses to the model's format, so that the two can be compared as text. */
 import type { DeleteRangeResponse, mvccpb, PutResponse, RangeResponse, TxnResponse } from "@etcd-ts/proto";
 import { kvOf } from "../watch-client.ts";
 import type { OperationAnswer, RangeAnswer, TxnReply } from "./evaluate.ts";
 
 const kvs = (all: readonly mvccpb.KeyValue[]) => all.map(kvOf);
 
-/** A range as the server answered it. */
+/** Converts the server's range response for comparison with the model. */
 export function rangeAnswer({ kvs: all, more, count }: RangeResponse): RangeAnswer {
   return { kvs: kvs(all), more, count };
 }
 
-/** A put as the server answered it. */
+/** Converts the server's put response for comparison with the model. */
 export function putAnswer({ prevKv }: PutResponse): OperationAnswer {
   return { put: prevKv === undefined ? undefined : kvOf(prevKv) };
 }
 
-/** A delete as the server answered it. */
+/** Converts the server's delete response for comparison with the model. */
 export function deleteAnswer({ deleted, prevKvs }: DeleteRangeResponse): OperationAnswer {
   return { deleted, prevKvs: kvs(prevKvs) };
 }
 
-/** A transaction as the server answered it. */
+/** Converts the server's transaction response for comparison with the model. */
 export function txnAnswer({ succeeded, responses }: TxnResponse): TxnReply {
   const answers = responses.map(({ responseRange, responsePut, responseDeleteRange, responseTxn }): OperationAnswer => {
     if (responseRange !== undefined) return { range: rangeAnswer(responseRange) };
@@ -31,7 +31,7 @@ export function txnAnswer({ succeeded, responses }: TxnResponse): TxnReply {
   return { succeeded, answers };
 }
 
-/** Anything as a text; equal things give equal texts. */
+/** Formats any value as text. Equal values give equal texts. */
 export function show(value: unknown): string {
   return JSON.stringify(value, (_name, inner: unknown) => {
     if (typeof inner === "bigint") return `${inner}n`;

@@ -2,7 +2,7 @@
 import type { SeenEvent, WatchLog } from "../history.ts";
 import { KeyModel } from "./key-model.ts";
 
-/** The model; what did not add up is among its complaints. */
+/** Builds the model, and records any inconsistencies as its complaints. */
 export function buildModel(observer: WatchLog): KeyModel {
   const model = new KeyModel();
   for (const told of observer.told) {
@@ -13,7 +13,7 @@ export function buildModel(observer: WatchLog): KeyModel {
   return model;
 }
 
-/** Events grouped by revision, in the order they were told. */
+/** Groups events by revision, in the order in which they were received. */
 export function byRevision(events: readonly SeenEvent[]): [number, SeenEvent[]][] {
   const groups: [number, SeenEvent[]][] = [];
   for (const event of events) {

@@ -10,7 +10,7 @@ import { findAuthors } from "./check-writes.ts";
 import { Compactions } from "./compactions.ts";
 import { Timeline } from "./timeline.ts";
 
-/** Lists complaints about the outcome of a schedule; none if all is well. */
+/** Returns the violations in the outcome of a schedule; empty if there are none. */
 export function checkHistory({ history, complaints }: Pick<Outcome, "history" | "complaints">): string[] {
   const model = buildModel(history.observer);
   const timeline = new Timeline(history);

@@ -1,7 +1,6 @@
 /**
- * Leases: none ends before its time unless somebody revokes it, counting from the last acknowledged renewal, through
- * every crash; none that is over is named, renewed or attached to; and once nobody renews them all of them end, with
- * their keys.
+ * Checks leases. Unless revoked, none expires early, counted from its last acknowledged renewal and across crashes.
+ * None that has ended is listed, renewed or attached to. Once renewals stop, all expire and their keys are deleted.
  */
 import { textOf } from "../build-request.ts";
 import type { AnyCall, Call, History } from "../history.ts";
@@ -16,7 +15,7 @@ export interface LeaseFacts {
   readonly model: KeyModel;
   readonly authors: Authors;
   readonly timeline: Timeline;
-  /** Leases with at most so many seconds must be over at the end. */
+  /** Leases with at most this TTL must have expired by the end. */
   readonly shortTtlSeconds: number;
 }
 
@@ -87,7 +86,7 @@ class LeaseCheck {
     if (!this.#mayHold(call, keys)) this.#complain(call, `names keys ${keys}, which it did not hold at the time`);
   }
 
-  /** The leader names the keys, and whoever was asked the revision: keys may be of any moment during the call. */
+  /** The keys come from the leader and the revision from the contacted member, so the keys may be from any time during the call. */
   #mayHold({ calledAt, returnedAt, request }: Call<"timeToLive">, keys: string): boolean {
     const { model, timeline } = this.#facts;
     for (let revision = timeline.seenBefore(calledAt); revision <= model.latest; revision++) {
@@ -120,7 +119,7 @@ class LeaseCheck {
     }
   }
 
-  /** A put that was done needs a lease that was there; one that was refused, one that was perhaps not. */
+  /** A successful put needs a lease that existed, and a rejected one a lease that may not have. */
   #attach(call: Call<"put"> | Call<"txn">): void {
     if (errorOf(call) === "leaseNotFound" && call.kind === "put") {
       const lease = this.#lease(call.request.lease);
@@ -133,7 +132,7 @@ class LeaseCheck {
     if (lease.overBefore(call.calledAt)) this.#complain(call, "was done with a lease that was over");
   }
 
-  /** A lease was seen to be over: was that too early? */
+  /** Checks that a lease that was seen to have ended did not end too early. */
   #ended(id: bigint, seen: { at: number; ms: number; by: string }): void {
     const lease = this.#lease(id);
     if (lease.maybeRevokedBefore(seen.at)) return;

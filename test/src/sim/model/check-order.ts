@@ -6,17 +6,17 @@ import type { AnyCall, History } from "../history.ts";
 import type { Authors } from "./check-writes.ts";
 import type { Timeline } from "./timeline.ts";
 
-/** Whether a call promises to be as new as everything answered before it. */
+/** Returns whether a call must reflect every response that preceded it. */
 export function isLinearizable(call: AnyCall): boolean {
   if (call.kind === "range") return !call.request.serializable;
   if (call.kind === "txn") {
     return ![...call.request.success, ...call.request.failure].every(({ requestRange }) => requestRange?.serializable);
   }
-  // A member that does not lead asks the leader about a lease, and answers with its own, perhaps older, revision, as etcd's do.
+  // As in etcd, a follower asks the leader about a lease, and responds with its own, possibly older, revision.
   return call.kind !== "hashKv" && call.kind !== "keepAlive" && call.kind !== "timeToLive";
 }
 
-/** Checks the order of all answered calls, and lists complaints. */
+/** Checks the order of all completed calls, and returns the violations. */
 export function checkOrder(history: History, { authors }: Authors, timeline: Timeline): string[] {
   const complaints: string[] = [];
   for (const call of history.calls) {

@@ -1,4 +1,4 @@
-/** Every range against the state at its revision; every refusal against what could have been at the time. */
+/** Checks every range against the state at its revision, and every error against the states possible at the time. */
 import type { AnyCall, Call, History } from "../history.ts";
 import { isAlike } from "./alike.ts";
 import { rangeAnswer, show } from "./answers.ts";
@@ -72,7 +72,7 @@ function judgeRefusal(call: AnyCall, facts: ReadFacts): string | undefined {
   }
 }
 
-/** Revisions that a call names, in whatever depth. */
+/** Returns the revisions that a call requests, including those in nested transactions. */
 function revisionsAskedFor(call: AnyCall): number[] {
   const found: number[] = [];
   const walk = (value: unknown): void => {

@@ -11,7 +11,7 @@ const put = (key: string): SeenEvent => {
 };
 const deletion = (key: string): SeenEvent => ({ revision: 2, key, kv: undefined, prevKv: undefined });
 
-/** Returns the complaints about a watch of everything but deletions that begins at revision 2, which a compaction may have come before. */
+/** Returns the violations of a watch from revision 2 that filters out deletes, possibly after a compaction. */
 function complaintsOf(told: readonly SeenEvent[], everything = [put("b"), deletion("b"), put("c")]): string[] {
   const watch = { step: 1, key: "\0", end: "\0", prevKv: false };
   const events = (list: readonly SeenEvent[]): Told => ({ kind: "events", at: 5, ms: 0, revision: 2, events: list });

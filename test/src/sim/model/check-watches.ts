@@ -1,7 +1,7 @@
 /**
- * The promises of a watch, for each one that was opened: every event of its keys and filters from where it began, in
- * order, once, those of a revision together, with the right previous version; progress only behind events; a new life goes
- * on exactly where the last one ended; or else an explicit end because the past was compacted.
+ * Checks the guarantees of every watch: each matching event from its start revision on, once, in order, grouped by
+ * revision and with the right previous version; progress only after the events that it covers; a reconnect resumes
+ * exactly where the last stream ended; or else an explicit cancellation because of compaction.
  */
 import type { History, SeenEvent, Told, WatchLog } from "../history.ts";
 import { isAlike } from "./alike.ts";
@@ -27,9 +27,9 @@ class WatchCheck {
   readonly #log: WatchLog;
   readonly #facts: WatchFacts;
   readonly #complaints: string[] = [];
-  /** Everything of interest below this revision was told. */
+  /** Every matching event below this revision has been received. */
   #position = 0;
-  /** Wanted events that another of the same key and revision followed, whether this watch hears of that one or not. */
+  /** Expected events that a later event of the same key and revision superseded, whether or not this watch receives that one. */
   readonly #undone = new WeakSet<SeenEvent>();
 
   constructor(log: WatchLog, facts: WatchFacts) {

@@ -1,9 +1,9 @@
 /**
- * Finds for every revision the one call that made it, and for every acknowledged call the place where it was done.
+ * Finds the one call that made each revision, and the revision at which each acknowledged call took effect.
  *
- * Acknowledged calls name their revision; the others may have been done at any revision that looks like their doing, and a
- * revision that deletes the keys of a lease may be that lease's expiry. Which of them made which is an assignment
- * problem, solved by augmenting paths: a schedule is wrong only if no assignment explains it.
+ * Acknowledged calls name their revision. Any other call may have made any revision that matches its effects, and a
+ * revision that deletes a lease's keys may be that lease's expiry. This is an assignment problem, solved by augmenting
+ * paths: a schedule fails only if no assignment explains it.
  */
 import type { History } from "../history.ts";
 import { isAlike } from "./alike.ts";
@@ -47,7 +47,7 @@ class AuthorFinder implements Authors {
 
   placeAcknowledged(): void {
     const done = this.#writes.filter((call) => endOf(call) === "done");
-    // A revocation does not tell whether it deleted keys: it may have the revisions that nobody else made.
+    // A revoke response does not show whether it deleted keys, so it may own any revision that no other call made.
     for (const call of done) if (call.kind !== "revoke") this.#place(call);
     for (const call of done) if (call.kind === "revoke") this.#place(call);
   }
@@ -110,7 +110,7 @@ class AuthorFinder implements Authors {
     return found;
   }
 
-  /** The lease whose keys, all of them and nothing else, a revision deletes. */
+  /** Returns the lease whose keys are exactly those that a revision deletes. */
   #expiredLease(revision: number): bigint | undefined {
     const events = this.#model.events(revision);
     const before = this.#model.at(revision - 1);

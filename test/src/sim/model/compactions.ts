@@ -10,12 +10,12 @@ export class Compactions {
     this.#calls = history.calls.filter((call) => call.kind === "compact") as Call<"compact">[];
   }
 
-  /** Revision below which nothing can be read any more, at a moment, for certain. */
+  /** Returns the revision that was certainly compacted by time `at`. */
   certain(at: number): number {
     return this.#highest((call) => endOf(call as never) === "done" && call.returnedAt < at);
   }
 
-  /** Revision below which perhaps nothing can be read any more at a moment. */
+  /** Returns the revision that may have been compacted by time `at`. */
   possible(at: number): number {
     return this.#highest((call) => endOf(call as never) !== "refused" && call.calledAt < at);
   }

@@ -1,4 +1,4 @@
-/** Works out the changes and the answer of a call in a state of the key space: the bridge between the history and the model. */
+/** Computes the changes and the response of a call in a state of the key space, which connects the history to the model. */
 import type { AnyCall } from "../history.ts";
 import { isAlike } from "./alike.ts";
 import { deleteAnswer, putAnswer, txnAnswer } from "./answers.ts";
@@ -13,7 +13,7 @@ export function isWrite(call: AnyCall): call is WriteCall {
   return call.kind === "put" || call.kind === "delete" || call.kind === "txn" || call.kind === "revoke";
 }
 
-/** Changes and answer of a call done right after `revision`; undefined: it cannot be done there. */
+/** Returns the changes and the response of a call applied right after `revision`; undefined if it cannot be applied there. */
 export function effectOf(
   model: KeyModel,
   call: WriteCall,

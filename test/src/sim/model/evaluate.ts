@@ -1,6 +1,6 @@
 /**
- * Evaluates a request in a state, to its answer and its changes: the API's rules written down once more, over a map. Requests are evaluated with
- * the state before them; changes get the revision after it.
+ * Evaluates a request in a state, and returns its response and changes. It is a second implementation of the API's
+ * rules, over a map. A request sees the state before it, and its changes get the next revision.
  */
 import {
   type Compare,
@@ -23,21 +23,21 @@ export interface Change {
   readonly kv: Kv | undefined;
 }
 
-/** The right answer of a range request. */
+/** The expected response to a range request. */
 export interface RangeAnswer {
   readonly kvs: readonly Kv[];
   readonly more: boolean;
   readonly count: number;
 }
 
-/** Answers of the operations of a transaction. */
+/** The expected responses to the operations of a transaction. */
 export type OperationAnswer =
   | { readonly range: RangeAnswer }
   | { readonly put: Kv | undefined }
   | { readonly deleted: number; readonly prevKvs: readonly Kv[] }
   | TxnReply;
 
-/** The right answer of a transaction. */
+/** The expected response to a transaction. */
 export interface TxnReply {
   readonly succeeded: boolean;
   readonly answers: readonly OperationAnswer[];
@@ -60,7 +60,7 @@ export function evaluateRange(state: State, request: RangeRequest): RangeAnswer 
   return { kvs, more: ordered.length > limit, count: all.length };
 }
 
-/** A state that changes, and what changed. */
+/** A mutable copy of a state, which records its changes. */
 export class Draft {
   readonly state: Map<string, Kv>;
   readonly changes: Change[] = [];
@@ -74,7 +74,7 @@ export class Draft {
     this.#stateAt = options.stateAt;
   }
 
-  /** Whether there is a version to keep value or lease of is judged by the state before the whole transaction. */
+  /** Applies a put. Whether `ignoreValue` or `ignoreLease` finds a key depends on the state before the whole transaction. */
   put(request: PutRequest, decidedIn: State = this.state): { put: Kv | undefined } | undefined {
     const key = textOf(request.key);
     const before = this.state.get(key);

@@ -1,7 +1,7 @@
 /**
- * The key space as it must have been at each revision, built from the events of the observer and checked while it is
- * built: revisions without a gap, and every key-value exactly what follows from those before it. Naive on purpose: a
- * list of versions for each key, nothing is ever forgotten.
+ * The expected key space at each revision, built from the observer's events. Building it checks that revisions have no
+ * gap, and that every key-value follows from the earlier ones. It is deliberately naive: a list of versions per key,
+ * never compacted.
  */
 import type { Kv, SeenEvent } from "../history.ts";
 

@@ -27,12 +27,12 @@ export class LeaseRecord {
     return this.#grants.find((call) => endOf(call) === "done")?.response?.ttl;
   }
 
-  /** Whether it was certainly there at a moment, leaving out that it may have ended. */
+  /** Returns whether the lease was certainly granted before `at`, even if it has ended since. */
   grantedBefore(at: number): boolean {
     return this.#grants.some((call) => endOf(call) === "done" && call.returnedAt < at);
   }
 
-  /** Whether it can have been there before a moment. */
+  /** Returns whether the lease can have been granted before `at`. */
   askedForBefore(at: number): boolean {
     return this.#grants.some((call) => endOf(call) !== "refused" && call.calledAt < at);
   }
@@ -42,7 +42,7 @@ export class LeaseRecord {
     return this.#revokes.some((call) => endOf(call) !== "refused" && call.calledAt < at);
   }
 
-  /** Whether it was certainly over before a moment. */
+  /** Returns whether the lease had certainly ended before `at`. */
   overBefore(at: number): boolean {
     return this.expiredAt < at || this.#revokes.some((call) => endOf(call) === "done" && call.returnedAt < at);
   }

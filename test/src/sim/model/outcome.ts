@@ -2,7 +2,7 @@
 import { type EtcdErrorCode, errorCodeOfText } from "@etcd-ts/proto";
 import type { AnyCall } from "../history.ts";
 
-/** After these the call may have been done, or may still be. */
+/** The errors after which a call may have taken effect, or may still do so. */
 const unknown: ReadonlySet<string> = new Set([
   "timeout",
   "deadlineExceeded",
@@ -18,7 +18,7 @@ const unknown: ReadonlySet<string> = new Set([
 /** The outcome of a call: done, refused or unknown. */
 export type CallEnd = "done" | "unknown" | "refused";
 
-/** Judges a call by its answer. */
+/** Classifies a call by its response. */
 export function endOf(call: AnyCall): CallEnd {
   if (call.response !== undefined) return "done";
   const code = errorOf(call);

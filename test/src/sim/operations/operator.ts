@@ -1,4 +1,4 @@
-/** The operator of the model, who pastes the commands that `doctor` prints, and takes every machine that does not respond for lost. */
+/** The model's operator, who pastes the commands that `doctor` prints, and assumes that every unresponsive machine is lost. */
 import type { Diagnosis } from "@etcd-ts/server";
 import { recoverQuorum, rejoin } from "./etcdutl.ts";
 import type { Machine } from "./machine.ts";

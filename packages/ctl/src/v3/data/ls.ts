@@ -22,7 +22,7 @@ interface LevelEntry {
   readonly keyCount?: number;
 }
 
-/** Describes `etcdctl ls` and runs it. */
+/** Defines the command `etcdctl ls`. */
 export const lsCommand: Command<Session> = dataCommand({
   use: "ls [options] [prefix]",
   short: "Lists one level of keys, with the number of keys in each folder",
@@ -84,7 +84,7 @@ async function* listLevel(source: Source, level: Level): AsyncGenerator<LevelEnt
   while (range !== undefined) range = yield* listUntilLargeFolder(source, { ...level, range });
 }
 
-/** Counts small folders from their keys. At a large one, it has the source count it, and returns the range after it. */
+/** Counts small folders from their keys. At a large folder it asks the source for the count, and returns the range after it. */
 async function* listUntilLargeFolder(
   source: Source,
   { prefix, separator, range }: Level & { readonly range: KeyRange },

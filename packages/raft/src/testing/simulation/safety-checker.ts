@@ -1,4 +1,4 @@
-// The promises of Raft (paper, figure 3), checked on everything that all nodes do, as an outsider who sees it all.
+// Checks the safety properties of Raft (paper, figure 3), with a global view of everything that all nodes do.
 //   election safety       at most one leader a term
 //   log matching          entries of the same index and term are the same, and so are the entries before them
 //   leader completeness   a leader's log holds every entry that was committed in an earlier term
@@ -83,7 +83,7 @@ export class SafetyChecker {
       throw new SafetyViolation(`linearizable reads: ${name} sees ${index}, ${atLeast} was applied before`);
   }
 
-  /** With the first entry of a leader's own term on its disk, everything before it is there too. */
+  /** Checks leader completeness: once the first entry of a leader's own term is on its disk, so are all earlier entries. */
   #checkComplete(first: Entry, storage: MemoryStorage): void {
     if (this.#completeTerms.has(first.term)) return;
     this.#completeTerms.add(first.term);

@@ -1,10 +1,10 @@
-// A disk that forgets what was not synced. Writes are ordered: syncing one makes all before it durable.
-// A mutation makes the disk break a promise that Raft relies on; the checker must notice.
+// A disk that loses unsynced writes in a crash. Writes are ordered, so syncing one makes all earlier ones durable. A
+// mutation breaks a guarantee that Raft relies on, which the checker must detect.
 
 import { MemoryStorage, type StorageError } from "../../log/index.ts";
 import { type ConfState, type Entry, type HardState, noBytes, type Snapshot } from "../../types.ts";
 
-/** Ways in which a disk, or its user, can be wrong. */
+/** Deliberate bugs in a disk or in its user. */
 export type Mutation = "none" | "forget-vote" | "forget-term" | "forget-entries" | "roll-back-witness";
 
 /** One batch of writes in flight. */
@@ -20,7 +20,7 @@ interface Durable {
   entries: Entry[];
 }
 
-/** Where the state machine of a node is. */
+/** The applied state of a node's state machine. */
 export interface AppliedState {
   applied: number;
   confState: ConfState;
@@ -90,7 +90,7 @@ export class SimulatedDisk {
     this.sync();
   }
 
-  /** Loses what was not durable. */
+  /** Discards everything that was not durable. */
   crash(): void {
     const { hardState, snapshot, entries } = this.#durable;
     const { state } = this.storage;

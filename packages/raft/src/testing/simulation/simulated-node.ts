@@ -41,7 +41,7 @@ export class SimulatedNode {
     around.disk.storage.state = () => ({ applied: this.#applied, confState: this.#confState });
   }
 
-  /** The node itself, for calls from outside. Look after it with `observe`. */
+  /** The underlying node, for direct calls. Call `observe` after each. */
   get raw(): RawNode {
     return this.#raw;
   }
@@ -130,7 +130,7 @@ export class SimulatedNode {
     const { disk, random, send } = this.#around;
     const ready = this.#raw.ready();
     this.#takeRequests(ready);
-    // What promises nothing may leave before the disk has anything.
+    // Messages that do not depend on durability may be sent before the write.
     const early = random.percent(50) ? ready.messages.filter((message) => !isPromise(message)) : [];
     for (const message of early) send(message);
     if (crash === 0) return false;

@@ -10,12 +10,12 @@ const schedulesPerTest = 1000;
 /** Seed of the first schedule; `npm run suite -- properties` sets others. */
 const start = fc.readConfigureGlobal()?.seed ?? 1;
 
-/** Runs one schedule; an error names the seed, which is all it takes to see it again. */
+/** Runs one schedule. An error names the seed, which is enough to reproduce it. */
 function runSeed(seed: number): ReturnType<Simulation["run"]> {
   const simulation = new Simulation({ seed });
   try {
     const result = simulation.run(actions);
-    // Recovery takes longer than the schedule itself, so a sample has to do.
+    // Recovery takes longer than the schedule itself, so only a sample of seeds checks it.
     if (seed % 10 === 0) assert.ok(simulation.recovers(100), "the group does not recover when all faults end");
     return result;
   } catch (error) {
@@ -25,7 +25,7 @@ function runSeed(seed: number): ReturnType<Simulation["run"]> {
 
 for (let first = start; first < start + 10_000; first += schedulesPerTest) {
   const last = first + schedulesPerTest - 1;
-  test(`schedules ${first} to ${last} keep every promise, and things do happen in them`, () => {
+  test(`schedules ${first} to ${last} keep every safety property, and make progress`, () => {
     const sum = { applied: 0, leaders: 0, reads: 0, memberships: 0, crashes: 0 };
     for (let seed = first; seed <= last; seed++) {
       const result = runSeed(seed);

@@ -28,11 +28,11 @@ export interface SimulationResult {
 
 /** Settings of one simulated schedule. */
 export interface SimulationOptions {
-  /** Everything else follows from it. */
+  /** The seed, which determines the whole schedule. */
   seed: number;
-  /** A promise that is broken on purpose. */
+  /** A deliberate bug that the checker must detect. */
   mutation?: Mutation;
-  /** Whether nodes crash and stand for election all the time; by the seed when left out. */
+  /** Whether nodes constantly crash and campaign. By default, the seed decides. */
   restless?: boolean;
   /** Whether the group begins with two or four voters and a witness. */
   witness?: boolean;
@@ -78,7 +78,7 @@ export class Simulation {
     }
   }
 
-  /** Lets things happen; throws a SafetyViolation as soon as a promise is broken. */
+  /** Runs random actions, and throws a SafetyViolation as soon as a safety property is violated. */
   run(actions: number): SimulationResult {
     // Most schedules start with a leader, because electing one under faults takes long.
     if (!this.#restless && this.#random.percent(80)) this.#nodes[0]!.raw.campaign();
@@ -115,7 +115,7 @@ export class Simulation {
     return this.#nodes.some((out) => !out.counts(out.id) && this.#nodes.some((other) => other.counts(out.id)));
   }
 
-  /** Few nodes begin as members; the others join, if at all, by a membership change. */
+  /** Only a few nodes start as members. The others may join through a membership change. */
   #firstSnapshot(count: number): Snapshot {
     const drawn = this.#restless ? 3 : 1 + this.#random.below(count);
     const members = this.#witness === undefined ? drawn : Math.max(2, drawn - (drawn % 2));
@@ -209,7 +209,7 @@ export class Simulation {
     node?.raw.propose(this.#newName("p"));
   }
 
-  /** Proposes a change that is possible in the membership the leader has applied, which is the one it will meet. */
+  /** Proposes a change that is valid for the leader's applied membership, against which it will be checked. */
   #changeMembership(): void {
     const leader = this.#nodes.find((node) => node.leads);
     if (leader === undefined) return;
@@ -283,7 +283,9 @@ export class Simulation {
     else this.#running()?.raw.campaign();
   }
 
-  /** Delivers and does everything, without faults, until nothing moves. Bounded: a chatty group is not a broken one. */
+  /**
+   * Delivers all messages and does all work, without faults, until the group is idle. The rounds are bounded, and reaching the bound is not an error.
+   */
   #settle(): void {
     for (let i = 0; i < 400; i++) {
       for (let n = this.#network.size; n > 0; n--) this.#deliver({ faulty: false });
@@ -294,7 +296,7 @@ export class Simulation {
     }
   }
 
-  /** A leader without a vote goes on leading unless it is configured to step down; its owner has to stop it. */
+  /** A leader that is no longer a voter keeps leading unless it is configured to step down, so its owner must stop it. */
   #deposeVotedOut(): void {
     for (const node of this.#nodes) {
       if (!node.leads || node.counts(node.id)) continue;

@@ -10,7 +10,7 @@ const schedules = 500;
 /** Seed of the first schedule; `npm run suite -- properties` sets others. */
 const start = fc.readConfigureGlobal()?.seed ?? 1;
 
-test("schedules with a witness keep every promise, and use the witness", () => {
+test("schedules with a witness keep every safety property, and use the witness", () => {
   let holds = 0;
   for (let seed = start; seed < start + schedules; seed++) {
     const simulation = new Simulation({ seed, witness: true });
@@ -24,7 +24,7 @@ test("schedules with a witness keep every promise, and use the witness", () => {
   assert.ok(holds > schedules, `${holds} holds`);
 });
 
-test("a record that is rolled back breaks the promises, and that is noticed", async (t) => {
+test("a rolled-back record violates safety, and the checker detects it", async (t) => {
   const alarm = /election safety|leader completeness|state machine safety|log matching|linearizable reads/;
   const shows = (seed: number) => {
     try {

@@ -69,7 +69,7 @@ function committed({ incoming, outgoing, said }: QuorumCase): string {
   return barChart([...incoming, ...(outgoing ?? [])], said) + (index === Number.POSITIVE_INFINITY ? "∞" : index);
 }
 
-/** Draws one bar per voter, as long as the number of voters that are behind it. */
+/** Draws one bar per voter, whose length is the number of voters with a lower index. */
 function barChart(voters: readonly number[], said: ReadonlyMap<number, string>): string {
   const ids = [...new Set(voters)].sort((a, b) => a - b);
   if (ids.length === 0) return "<empty majority quorum>";

@@ -18,7 +18,7 @@ for (const name of traces.sort()) {
   });
 }
 
-test("a trace that promises something else fails, and shows where", () => {
+test("a trace with different expected output fails, and shows where", () => {
   const [wrong, ...more] = differencesIn(`
 add-nodes 1 voters=(1) index=3
 ----
@@ -41,7 +41,7 @@ test("a trace that cannot be run fails with the reason", () => {
   assert.equal(wrong?.actual, "thrown: there is no node 7");
 });
 
-test("an unknown command prints so", () => {
+test("an unknown command prints an error", () => {
   assert.equal(replayTrace("wait 1\n----\nunknown command\n")[0]?.passed, true);
 });
 

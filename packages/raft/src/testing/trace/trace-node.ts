@@ -99,7 +99,7 @@ export class TraceNode {
     return result === "ok" ? undefined : storageErrorTexts[result];
   }
 
-  /** Applies committed entries, and keeps the state behind each. */
+  /** Applies committed entries, and records the state after each. */
   apply(entries: readonly Entry[]): void {
     for (const entry of entries) {
       const last = this.snapshot();

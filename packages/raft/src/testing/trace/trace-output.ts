@@ -1,4 +1,4 @@
-// What a command prints. Blocks can be indented, and everything can be silenced; errors are printed all the same.
+// The output of a command. Blocks can be indented, and everything except errors can be silenced.
 
 /** The names of log levels, from talkative to silent. Traces hold no log lines, so only the last one changes anything. */
 export const levelNames = ["DEBUG", "INFO", "WARN", "ERROR", "FATAL", "NONE"];

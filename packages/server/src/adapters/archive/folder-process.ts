@@ -26,7 +26,7 @@ export class FolderProcess {
     this.started = this.#start().catch(() => false);
   }
 
-  /** Whether new calls must go to another child. This one is killed once nobody waits for it. */
+  /** Whether new calls must go to another child. This one is killed once no caller waits for it. */
   get isRetired(): boolean {
     return this.#isRetired;
   }

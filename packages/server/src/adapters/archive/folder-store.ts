@@ -29,7 +29,7 @@ export class FolderStore implements ObjectStore {
   readonly #dataDir: string | undefined;
   readonly #turns = new Semaphore({ runningMax: 1, waitingMax: 64, tooMany: () => new Error("it does not respond") });
   readonly #operations: TimedOperations;
-  /** The calls of the operation whose turn it is. */
+  /** The file system calls of the operation that is currently running. */
   #files = folderCallsUntil(AbortSignal.abort());
   #pinnedPath: string | undefined;
 

@@ -59,7 +59,7 @@ test("an encrypted object is rejected if it was altered and given a matching che
   await assert.rejects(new SealedStore(inner, { keys: [key] }).get("a"), /authentication failed/);
 });
 
-test("a wrong, missing or needless key is told apart from damage", async () => {
+test("a wrong, missing or unneeded key is distinguished from corruption", async () => {
   const inner = new MemoryObjectStore();
   await new SealedStore(inner, { keys: [key] }).put("encrypted", content);
   await new SealedStore(inner, { keys: [] }).put("plain", content);
@@ -72,7 +72,7 @@ test("a wrong, missing or needless key is told apart from damage", async () => {
   await assert.rejects(new SealedStore(inner, { keys: [key] }).get("plain"), { failure, message: /is not encrypted/ });
 });
 
-test("a text key is the same with any line ending or byte order mark, and a binary key is taken whole", async (t) => {
+test("a text key ignores line endings and a byte order mark, and a binary key is used unchanged", async (t) => {
   const path = join(scratch(t), "key");
   const read = async (bytes: string | Buffer) => {
     writeFileSync(path, bytes);

@@ -54,7 +54,7 @@ for (const method of [
   "ES512",
   "EdDSA",
 ]) {
-  test(`a token signed by ${method} tells its user until it expires, and no changed one does`, async () => {
+  test(`a token signed with ${method} identifies its user until it expires, and a modified token is rejected`, async () => {
     const clock = new FakeClock();
     const signer = await open({ method, ...keysFor(method) }, clock);
     const token = await signer.sign(user);
@@ -88,7 +88,7 @@ test("with a public key alone tokens are verified, not signed", async () => {
   await assert.rejects(verifier.sign(user), { code: "authVerifyOnly" });
 });
 
-test("keys that are missing or do not fit each other are refused", async () => {
+test("missing or mismatched keys are rejected", async () => {
   const { publicKeyFile } = keysFor("RS256", "one");
   const { privateKeyFile } = keysFor("RS256", "two");
   await assert.rejects(open({ method: "RS256", publicKeyFile, privateKeyFile }), { code: "authKeyMismatch" });
@@ -98,7 +98,7 @@ test("keys that are missing or do not fit each other are refused", async () => {
   await assert.rejects(open({ method: "RS256", ...none, privateKeyFile: join(dir, "nowhere") }), { code: "ENOENT" });
 });
 
-test("keys that are replaced count from then on, unreadable ones leave the old in force", async () => {
+test("replaced keys take effect, and unreadable ones leave the old keys in use", async () => {
   const clock = new FakeClock();
   const keys = keysFor("ES256", "rotating");
   const signer = await open({ method: "ES256", ...keys }, clock);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { BuiltPage } from "./built-page.ts";
 
-test("a built page has its files by path, with the forms that were made of them", (t) => {
+test("a built page serves its files by path, with their compressed versions", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "built-page-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const write = (name: string, text: string) => writeFileSync(join(folder, name), text);

@@ -36,7 +36,7 @@ async function listening(server: Server): Promise<string> {
 const asked = { path: "/raft/stream/message/1", headers: {}, silenceMs: 1_000 };
 
 for (const url of ["http://127.0.0.1:99999", " http://127.0.0.1:1", "nonsense"])
-  test(`a stream from ${JSON.stringify(url)}, which cannot be an address, ends later and throws nothing`, async () => {
+  test(`a stream from the invalid URL ${JSON.stringify(url)} ends asynchronously and does not throw`, async () => {
     const connector = new HttpPeerConnector({ tls: undefined, connectTimeoutMs: 5_000 });
     let hasReturned = false;
     const ended = new Promise<Parameters<StreamEvents["onEnd"]>[0]>((resolve) => {
@@ -101,7 +101,7 @@ test("a request whose response trickles in forever times out", async () => {
   assert.equal(outcome, "no response within 1000 ms");
 });
 
-test("a server that changes the protocol unasked ends requests and streams, which else would never end", async () => {
+test("an unrequested protocol upgrade ends requests and streams, which would otherwise hang", async () => {
   const url = await listening(
     createServer((socket) => {
       socket.once("data", () =>
@@ -123,7 +123,7 @@ test("a server that changes the protocol unasked ends requests and streams, whic
   assert.equal(await streamed, "the connection was closed without a response");
 });
 
-test("an upload that waits for its reader again and again leaves no listener behind", async () => {
+test("an upload under repeated backpressure leaks no listener", async () => {
   const url = await listening(
     createHttpServer((request, response) => {
       request.resume();

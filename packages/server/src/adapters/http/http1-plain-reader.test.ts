@@ -85,7 +85,7 @@ test("ambiguous requests, and those that change the connection's state, are left
   for (const [name, text] of Object.entries(strange)) assert.equal(read(text), undefined, name);
 });
 
-test("the headers of a request do not stay behind for the next", () => {
+test("the headers of a request do not leak into the next", () => {
   const reader = new Http1PlainReader(new Socket(), { bodyBytesMax });
   const headersOf = (more: string) => reader.read(Buffer.from(`GET / HTTP/1.1\r\nHost: x\r\n${more}\r\n`))?.headers;
   assert.deepEqual(headersOf("A: b\r\n"), { host: "x", a: "b" });

@@ -78,7 +78,7 @@ const echo: HttpHandler = (request: HttpRequest) => ({
   body: `${request.method} ${request.path} ?${request.query} ${new TextDecoder().decode(request.body)}`,
 });
 
-test("a request arrives whole, and its answer carries length and type", async () => {
+test("a request is delivered complete, and its response has a length and a content type", async () => {
   const server = await start(echo);
   const response = await send(server, { method: "PUT", path: "/v2/keys/a%20b?x=1&y", body: "value=1" });
   assert.equal(response.body, "PUT /v2/keys/a%20b ?x=1&y value=1");
@@ -87,7 +87,7 @@ test("a request arrives whole, and its answer carries length and type", async ()
   assert.ok(response.headers.date);
 });
 
-test("a connection serves request after request", async () => {
+test("a connection serves several requests", async () => {
   const server = await start(echo);
   for (let i = 0; i < 3; i++) await send(server);
   assert.equal(server.http.connectionCount, 1);
@@ -108,7 +108,7 @@ test("pipelined requests are served one after the other, in order", async () => 
   assert.deepEqual(seen, ["begin /a", "end /a", "begin /b", "end /b"]);
 });
 
-test("when a client with pipelined requests goes, the one being served learns so, and no other begins", async () => {
+test("when a pipelining client disconnects, the current handler is notified and no further request starts", async () => {
   const seen: string[] = [];
   let begun = () => {};
   const first = new Promise<void>((resolve) => {
@@ -133,7 +133,7 @@ test("when a client with pipelined requests goes, the one being served learns so
   assert.deepEqual(seen, ["/a"]);
 });
 
-test("a client that sends too many requests ahead of its answers is cut off", async () => {
+test("a client that pipelines too many requests is disconnected", async () => {
   let begun = 0;
   const server = await start(({ signal }) => {
     begun++;
@@ -157,7 +157,7 @@ test("a HEAD has headers and no body, a 204 has neither length nor body", async 
   assert.equal((await send(server)).headers["content-length"], undefined);
 });
 
-test("a stream's headers go out at once and its pieces as they come", async () => {
+test("a streaming response sends its headers at once, and each chunk as it is written", async () => {
   let release: (() => void) | undefined;
   const server = await start(() => ({
     status: 200,
@@ -233,7 +233,7 @@ test("a body that takes too long ends the connection", async () => {
   assert.match(await closed, /^HTTP\/1.1 100 Continue\r\n\r\n$/);
 });
 
-test("an idle connection is closed after its time", async () => {
+test("an idle connection is closed after its timeout", async () => {
   const server = await start(echo, { idleTimeoutMs: 500, headersTimeoutMs: 500 });
   const { socket, closed } = raw(server.port, "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
   await new Promise((done) => socket.once("data", done));
@@ -255,7 +255,7 @@ test("a client that stops reading is dropped", async () => {
   await untilGone(server.http);
 });
 
-test("bodies beyond the bound are refused, declared or not", async () => {
+test("bodies over the size limit are rejected, with or without a declared length", async () => {
   const server = await start(echo, { bodyBytesMax: 10 });
   const declared = await send(server, { method: "PUT", body: "12345678901" });
   assert.deepEqual([declared.status, declared.body], [413, "http: request body too large\n"]);
@@ -267,7 +267,7 @@ test("bodies beyond the bound are refused, declared or not", async () => {
   assert.equal((await send(server, { method: "PUT", body: "1234567890" })).status, 200);
 });
 
-test("headers beyond the bound and bad HTTP get Go's answers, other protocols none", async () => {
+test("oversized headers and malformed HTTP get Go's responses, and other protocols get none", async () => {
   const server = await start(echo, { headersBytesMax: 1024 });
   assert.match(
     await raw(server.port, `GET / HTTP/1.1\r\nA: ${"x".repeat(2000)}\r\n\r\n`).closed,
@@ -280,7 +280,7 @@ test("headers beyond the bound and bad HTTP get Go's answers, other protocols no
   assert.equal(await raw(server.port, "INVALID CONNECTION PREFACE\r\n\r\n").closed, "");
 });
 
-test("a failing handler is a 500 that tells nothing", async () => {
+test("a failing handler causes a 500 without details", async () => {
   const server = await start(() => {
     throw new Error("secret");
   });
@@ -288,13 +288,13 @@ test("a failing handler is a 500 that tells nothing", async () => {
   assert.deepEqual([response.status, response.body], [500, "Internal Server Error\n"]);
 });
 
-test("connections beyond the bound are closed at once", async () => {
+test("connections over the limit are closed at once", async () => {
   const server = await start(echo, { connectionsMax: 1 });
   await send(server);
   assert.equal(await raw(server.port, "GET / HTTP/1.1\r\nHost: x\r\n\r\n").closed, "");
 });
 
-test("close() ends idle connections and lets an answer under way finish", async () => {
+test("close() closes idle connections and lets an in-flight response finish", async () => {
   let respond: (() => void) | undefined;
   const server = await start(async (request) => {
     if (request.path === "/slow")
@@ -315,7 +315,7 @@ test("close() ends idle connections and lets an answer under way finish", async 
   assert.equal(server.http.connectionCount, 0);
 });
 
-test("close() does not wait longer than its grace", async () => {
+test("close() waits no longer than its grace period", async () => {
   const server = await start(() => new Promise(() => {}));
   const { closed } = raw(server.port, "GET / HTTP/1.1\r\nHost: x\r\n\r\n");
   await untilConnected(server.http);
@@ -325,7 +325,7 @@ test("close() does not wait longer than its grace", async () => {
   await closed;
 });
 
-test("a connection goes on with requests of every form, one after the other", async () => {
+test("one connection serves requests of every form in sequence", async () => {
   const server = await start(echo);
   const { socket, closed } = raw(server.port, "GET /a HTTP/1.1\r\nHost: x\r\n\r\n");
   const more = [
@@ -352,7 +352,7 @@ function sentOnly(text: string): string {
   return text.replace(/HTTP.*/, "");
 }
 
-test("a request that comes before the answer to the one before is answered after it", async () => {
+test("pipelined requests get their responses in order", async () => {
   let respond: (() => void) | undefined;
   const server = await start(async ({ path }) => {
     if (path === "/a")
@@ -369,7 +369,7 @@ test("a request that comes before the answer to the one before is answered after
   assert.match(await closed, /\/aHTTP[\s\S]*\/b$/);
 });
 
-test("a client that sends without end instead of waiting for its answer is not read any more", async () => {
+test("the server stops reading from a client that keeps sending without waiting for its response", async () => {
   let isAsked = false;
   const server = await start(() => {
     isAsked = true;
@@ -382,7 +382,7 @@ test("a client that sends without end instead of waiting for its answer is not r
   assert.equal(await Promise.race([isTaken, isLate]), false);
 });
 
-test("a header that would end itself is not sent", async () => {
+test("a header value with a line break is not sent", async () => {
   const server = await start(() => ({ status: 301, headers: { Location: "/a\r\nSet-Cookie: b" }, body: "" }));
   const response = await send(server);
   assert.deepEqual(
@@ -391,7 +391,7 @@ test("a header that would end itself is not sent", async () => {
   );
 });
 
-test("texts beyond ASCII, and bytes of any size, arrive as they are", async () => {
+test("non-ASCII text and binary bodies of any size arrive unchanged", async () => {
   const large = "\u20ac".repeat(50_000);
   const bodies = ["\u00e4\u20ac", new TextEncoder().encode("\u00e4\u20ac"), large, new TextEncoder().encode(large)];
   const server = await start(({ query }) => ({ status: 200, headers: text, body: bodies[Number(query)]! }));
@@ -399,7 +399,7 @@ test("texts beyond ASCII, and bytes of any size, arrive as they are", async () =
   assert.ok(heard.every(({ body }, i) => body === ["\u00e4\u20ac", "\u00e4\u20ac", large, large][i]));
 });
 
-test("a stream that fails ends the connection, without the end that would make it whole", async () => {
+test("a failing stream closes the connection without the final chunk", async () => {
   const server = await start(() => ({
     status: 200,
     headers: text,

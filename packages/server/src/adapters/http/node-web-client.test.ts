@@ -63,7 +63,7 @@ test("a form is sent, and status, headers and body come back", async () => {
   assert.equal((await client.ask({ method: "GET", url: urlOf("/missing") })).status, 404);
 });
 
-test("redirects are followed with method and form, but not in a circle", async () => {
+test("redirects keep the method and the form, and a redirect loop ends", async () => {
   const { body } = await client.ask({ method: "PUT", url: urlOf("/away"), form: { value: "1" } });
   assert.equal(body, "PUT /here value=1");
   await assert.rejects(client.ask({ method: "GET", url: urlOf("/circle") }), { message: "stopped after 10 redirects" });
@@ -75,7 +75,7 @@ test("a timeout or a refused connection rejects the promise", async () => {
   await assert.rejects(client.ask({ method: "GET", url: "http://127.0.0.1:1/" }), /ECONNREFUSED/);
 });
 
-test("a proxy is asked for the whole URL; its address may lack the scheme", async () => {
+test("a request through a proxy uses the absolute URL, and the proxy's address may lack a scheme", async () => {
   const proxied = new NodeWebClient({ proxy: `127.0.0.1:${portOf(proxy)}` });
   const { body } = await proxied.ask({ method: "GET", url: urlOf("/here") });
   assert.deepEqual([body, through], ["GET /here ", [urlOf("/here")]]);

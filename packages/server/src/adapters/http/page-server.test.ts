@@ -140,7 +140,7 @@ test("a handler is notified when its request is cancelled, and the connection st
   assert.equal((await ask(session, { path: "/next" })).body, "/next");
 });
 
-test("requests beyond the bound are refused, so that clients ask again", async () => {
+test("requests over the limit are refused, so that clients retry", async () => {
   let respond = () => {};
   const { session } = await start(
     () =>

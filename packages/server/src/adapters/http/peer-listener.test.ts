@@ -38,7 +38,7 @@ for (const [what, text, afterMs] of slow)
     await listener.close();
   });
 
-test("requests that came together leave no deadline behind that ends a later one", async () => {
+test("pipelined requests leave no stale deadline that would end a later request", async () => {
   const clock = new FakeClock();
   const where = { host: "127.0.0.1", port: 0 };
   const listener = await PeerListener.open({ where, tls: undefined, clock, log: silentLogger });
@@ -81,7 +81,7 @@ test("requests that came together leave no deadline behind that ends a later one
   await listener.close();
 });
 
-test("what is written to a stream is on its way before the writer goes on", async (t) => {
+test("data written to a stream is sent before the writer continues", async (t) => {
   const where = { host: "127.0.0.1", port: 0 };
   const listener = await PeerListener.open({ where, tls: undefined, clock: new FakeClock(), log: silentLogger });
   const none = { status: 404, headers: {}, body: new Uint8Array(0) };

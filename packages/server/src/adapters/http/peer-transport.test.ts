@@ -157,7 +157,7 @@ test("streams are refused with etcd's statuses and texts", async () => {
   }
 });
 
-test("posted messages to another member, without sense, or announcing a snapshot are refused", async () => {
+test("posted messages are rejected if they are for another member, malformed, or announce a snapshot", async () => {
   const { two } = await open();
   const connector = new HttpPeerConnector({ tls: undefined, connectTimeoutMs: 5_000 });
   closing.push(async () => connector.close());
@@ -174,7 +174,7 @@ test("posted messages to another member, without sense, or announcing a snapshot
   assert.equal((await post(encoded({ ...newMessage(MessageType.appResp, 2n), from: 1n }))).status, 204);
 });
 
-test("a peer counts as gone once its connections have ended and nobody listens at its address", async () => {
+test("a peer counts as down once its connections have closed and its address refuses new ones", async () => {
   const [one, two] = await Promise.all([openEnd(1n), openEnd(2n)]);
   const gone: bigint[] = [];
   one.network.addPeer(2n, [two.url]);
@@ -189,7 +189,7 @@ test("a peer counts as gone once its connections have ended and nobody listens a
   assert.equal(gone[0], 2n);
 });
 
-test("a Go member is known by its probes, and sent the database file in its own form: without a header that names one", async () => {
+test("a Go member is identified by its probes, and gets etcd's database file without a format header", async () => {
   const [a, b] = await Promise.all([openEnd(1n), openEnd(2n)]);
   const taken: (string | undefined)[] = [];
   // A Go member responds to probes without this project's header, and accepts every message.
@@ -211,7 +211,7 @@ test("a Go member is known by its probes, and sent the database file in its own 
   assert.deepEqual([outcomes, taken], [[true], ["/raft/snapshot", undefined]]);
 });
 
-test("a snapshot is taken when it names this server's form, or names none as Go's do, and not otherwise", async () => {
+test("a snapshot is accepted only if it declares this server's format or, like Go's, none", async () => {
   const { one, two } = await open();
   assert.equal(await one.network.takesPairs(2n), true);
   const connector = new HttpPeerConnector({ tls: undefined, connectTimeoutMs: 5_000 });

@@ -106,7 +106,7 @@ for (const [what, answer, complaint] of [
     assert.match(end.error?.message ?? "", complaint);
   });
 
-test("a stream that falls silent ends in its time", async () => {
+test("a silent stream times out", async () => {
   const { end } = await hear((socket) => void socket.write(usual), 50);
   assert.equal(end.error?.message, "read timeout");
 });

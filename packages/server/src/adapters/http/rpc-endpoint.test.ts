@@ -46,7 +46,7 @@ for (const [text, message] of [
 test("a file that cannot be read is a refusal before anything is asked", () =>
   assert.throws(() => rpcEndpoint("https://m1:1", { ...options, caFile: "/nonexistent/ca" }), /ENOENT.*nonexistent/));
 
-test("the authority that issued the service's certificate is enough to trust it", async (t) => {
+test("trusting the CA that issued the service's certificate is sufficient", async (t) => {
   const issuing = await (await Authority.create("CN=root")).delegate("CN=issuing");
   const service = await issuing.issue("CN=service", { hosts: ["127.0.0.1"] });
   const dir = mkdtempSync(join(tmpdir(), "rpc-endpoint-"));

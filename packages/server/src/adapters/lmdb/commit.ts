@@ -18,7 +18,7 @@ export interface CommitTimes {
   readonly writeSeconds: Histogram;
 }
 
-/** Declares the steps of a commit. Balancing the tree is no step of its own in LMDB: its series stays empty. */
+/** Declares the metrics for the steps of a commit. LMDB has no separate rebalancing step, so that series stays empty. */
 export function declareCommitTimes(metrics: Metrics): CommitTimes {
   const step = (name: string) =>
     metrics.histogram({

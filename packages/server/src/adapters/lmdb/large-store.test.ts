@@ -127,7 +127,7 @@ test("a commit of very many records is atomic for views and across a crash", asy
   }
 });
 
-test("commits go on during a defragmentation, and all of them are in the new file", async () => {
+test("commits continue during a defragmentation, and all of them are in the new file", async () => {
   const backend = open("online");
   const model = new MemoryBackend();
   const both = {

@@ -160,7 +160,7 @@ test("LmdbBackend writes nothing when it opens a store, which a full disk would 
   await again.close();
 });
 
-test("LmdbBackend never has more in use than it has, while it commits neither", async () => {
+test("LmdbBackend never reports more bytes in use than its size, even during a commit", async () => {
   const { backend } = await open();
   for (let round = 1; round < 20; round++) {
     let isDone = false;
@@ -199,7 +199,7 @@ function putAll(backend: LmdbBackend, value: number): Promise<void> {
   return backend.commit();
 }
 
-test("LmdbBackend takes the whole store, old or new, wherever a process died in a defragmentation (etcd-io/etcd#14685)", async () => {
+test("LmdbBackend opens a complete store, old or new, after a crash at any point of a defragmentation (etcd-io/etcd#14685)", async () => {
   const { backend, path } = await open();
   await putAll(backend, 1);
   await backend.close();
@@ -276,7 +276,7 @@ test("LmdbBackend keeps an open view whole through defragmentations and commits 
   await reopened.close();
 });
 
-test("LmdbBackend leaves nothing behind of a content that ended before it was whole", async () => {
+test("LmdbBackend leaves no files behind after an incomplete replacement", async () => {
   const { backend, path } = await open();
   await putAll(backend, 1);
   async function* half() {
@@ -290,7 +290,7 @@ test("LmdbBackend leaves nothing behind of a content that ended before it was wh
   await backend.close();
 });
 
-/** Notes, below a directory, what is synced, renamed and removed, in order. */
+/** Records the syncs, renames and removals below a directory, in order. */
 function traceNames(t: TestContext, dir: string): string[] {
   const trace: string[] = [];
   const { open: openFile, rename, rm: remove } = promises;

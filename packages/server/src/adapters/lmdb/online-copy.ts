@@ -21,7 +21,7 @@ const slice = { limit: 500, bytesMax: 256 * 1024 } as const;
 const workMsMax = 3;
 /** Changed keys are copied in transactions of this size. */
 const batchBytes = 1024 * 1024;
-/** Commits wait for the last round, which begins when so few keys are left, or after so many rounds. */
+/** Commits wait during the last round, which starts when this few keys are left, or after this many rounds. */
 const lastRound = { keys: 1000, after: 8 } as const;
 /** Disk space that the copy leaves free, beyond the reserve of every write. It grows with the copy; a commit without room stops the member. */
 const headroom = { bytesMin: 8 * 1024 * 1024, bytesMax: 80 * 1024 * 1024 } as const;

@@ -77,7 +77,7 @@ export class RecordEncoder {
   }
 }
 
-/** Returns how many of so many bytes go into the body: what fills whole pages or half a leaf, or all if the tail would be too long. */
+/** Returns how many of `bytes` go into the body: as many as fill whole pages or half a leaf, or all if the tail would be too long. */
 function bodyBytesOf(bytes: number, room: { readonly inlineBytes: number; readonly tailBytesMax: number }): number {
   const fullPages = Math.floor((pageHeadBytes + bytes) / pageBytes);
   const bodyBytes = fullPages === 0 ? Math.min(room.inlineBytes, bytes) : fullPages * pageBytes - pageHeadBytes;

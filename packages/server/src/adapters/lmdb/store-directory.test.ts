@@ -144,7 +144,7 @@ test("a truncated store of format 1 is reported and kept", async () => {
   assert.deepEqual(readdirSync(path), ["live.3"]);
 });
 
-test("a missing data file is not taken for an empty store, and a newer format is refused", () => {
+test("a missing data file is not treated as an empty store, and a newer format is rejected", () => {
   const missing = join(root, "missing");
   const newer = join(root, "newer");
   mkdirSync(join(missing, "format2.4"), { recursive: true });

@@ -14,7 +14,7 @@ export interface VerifyOptions {
   readonly largeFromBytes: number;
 }
 
-/** The outcome for a file whose records are all there. */
+/** The result of verifying a file that has all its records. */
 export interface Verified {
   /** False when only LMDB's free list or meta pages are damaged, which copying the records into a new file repairs. */
   readonly isWritable: boolean;

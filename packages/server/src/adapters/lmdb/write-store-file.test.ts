@@ -28,7 +28,7 @@ async function storeOf(pairs: Iterable<BackendPair>): Promise<{ backend: LmdbBac
   return { backend, path };
 }
 
-/** Lengths on both sides of where a value leaves its page, and where it needs one more. */
+/** Lengths around the threshold for overflow pages, and around the next page boundary. */
 const lengths = fc.oneof(
   { weight: 6, arbitrary: fc.nat(60) },
   { weight: 2, arbitrary: fc.integer({ min: 1990, max: 2040 }) },

@@ -37,7 +37,7 @@ test("a line is JSON with zap's field names", () => {
   assert.ok(text.endsWith("}\n"));
 });
 
-test("errors are logged by their message, ids beyond a double in full", () => {
+test("errors are logged by their message, and 64-bit IDs at full precision", () => {
   const text = logged("json", (logger) => logger.error("lost", { error: new Error("why"), id: 2n ** 63n }));
   const line = JSON.parse(text) as Record<string, unknown>;
   assert.equal(line["error"], "why");

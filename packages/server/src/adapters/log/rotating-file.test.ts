@@ -87,7 +87,7 @@ test("old files are compressed", async () => {
   assert.equal(gunzipSync(readFileSync(join(dir, old!))).toString(), "12345\n");
 });
 
-test("a logger loses no line when its file is put aside", () => {
+test("a logger loses no line when its file is rotated", () => {
   const path = join(dir, "etcd.log");
   const logger = new PinoLogger({
     level: "info",

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { FakeClock } from "../../ports/testing/index.ts";
 import { LeapingClock } from "./leaping-clock.ts";
 
-test("a leap runs what waits for a moment leapt over, earliest first, and nothing else", () => {
+test("a clock leap runs exactly the timers that it skips over, earliest first", () => {
   const real = new FakeClock();
   const clock = new LeapingClock(real);
   const ran: string[] = [];
@@ -19,14 +19,14 @@ test("a leap runs what waits for a moment leapt over, earliest first, and nothin
   assert.deepEqual(ran, ["1000", "3000", "5000"]);
 });
 
-test("a leap moves the calendar too", () => {
+test("a leap advances the wall clock too", () => {
   const real = new FakeClock();
   const clock = new LeapingClock(real);
   clock.leap(3_600_000);
   assert.equal(clock.wallMs() - real.wallMs(), 3_600_000);
 });
 
-test("nothing waits on a clock that has ended", () => {
+test("a stopped clock has no pending timers", () => {
   const real = new FakeClock();
   const clock = new LeapingClock(real);
   clock.setTimer(1_000, () => assert.fail("it ran"));

@@ -63,7 +63,7 @@ test("labels are sorted by name, with the bucket label last", async () => {
   for (const line of series) assert.match(line, /^\w+\{method="Put",service="KV",type="unary"(,le="[^"]+")?\} /);
 });
 
-test("one name with two types, or read from two places, is a bug", () => {
+test("one name with two types or two sources is a bug", () => {
   const metrics = new PromMetrics({ process: false });
   metrics.counter({ name: "n", help });
   assert.throws(() => metrics.gauge({ name: "n", help }), /n is a counter, not a gauge/);
@@ -89,7 +89,7 @@ test("histogram buckets agree with counting one by one", async () => {
   );
 });
 
-test("the process describes itself", async () => {
+test("the process metrics are exported", async () => {
   const text = await new PromMetrics({ process: true }).text();
   for (const name of [
     "process_start_time_seconds",

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { RecordedMetrics } from "../../ports/testing/index.ts";
 import { declareRuntimeMetrics } from "./runtime-metrics.ts";
 
-test("memory has the figures that Go's programs have, and they fit together", () => {
+test("the memory metrics have Go's names, and are consistent", () => {
   const metrics = new RecordedMetrics();
   declareRuntimeMetrics(metrics);
   const read = (name: string) => metrics.value(`go_memstats_${name}_bytes`)!;

@@ -59,14 +59,14 @@ test("the hosts file comes first, IPv4 before IPv6, whatever the order of its li
   assert.deepEqual(asked, []);
 });
 
-test("an address is its own, and localhost needs no hosts file", async () => {
+test("an IP address resolves to itself, and localhost needs no hosts file", async () => {
   const { hosts, asked } = machine({});
   assert.deepEqual(await addresses(hosts, "::1"), ["::1"]);
   assert.deepEqual(await addresses(hosts, "localhost"), ["127.0.0.1", "::1"]);
   assert.deepEqual(asked, []);
 });
 
-test("name servers are asked along the search list, names with enough dots as they are first", async () => {
+test("lookups follow the search list, and a name with enough dots is first tried as it is", async () => {
   const resolv = "nameserver 10.0.0.53\nsearch a.local b.local\noptions ndots:2 timeout:1\n";
   const records = { "m1.b.local A": ["10.0.0.1"], "x.y.z A": ["10.0.0.2"], "x.y.z AAAA": ["fd00::2"] };
   const { hosts, asked } = machine({ resolv, records });

@@ -34,7 +34,7 @@ async function ask(address: string, text: string): Promise<string> {
   return response;
 }
 
-test("connections go to members that answer; one that comes back is used again", async (t) => {
+test("connections go to reachable members, and a member that recovers is used again", async (t) => {
   const first = await member("first");
   const second = await member("second");
   const ports = [portOf(first), portOf(second)];
@@ -62,7 +62,7 @@ test("connections go to members that answer; one that comes back is used again",
   assert.deepEqual(responses.sort(), ["again: e", "second: e"]);
 });
 
-test("with no member left a client is hung up on", async (t) => {
+test("a client is disconnected when no member is reachable", async (t) => {
   const gone = await member("gone");
   const port = portOf(gone);
   gone.close();

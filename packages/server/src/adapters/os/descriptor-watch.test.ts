@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { FakeClock } from "../../ports/testing/index.ts";
 import { usedDescriptors, watchDescriptors } from "./descriptor-watch.ts";
 
-test("the log tells once when 80 % of the descriptors are used, and again when it was better meanwhile", () => {
+test("a warning is logged once at 80 % of the descriptor limit, and again only after usage has dropped", () => {
   const clock = new FakeClock();
   const told: unknown[] = [];
   let used = 79;
@@ -18,4 +18,4 @@ test("the log tells once when 80 % of the descriptors are used, and again when i
   ]);
 });
 
-test("usedDescriptors() counts what this process has open", () => assert.ok(usedDescriptors() > 2));
+test("usedDescriptors() counts the open descriptors of this process", () => assert.ok(usedDescriptors() > 2));

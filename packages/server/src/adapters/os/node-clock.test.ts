@@ -4,7 +4,7 @@ import { NodeClock } from "./node-clock.ts";
 
 const settle = (clock: NodeClock) => new Promise<void>((done) => clock.endOfTurn(done));
 
-test("monotonic time goes forward and wall time is the calendar's", () => {
+test("monotonic time advances, and wall time matches the system clock", () => {
   const clock = new NodeClock();
   const first = clock.nowMs();
   assert.ok(clock.nowMs() >= first);
@@ -69,7 +69,7 @@ test("responses written while input is read are flushed at the end of that turn"
   assert.deepEqual(order, ["end of turn", "sent"]);
 });
 
-test("work handed over at the end of a turn waits for the end of the next", async () => {
+test("work scheduled at the end of a turn runs at the end of the next", async () => {
   const clock = new NodeClock();
   const order: string[] = [];
   clock.endOfTurn(() => {

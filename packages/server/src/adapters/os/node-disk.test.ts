@@ -27,7 +27,7 @@ test("stat() reports the permissions of a directory that other users can access"
   assert.deepEqual(modes, [undefined, "drwxr-xr-x", "drwx--x---"]);
 });
 
-test("mkdir() fails at once where the system makes no directories, as below /proc", async () => {
+test("mkdir() fails at once where directories cannot be created, such as below /proc", async () => {
   await assert.rejects(new NodeDisk({ syncs: true }).mkdir("/proc/etcd/member"), /mkdir/);
 });
 

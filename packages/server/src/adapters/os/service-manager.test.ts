@@ -18,12 +18,12 @@ async function received(path: string, send: () => void): Promise<string> {
 }
 
 for (const path of [join(dir, "notify"), `@etcd-test-${process.pid}`])
-  test(`systemd hears that the service is ready, at ${path[0] === "@" ? "an abstract name" : "a file"}`, async () => {
+  test(`systemd is notified of readiness through ${path[0] === "@" ? "an abstract socket" : "a socket file"}`, async () => {
     const tell = () => notifyServiceManager("READY=1", { socket: path, log: silentLogger });
     assert.equal(await received(path, tell), "READY=1");
   });
 
-test("without systemd nothing is told, and one that does not listen is a warning", () => {
+test("nothing is sent without systemd, and an unreachable socket causes a warning", () => {
   const said: string[] = [];
   const log: Logger = {
     ...silentLogger,
@@ -35,7 +35,7 @@ test("without systemd nothing is told, and one that does not listen is a warning
   assert.match(said[0]!, /^failed to notify systemd: Error: cannot send to .*nobody: ENOENT$/);
 });
 
-test("the journal gets a line as one message, with its priority; what it does not take goes elsewhere", async () => {
+test("journald gets each line as one message with its priority, and lines that it rejects go to the fallback", async () => {
   const elsewhere: string[] = [];
   const otherwise = { write: (text: string) => elsewhere.push(text), end() {} };
   const line = '{"level":"warn","ts":"2026-01-01T00:00:00.000Z","msg":"slow"}';

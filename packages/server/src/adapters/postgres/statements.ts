@@ -173,8 +173,8 @@ export const optional = {
     "ALTER TABLE etcd_servers SET (fillfactor = 20, vacuum_truncate = false)",
   ].map((text): Statement => ({ text })),
   /**
-   * PostgreSQL would plan every read of a large table anew, which takes longer than the read. The one plan must follow the index:
-   * another that was made for a table of a few rows would scan or sort all of a large one.
+   * Without this, PostgreSQL would re-plan every read of a large table, which takes longer than the read. The cached
+   * plan must use the index: one made for a nearly empty table would scan or sort all of a large one.
    */
   planReadsOnce: {
     text: "SET plan_cache_mode = force_generic_plan; SET enable_seqscan = off; SET enable_bitmapscan = off",

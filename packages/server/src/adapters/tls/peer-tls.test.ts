@@ -112,7 +112,7 @@ const unknown = "tls: failed to verify certificate: x509: certificate signed by 
 /** Errors seen by a member that is rejected after its handshake. */
 const cutOff = /^(read ECONNRESET|socket hang up|write EPIPE|.* closed .*)$/;
 
-test("members with certificates of one authority reach each other; one that speaks the wrong scheme is refused at once, either way", async () => {
+test("members with certificates from one CA connect, and a scheme mismatch fails at once in either direction", async () => {
   await issue("m1");
   await issue("m2");
   const one = await member(mutual("m1"));
@@ -127,7 +127,7 @@ test("members with certificates of one authority reach each other; one that spea
   for (const reason of await asks(plain, one)) assert.equal(reason, unknown);
 });
 
-test("whatever stands in --peer-trusted-ca-file is an anchor for members that are connected to as well", async () => {
+test("every certificate in --peer-trusted-ca-file is a trust anchor for outgoing connections too", async () => {
   const issuing = await authority.delegate("CN=issuing");
   const twins = [await Authority.create("CN=twin"), await Authority.create("CN=twin")] as const;
   await issue("below", { from: issuing });
@@ -140,7 +140,7 @@ test("whatever stands in --peer-trusted-ca-file is an anchor for members that ar
   assert.deepEqual(await asks(strict, two), [unknown, unknown]);
 });
 
-test("a server that is no member gets nothing of what it was to be told", async () => {
+test("no data is sent to a server that is not a member", async () => {
   const stranger = await (await Authority.create("CN=stranger")).issue("CN=stranger", { hosts: ["127.0.0.1"] });
   let heard = 0;
   const server = createServer(stranger, (socket) => {
@@ -157,7 +157,7 @@ test("a server that is no member gets nothing of what it was to be told", async 
   assert.equal(heard, 0);
 });
 
-test("an expired certificate is refused by whoever it is shown to, and its successor counts without a restart", async () => {
+test("an expired certificate is rejected in both directions, and its replacement works without a restart", async () => {
   await issue("good");
   await issue("late", { notAfter: new Date(Date.now() - 60_000) });
   const good = await member(mutual("good"));
@@ -171,7 +171,7 @@ test("an expired certificate is refused by whoever it is shown to, and its succe
   assert.deepEqual(await asks(good, late), reached);
 });
 
-test("a member whose certificate was revoked is refused, also by those who connect to it", async () => {
+test("a member with a revoked certificate is rejected, on outgoing connections too", async () => {
   await issue("kept", { serial: "31" });
   await issue("gone", { serial: "32" });
   const crlFile = await revoke(["99"]);
@@ -185,7 +185,7 @@ test("a member whose certificate was revoked is refused, also by those who conne
   assert.equal((await asks(kept, gone))[1], "transport: certificate serial 32 revoked");
 });
 
-test("allowed common and host names hold for members that are connected to as well, as in etcd", async () => {
+test("allowed common names and host names also apply to outgoing connections, as in etcd", async () => {
   await issue("right", { commonName: "etcd" });
   await issue("wrong", { commonName: "web" });
   const wrong = await member(mutual("wrong"));
@@ -200,7 +200,7 @@ test("allowed common and host names hold for members that are connected to as we
   assert.deepEqual([await asks(one, two), await asks(two, one)], [reached, reached]);
 });
 
-test("members that made their own certificates reach each other, and no member that verifies", async () => {
+test("members with self-signed certificates connect to each other, but not to a member that verifies", async () => {
   const own = { certFile: "", keyFile: "", trustedCaFile: "", clientCertAuth: false, autoTls: true };
   await issue("strict");
   const one = await member(mutual("own1", own));
@@ -211,7 +211,7 @@ test("members that made their own certificates reach each other, and no member t
   assert.deepEqual(await asks(strict, one), [unknown, unknown]);
 });
 
-test("--tls-min-version and --cipher-suites hold between members", async () => {
+test("--tls-min-version and --cipher-suites apply between members", async () => {
   await issue("m3");
   const old = await member(mutual("m3", { maxVersion: "TLSv1.2" }));
   const fresh = await member(mutual("m3", { minVersion: "TLSv1.3" }));
@@ -225,7 +225,7 @@ test("--tls-min-version and --cipher-suites hold between members", async () => {
   assert.deepEqual(await asks(aes, old), reached);
 });
 
-test("a stream is heard whole, and a member that has a name is asked for by it", async () => {
+test("a stream is received completely over TLS, and a member's host name is sent as SNI", async () => {
   const body = Buffer.alloc(300_000, "many records of TLS");
   const names: unknown[] = [];
   const server = createServer(await authority.issue("CN=named", { hosts: ["localhost", "127.0.0.1"] }), (socket) => {

@@ -13,7 +13,7 @@ function open() {
   return { clock, said, reject };
 }
 
-test("a source that is refused again and again is told once, and after a minute how often it was", () => {
+test("repeated rejections of one source are logged once, and their count after a minute", () => {
   const { clock, said, reject } = open();
   for (let i = 0; i < 100; i++) reject("10.0.0.1");
   reject("10.0.0.2");
@@ -24,7 +24,7 @@ test("a source that is refused again and again is told once, and after a minute 
   assert.deepEqual(said.slice(3), [["rejected", { source: "10.0.0.1", "rejected-before": 99 }]]);
 });
 
-test("a thousand sources are told of in a minute, all others by their number in the next line", () => {
+test("at most a thousand sources are logged per minute, and the others are counted in the next line", () => {
   const { clock, said, reject } = open();
   for (let i = 0; i < 5_000; i++) reject(`source ${i}`);
   assert.equal(said.length, 1_024);

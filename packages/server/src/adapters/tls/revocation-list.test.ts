@@ -49,7 +49,7 @@ for (const count of [0, 1, 2, 3, 5, 10, 100, 5_000])
     assert.deepEqual(revoked(`# updated weekly\n${toPem(list)}`), serials.map(serialOf));
   });
 
-test("several lists in one file count together", async () => {
+test("several revocation lists in one file are combined", async () => {
   assert.deepEqual(revoked(toPem(await authority.revoke(["0a"])) + toPem(await authority.revoke(["0b"]))), ["a", "b"]);
 });
 

@@ -24,7 +24,7 @@ function open(name: string, validityYears = 2) {
   return { clock, make };
 }
 
-test("it names the hosts, is valid as long as asked for, and nobody else can read its key", async () => {
+test("the certificate names the hosts, has the requested validity, and only its owner can read the key", async () => {
   const { certificate, certFile, keyFile } = await open("fresh").make();
   assert.equal(certificate.subject, "O=etcd");
   assert.equal(certificate.checkHost("localhost"), "localhost");
@@ -35,14 +35,14 @@ test("it names the hosts, is valid as long as asked for, and nobody else can rea
   assert.equal(readKeyPair({ certFile, keyFile }).chain.length, 1);
 });
 
-test("a validity beyond the year 9999 ends there", async () => {
+test("validity is capped at the year 9999", async () => {
   for (const years of [8000, Number.MAX_SAFE_INTEGER]) {
     const { certificate } = await open(`years-${years}`, years).make();
     assert.equal(certificate.validTo, "Dec 31 23:59:59 9999 GMT");
   }
 });
 
-test("later starts use it again until its last day, then there is a new one", async () => {
+test("later starts reuse the certificate until its last day, and then generate a new one", async () => {
   const { clock, make } = open("old");
   const { serialNumber } = (await make()).certificate;
   clock.advance((2 * 365 - 2) * dayMs);
@@ -53,7 +53,7 @@ test("later starts use it again until its last day, then there is a new one", as
   assert.ok(Date.parse(next.validTo) > clock.wallMs() + 700 * dayMs);
 });
 
-test("what a crash has left of it is no reason not to start", async () => {
+test("partial files left by a crash do not prevent startup", async () => {
   const { make } = open("torn");
   const { certFile, keyFile, certificate } = await make();
   for (const file of [certFile, keyFile]) {

@@ -94,7 +94,7 @@ test("corrupt TLS data closes the connection", async () => {
   await closed;
 });
 
-test("a client cannot shake hands again to show another certificate", async () => {
+test("a client cannot renegotiate to present another certificate", async () => {
   const { port, admitted } = await start(mutual);
   const { socket } = await enter(port, { ...alice, maxVersion: "TLSv1.2" });
   const refused = new Promise<NodeJS.ErrnoException>((done) => socket.on("error", done));
@@ -103,13 +103,13 @@ test("a client cannot shake hands again to show another certificate", async () =
   assert.equal(admitted.length, 1);
 });
 
-test("with client certificates required, clients of the authority are admitted, and known by name", async () => {
+test("with client certificates required, clients of the CA are accepted and identified by name", async () => {
   const { port, admitted } = await start(mutual);
   assert.equal(await said(port, alice), "hello");
   assert.deepEqual(admitted.map(commonNameOf), ["alice"]);
 });
 
-test("an authority alone already requires certificates, as in etcd", async () => {
+test("a trusted CA alone makes client certificates mandatory, as in etcd", async () => {
   const { port } = await start({ ...mutual, clientCertAuth: false });
   assert.deepEqual([await said(port), await said(port, alice)], ["", "hello"]);
 });
@@ -124,7 +124,7 @@ test("a client that resumes a session is accepted with the same identity", async
   assert.deepEqual(admitted.map(commonNameOf), ["alice", "alice", "alice", "alice"]);
 });
 
-test("allowed host names are looked for in the alternative names, not in the common name", async () => {
+test("allowed host names are matched against the SANs, not the common name", async () => {
   const admitted = async (...allowedHostnames: string[]) => {
     const { port } = await start({ ...mutual, allowedHostnames });
     return [await said(port, alice), await said(port, mallory)];
@@ -168,7 +168,7 @@ test("a rejected client is logged with its address, its names and the reason, in
   });
 });
 
-test("a certificate is admitted from its own address only, where that is asked for", async () => {
+test("with address verification, a certificate is accepted only from its own address", async () => {
   const asked: [CertificateNames, string][] = [];
   const checkAddress = async (names: CertificateNames, remote: string) => {
     asked.push([names, remote]);

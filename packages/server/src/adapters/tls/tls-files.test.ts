@@ -71,7 +71,7 @@ test("private keys are read in every common format, under any PEM label", () => 
   assert.throws(() => pairWith(pkcs1), /the private key in .*key does not match the first certificate in .*cert$/);
 });
 
-test("a key that cannot be used is refused with the way out", () => {
+test("an unusable key is rejected with advice on how to fix it", () => {
   const secret = { cipher: "aes-128-cbc", passphrase: "x", format: "pem" } as const;
   for (const type of ["pkcs8", "sec1"] as const)
     assert.throws(() => pairWith(key.export({ ...secret, type })), /key: the private key is encrypted, .*openssl pkey/);

@@ -36,7 +36,7 @@ function save(name: string, content: string | Uint8Array): string {
   return join(dir, name);
 }
 
-/** The files as they stood before any test; `trusted` is what clients must come from. */
+/** Returns a config with the original files. `trusted` is the CA that must have issued client certificates. */
 function configOf(overrides: Partial<TlsConfig> = {}, trusted?: string): TlsConfig {
   const certFile = save("server.pem", server.cert);
   const keyFile = save("server.key", server.key);
@@ -68,7 +68,7 @@ async function isAdmitted(trusted: readonly string[], client: Issued): Promise<b
   return (await said(port, client)) === "hello";
 }
 
-test("whatever stands in --trusted-ca-file is an anchor: the root, the issuing authority alone, the certificate itself", async () => {
+test("any certificate in --trusted-ca-file is a trust anchor: a root, an intermediate CA or the leaf itself", async () => {
   assert.equal(await isAdmitted([root.cert], withChain(alice, issuing)), true);
   assert.equal(await isAdmitted([root.cert], alice), false);
   assert.equal(await isAdmitted([issuing.cert], alice), true);
@@ -78,7 +78,7 @@ test("whatever stands in --trusted-ca-file is an anchor: the root, the issuing a
   assert.equal(await isAdmitted([alice.cert], await issuing.issue("CN=bob")), false);
 });
 
-test("an expired root beside the issuing authority that it signed locks nobody out; an expired anchor alone does", async () => {
+test("an expired root is harmless if its intermediate CA is also trusted, but an expired anchor alone rejects clients", async () => {
   const notAfter = new Date("2021-01-01");
   const old = await Authority.create("CN=old", { notAfter });
   const below = await old.delegate("CN=below");
@@ -88,7 +88,7 @@ test("an expired root beside the issuing authority that it signed locks nobody o
   assert.equal(await isAdmitted([issuing.cert], await issuing.issue("CN=late", { notAfter })), false);
 });
 
-test("of two authorities with one name both count, also when certificates do not say which key signed them", async () => {
+test("two CAs with the same name are both trusted, even if certificates have no authority key identifier", async () => {
   for (const namesKey of [false, true]) {
     const pair = [await Authority.create("CN=twin", { namesKey }), await Authority.create("CN=twin", { namesKey })];
     const bundle = pair.map(({ cert }) => cert);
@@ -97,7 +97,7 @@ test("of two authorities with one name both count, also when certificates do not
   }
 });
 
-test("a certificate may have the name of its authority", async () => {
+test("a certificate may have the same name as its CA", async () => {
   const local = await Authority.create("CN=localhost");
   assert.equal(await isAdmitted([local.cert], await local.issue("CN=localhost")), true);
   assert.equal(
@@ -106,7 +106,7 @@ test("a certificate may have the name of its authority", async () => {
   );
 });
 
-test("what a second authority of one name has issued is refused for every other reason as before", async () => {
+test("certificates from a second CA with the same name still undergo all other checks", async () => {
   const { ExtendedKeyUsage: purpose, KeyUsageFlags: usage } = x509;
   const constraints = new x509.Extension("2.5.29.30", true, Buffer.from("3008a00630048202612e", "hex"));
   const twins = [await Authority.create("CN=twin"), await Authority.create("CN=twin")] as const;
@@ -125,7 +125,7 @@ test("what a second authority of one name has issued is refused for every other 
   assert.equal(await isAdmitted([twins[0].cert, expired.cert], await expired.issue("CN=client")), false);
 });
 
-test("a client's key usage is not looked at, its extended key usage is", async () => {
+test("a client's key usage is ignored, but its extended key usage is checked", async () => {
   const usages = x509.KeyUsageFlags.keyEncipherment | x509.KeyUsageFlags.dataEncipherment;
   const encrypting = new x509.KeyUsagesExtension(usages);
   const serving = new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]);
@@ -137,7 +137,7 @@ test("a client's key usage is not looked at, its extended key usage is", async (
   assert.equal(await isAdmitted([issuing.cert], await issuing.issue("CN=c", { extensions: [serving] })), false);
 });
 
-test("without a file of authorities those of the machine count, as in Go", async (t) => {
+test("without a CA file the system's CAs are trusted, as in Go", async (t) => {
   const before = process.env["SSL_CERT_FILE"];
   t.after(() => {
     if (before === undefined) delete process.env["SSL_CERT_FILE"];
@@ -148,7 +148,7 @@ test("without a file of authorities those of the machine count, as in Go", async
   assert.deepEqual([await said(port, alice), await said(port, await root.issue("CN=eve"))], ["hello", ""]);
 });
 
-test("of a revocation list only the serial numbers count, not whose it is nor how old", async () => {
+test("only the serial numbers of a revocation list matter, not its issuer or age", async () => {
   const other = await Authority.create("CN=other");
   const bob = await issuing.issue("CN=bob", { serial: "0c" });
   const lists = [
@@ -163,13 +163,13 @@ test("of a revocation list only the serial numbers count, not whose it is nor ho
   }
 });
 
-test("a revoked issuing authority takes those with it who show it", async () => {
+test("a revoked intermediate CA causes the rejection of clients that present it", async () => {
   const { port } = await start(configOf({ crlFile: save("crl", await root.revoke(["02"])) }, root.cert));
   assert.equal(await said(port, withChain(alice, issuing)), "");
   assert.equal(await said(port, await root.issue("CN=carol")), "hello");
 });
 
-test("a new authority, a new revocation list and a new certificate count from the next connection on, each for itself", async () => {
+test("a new CA, revocation list or certificate each takes effect on the next connection", async () => {
   const next = await Authority.create("CN=next");
   const dave = await next.issue("CN=dave");
   const { port, clock } = await start(configOf({ crlFile: save("crl", await root.revoke([])) }, issuing.cert));
@@ -188,7 +188,7 @@ test("a new authority, a new revocation list and a new certificate count from th
   assert.equal((await enter(port, dave)).serial, "21");
 });
 
-test("a session from before a new list is no way around it", async () => {
+test("resuming an earlier session does not bypass a new revocation list", async () => {
   const { port, clock } = await start(configOf({ crlFile: save("crl", await root.revoke([])) }, root.cert));
   const client = withChain(alice, issuing);
   const session = await (await enter(port, client)).session;
@@ -198,7 +198,7 @@ test("a session from before a new list is no way around it", async () => {
   assert.equal(await said(port, { ...client, session }), "");
 });
 
-test("files that are gone, cut off or of no use leave the old ones in force, and are told of once", async () => {
+test("missing, truncated or invalid files leave the previous ones in use, and are logged once", async () => {
   const { port, clock, told } = await start(configOf({}, issuing.cert));
   const ways = [
     () => save("ca.pem", ""),
@@ -217,7 +217,7 @@ test("files that are gone, cut off or of no use leave the old ones in force, and
   for (const reason of reasons) assert.match(reason, /^failed to reload certificates; keeping the previous ones: /);
 });
 
-test("files are looked at once a second, not once a connection", async () => {
+test("files are checked once a second, not for every connection", async () => {
   const { material, clock } = await start(configOf());
   save("server.pem", `${server.cert}\n`);
   assert.equal(material.refresh(), false);
@@ -227,7 +227,7 @@ test("files are looked at once a second, not once a connection", async () => {
   assert.equal(material.refresh(), false);
 });
 
-test("a certificate that ends while the member runs is told of, once", async () => {
+test("a certificate that expires while the member runs is logged once", async () => {
   const { material, clock, told } = await start(configOf());
   const messagesAfter = (years: number) => {
     clock.jumpWall(years * 366 * 24 * 3_600_000);
@@ -240,7 +240,7 @@ test("a certificate that ends while the member runs is told of, once", async () 
   assert.deepEqual(messagesAfter(1), ["the certificate has expired"]);
 });
 
-test("versions and cipher suites are those asked for, else Go's", async () => {
+test("TLS versions and cipher suites are as configured, with Go's defaults", async () => {
   const protocol = async (config: Partial<TlsConfig>, options: ConnectionOptions = {}) => {
     const { port } = await start(configOf(config));
     const { said: greeting, socket } = await enter(port, options);
@@ -261,7 +261,7 @@ test("versions and cipher suites are those asked for, else Go's", async () => {
   assert.equal(await protocol({}, old("ECDHE-ECDSA-AES128-SHA256")), "refused");
 });
 
-test("the material is the given certificate, else the member's own when asked for, else none", async () => {
+test("the configured certificate is used, otherwise a self-signed one if requested, otherwise none", async () => {
   const subject = async (overrides: Partial<TlsConfig>) => {
     const { port } = await start(configOf(overrides));
     return (await enter(port, { rejectUnauthorized: false })).socket.getPeerX509Certificate()?.subject;
@@ -273,7 +273,7 @@ test("the material is the given certificate, else the member's own when asked fo
   assert.equal(await openTlsMaterial(options), undefined);
 });
 
-test("a self-made certificate is made anew while the member runs, before it runs out", async () => {
+test("a self-signed certificate is renewed at run time before it expires", async () => {
   const { port, clock } = await start(configOf({ certFile: "", keyFile: "", autoTls: true }));
   const serial = async () => (await enter(port, { rejectUnauthorized: false })).serial;
   const first = await serial();
@@ -285,7 +285,7 @@ test("a self-made certificate is made anew while the member runs, before it runs
   while ((await serial()) === first) clock.advance(1000);
 });
 
-test("what a member would show as a client is checked at the start, as in etcd", async () => {
+test("a member's client certificate is checked at startup, as in etcd", async () => {
   const open = (overrides: Partial<TlsConfig>) =>
     openTlsMaterial({ config: configOf(overrides), hosts: [], clock: new FakeClock(), log: silentLogger });
   const clientCertFile = save("alice.pem", alice.cert);

@@ -7,7 +7,7 @@ export function bytesToBase64(bytes: Uint8Array): string {
   return btoa(binary);
 }
 
-/** Returns the bytes that a text in either alphabet stands for, padded or not; undefined for any other text. */
+/** Decodes base64 in either alphabet, with or without padding; undefined for any other text. */
 export function bytesFromBase64(text: string): Uint8Array | undefined {
   // A plus sign in an address arrives as a space.
   const standard = text.replaceAll("-", "+").replaceAll("_", "/").replaceAll(" ", "+");

@@ -103,7 +103,7 @@ test("compacted changes are omitted", async (t) => {
   assert.deepEqual(await told(), ["4 put a=3", "5 put a=4"]);
 });
 
-test("streams end with the member, whether they wait or rest", async (t) => {
+test("streams end when the member stops, whether they are waiting or pausing", async (t) => {
   const store = new WatchFixture();
   const { next, news, streams, hasBegun } = follow(t, store);
   await hasBegun;

@@ -1,6 +1,6 @@
 /**
- * Changes as they happen, for people who read along: gathered for a moment, with the beginnings of their values. So a busy store costs its member
- * little, however many look. Of a flood only the newest are sent.
+ * Streams live changes to the dashboard, in short batches and with truncated values, so that viewers cost a busy member
+ * little. During a flood only the newest changes are sent.
  */
 import { WatchResponse } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
@@ -13,21 +13,21 @@ import type { KeyRange } from "./request-guard.ts";
  * The pause after a response, which grows with its number of changes. A browser needs up to a millisecond to draw one, and a user longer to read it.
  */
 const pauseMs = { least: 200, perChange: 5, most: 1_000 };
-/** Changes that are sent at once; those of one revision stay together. */
+/** Maximum number of changes per response, although those of one revision stay together. */
 const reportedMax = 100;
-/** Changes that are held until they are sent: one revision can have a million. */
+/** Maximum number of changes buffered for sending. One revision can have a million. */
 const heldMax = 2_000;
-/** Changes that may wait; of more the newest are sent. */
+/** Maximum backlog of changes. Beyond it, only the newest are sent. */
 const waitingMax = 500;
-/** As much of a value as a line shows. */
+/** Maximum number of value bytes that a line shows. */
 const valueBytesMax = 120;
 const deletion = 1;
 
 type Hub = FullMember["watchHub"];
 
-/** Keys whose changes to send, and until when. */
+/** The keys whose changes to stream, and when to stop. */
 export interface FollowRequest extends KeyRange {
-  /** First revision wanted; 0: from now on. */
+  /** The first revision to send; 0 means from now on. */
   readonly fromRevision: number;
   readonly signal: HttpRequest["signal"];
 }
@@ -44,7 +44,7 @@ export class ChangeStreams {
     this.#clock = clock;
   }
 
-  /** Yields an empty response at once, then what happened since the last time, as soon as there is anything; ends when the signal is aborted. */
+  /** Yields an empty response at once, then each batch of new changes as soon as there is one. It ends when the signal is aborted. */
   async *follow({ signal, ...wanted }: FollowRequest): AsyncGenerator<ChangesReport, void, undefined> {
     if (this.#isOver || signal.aborted) return;
     const follower = new Follower(this.#hub, wanted);
@@ -66,7 +66,7 @@ export class ChangeStreams {
     }
   }
 
-  /** Ends all streams, and those to come: a member that stops does not wait for its readers. */
+  /** Ends all current and future streams, because a stopping member does not wait for its readers. */
   endAll(): void {
     this.#isOver = true;
     this.endOpen();
@@ -107,7 +107,7 @@ class Follower {
     return !this.#isClosed;
   }
 
-  /** Resolves after a while, or as soon as the follower is closed. */
+  /** Resolves after `forMs`, or as soon as the follower is closed. */
   async rest(clock: Clock, forMs: number): Promise<void> {
     if (this.#isClosed) return;
     await new Promise<void>((resolve) => {
@@ -145,7 +145,7 @@ class Follower {
     return stream;
   }
 
-  /** Goes on behind the last change, or nearer to the newest if too many wait. */
+  /** Resumes after the last change, or skips ahead if the backlog is too large. */
   #goOn(): void {
     const oldest = this.#hub.revision - waitingMax;
     if (oldest > this.#revision) {

@@ -6,7 +6,7 @@ import { keyBytes, keyString } from "../../lib/key-string.ts";
 import type { KeyInterval } from "../../state/mvcc/index.ts";
 import { childrenOf } from "./children.ts";
 
-/** Answers like the store, from a sorted list. */
+/** Returns a fake index over a sorted list of keys. */
 function listed(keys: readonly string[]) {
   const sorted = [...new Set(keys)].map(keyBytes).sort(compareBytes);
   const within = ({ start, end }: KeyInterval) =>
@@ -43,7 +43,7 @@ test("children are names up to the separator, each with a summary of its subtree
   assert.deepEqual(children(keys, { prefix: "x" }), []);
 });
 
-test("slices put together are the whole, and every key is counted once", () => {
+test("the slices together equal the full listing, and every key is counted once", () => {
   const letters = fc.constantFrom("a", "/", "\xff");
   const key = fc.string({ unit: letters, minLength: 1, maxLength: 6 });
   const separators = fc.constantFrom("/", "//", "\xff", "");

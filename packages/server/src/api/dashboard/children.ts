@@ -1,19 +1,19 @@
 /**
- * The next names below a prefix, as if keys were paths: `a/b`, `a/c` and `d` have the children `a/` and `d`. The index knows the rank of every
- * key, so a child costs as much as it is deep, however many keys are below it.
+ * Lists the next names below a prefix, treating keys as paths: `a/b`, `a/c` and `d` have the children `a/` and `d`. The
+ * index knows the rank of every key, so the cost of a child is independent of the number of keys below it.
  */
 import { equalBytes, joined, successor } from "../../lib/bytes.ts";
 import { prefixRange } from "../../lib/prefix.ts";
 import type { MvccStore } from "../../state/mvcc/index.ts";
 
-/** Where to look for children, and which. */
+/** The prefix whose children to list, and which of them. */
 export interface ChildrenRequest {
   readonly prefix: Uint8Array;
-  /** Ends a name; empty: every key is a child of its own. */
+  /** The separator that ends a name. If it is empty, every key is a separate child. */
   readonly separator: Uint8Array;
-  /** Name of the child to go on behind. */
+  /** The name of the child to continue after. */
   readonly after: Uint8Array | undefined;
-  /** Keys below the prefix to leave out, instead of `after`. */
+  /** The number of keys below the prefix to skip, as an alternative to `after`. */
   readonly offset: number;
   readonly limit: number;
 }
@@ -55,7 +55,7 @@ function childOf(
   const separatorAt = indexOf(key, separator, prefix.length);
   if (separatorAt < 0) return { name: key.slice(prefix.length), count: 1, isKey: true };
   const folder = key.slice(0, separatorAt + separator.length);
-  // No key is before the one that all others begin with.
+  // A key equal to the folder's prefix would sort first.
   const first = store.keyAt({ start: folder }, 0);
   return {
     name: folder.subarray(prefix.length),

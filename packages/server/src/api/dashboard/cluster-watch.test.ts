@@ -8,7 +8,7 @@ import { ClusterWatch } from "./cluster-watch.ts";
 import { dashboardSection, reportOf } from "./member-report.ts";
 import { ReportCollector } from "./report-collector.ts";
 
-/** A member's dashboard, whose questions the others answer at once; one that stands still never does. */
+/** Returns a member's cluster watch. The other members respond at once, except a hung one, which never does. */
 function watchOn(cluster: FakeCluster, host: ClusterHost) {
   const member = host.member!;
   const frozen = new Set<ClusterHost>();
@@ -28,7 +28,7 @@ function watchOn(cluster: FakeCluster, host: ClusterHost) {
     clusterId: member.clusterId,
   });
   const watch = new ClusterWatch({ member, clock, isSilent: (id) => reports.isSilent(id) });
-  /** Asks as the page does, once a second. */
+  /** Polls once a second, as the page does. */
   const look = async () => {
     await cluster.finish(reports.refresh(member.membership.members.filter(({ id }) => id !== member.memberId)));
     watch.look();
@@ -42,7 +42,7 @@ async function settle(cluster: FakeCluster): Promise<ClusterHost> {
   return cluster.leader!;
 }
 
-test("a page on any member shows who leads, how far everybody is, and says when a leader was lost", async () => {
+test("the dashboard of any member shows the leader and each member's progress, and reports a lost leader", async () => {
   const cluster = await FakeCluster.start(3);
   const first = await settle(cluster);
   const survivor = cluster.hosts.find((host) => host !== first)!;
@@ -67,7 +67,7 @@ test("a page on any member shows who leads, how far everybody is, and says when 
   assert.ok(said.indexOf(`${survivor.name} started`) === said.length - 1);
 });
 
-test("a member that stands still is noticed within two seconds, though its connections stay", async () => {
+test("a hung member is detected within two seconds, although its connections stay open", async () => {
   const cluster = await FakeCluster.start(3);
   await settle(cluster);
   const [own, other] = cluster.hosts as [ClusterHost, ClusterHost];
@@ -82,7 +82,7 @@ test("a member that stands still is noticed within two seconds, though its conne
   frozen.delete(other);
 });
 
-test("alarms are told when they come and go", async () => {
+test("alarms are reported when they are raised and cleared", async () => {
   const cluster = await FakeCluster.start(1);
   const host = await settle(cluster);
   const member = host.member!;

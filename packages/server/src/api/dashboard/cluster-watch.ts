@@ -13,14 +13,14 @@ const eventsMax = 200;
 /** Members that start together need this long to find each other. */
 const startupGraceMs = 5_000;
 
-/** Whether another member responds, and since when that is so. */
+/** Whether another member is reachable, and since when. */
 export interface Contact {
   readonly isReachable: boolean;
   readonly sinceMs: number;
 }
 
 interface Known extends Contact {
-  /** Before the first contact nothing was lost. */
+  /** A member counts as lost only after it has been reached once. */
   readonly state: "awaited" | "reached" | "lost";
 }
 
@@ -57,12 +57,12 @@ export class ClusterWatch {
     return this.#events.toReversed();
   }
 
-  /** Returns whether a member responds as of the last look; this one does. */
+  /** Returns a member's reachability as of the last poll. This member is always reachable. */
   contactWith(id: bigint): Contact {
     return this.#known.get(id) ?? { isReachable: id === this.#parts.member.memberId, sinceMs: this.#startedMs };
   }
 
-  /** Compares everything with how it was. */
+  /** Compares the current state with the previous one, and records the changes. */
   look(): void {
     this.#compareMembers();
     this.#compareLeader();
@@ -114,7 +114,7 @@ export class ClusterWatch {
     const isReachable = member.cluster.connectionOf(id).isConnected && !isSilent(id);
     const known = this.#known.get(id) ?? { state: "awaited", isReachable, sinceMs: nowMs };
     const forMs = nowMs - known.sinceMs;
-    // One that was added has a name only when it has started.
+    // A newly added member has a name only once it has started.
     const isAwaited = known.state === "awaited" && (forMs < startupGraceMs || name === "");
     if (isReachable && known.state !== "reached") {
       if (known.state === "lost")
@@ -126,7 +126,7 @@ export class ClusterWatch {
     } else this.#known.set(id, known);
   }
 
-  /** A member by its name; by its address while it has none. */
+  /** Returns a member's name, or its address while it has none. */
   #nameOf(id: bigint): string {
     const member = this.#members.find((one) => one.id === id);
     return member?.name || member?.peerUrls[0] || formatId(id);

@@ -1,9 +1,9 @@
 /**
- * Everything below the dashboard's address: the files of the page, and behind `api/` what it requests. All of it is relative, so that the page
- * works below any path, behind any proxy.
+ * Serves everything below the dashboard's URL: the page's files, and its API below `api/`. All URLs are relative, so
+ * that the page works below any path and behind any proxy.
  *
- * Invariant: nothing here changes anything without the page's own header. No form and no other website can send it: browsers send a CORS preflight, and
- * this handler does not agree.
+ * Invariant: every write requires the dashboard's header. Forms and other websites cannot send it, because this handler
+ * rejects the browser's CORS preflight.
  */
 import { grpcCodes } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse, HttpRoute, PageFiles } from "../../ports/index.ts";

@@ -11,7 +11,7 @@ const lengths = [
   { stepMs: 1_000, steps: 120 },
   { stepMs: 5_000, steps: 720 },
 ] as const;
-/** The calendar may be put right by this much before the steps move with it. */
+/** The wall clock may drift by this much before the steps are shifted to match it. */
 const driftMsMax = 500;
 
 interface Track {
@@ -26,11 +26,11 @@ export class FigureHistory {
   readonly #clock: Clock;
   readonly #onSecond: () => void;
   readonly #tracks: readonly [Track, Track];
-  /** Difference between the calendar and the clock that steps are numbered by. */
+  /** The offset of the wall clock from the monotonic clock that numbers the steps. */
   #calendarMs: number;
   #timer: Timer | undefined;
 
-  /** `onSecond` is called with every sample, for others who look once a second. */
+  /** `onSecond` is called with every sample, for other components that poll once a second. */
   constructor(sources: FigureSources, { clock, onSecond }: { readonly clock: Clock; readonly onSecond: () => void }) {
     this.#clock = clock;
     this.#onSecond = onSecond;
@@ -57,7 +57,7 @@ export class FigureHistory {
     this.#timer?.cancel();
   }
 
-  /** Returns the steps from a moment on: fine ones as long as there are any of that time, else coarse ones. */
+  /** Returns the samples since a time: fine ones if they reach back that far, otherwise coarse ones. */
   since(sinceMs: number | undefined): HistoryReport {
     const [fine, coarse] = this.#tracks;
     const stepAt = ({ stepMs }: Track) => Math.ceil(((sinceMs ?? 0) - this.#calendarMs) / stepMs);
@@ -84,7 +84,7 @@ export class FigureHistory {
   }
 }
 
-/** Short in JSON, and exact enough to be drawn. */
+/** Rounds a value, to be short in JSON but precise enough to draw. */
 function rounded(value: number): number | null {
   if (Number.isNaN(value)) return null;
   return value >= 1000 ? Math.round(value) : Math.round(value * 1000) / 1000;

@@ -1,6 +1,6 @@
 /**
- * The last values of some figures, one of each a step. Steps are numbered from the beginning of the clock. Memory is taken once, and new
- * steps take the place of the oldest.
+ * A ring buffer with one value per figure and step. Steps are numbered from the clock's epoch. Memory is allocated
+ * once, and new steps overwrite the oldest.
  */
 
 /** The size of a ring, and its first step. */
@@ -40,7 +40,7 @@ export class FigureRing {
     this.#end = step + 1;
   }
 
-  /** Returns the values of one figure from a step on, which must be kept. */
+  /** Returns the values of one figure from a step on, which must still be in the ring. */
   from(step: number, figure: number): number[] {
     const { steps, figures } = this.#options;
     const count = Math.max(0, this.#end - step);

@@ -14,7 +14,7 @@ export function jsonResponse(value: object): HttpResponse {
   return { status: 200, headers, body: value instanceof Uint8Array ? value : JSON.stringify(value) };
 }
 
-/** Returns a response that goes on: a line `{"result": …}` for each value, as the gateway writes streams. */
+/** Returns a streaming response with one line `{"result": …}` per value, as the gateway writes streams. */
 export function jsonLines(values: AsyncIterable<object>): HttpResponse {
   const lines = async function* () {
     for await (const result of values) yield encoder.encode(`${JSON.stringify({ result })}\n`);

@@ -1,18 +1,18 @@
 /**
- * Locks and elections, found by the form of their keys: a client that holds one or waits for it has a key of the lock's name, a slash and the
- * own lease in hexadecimal. The key that was made first has the lock. That is how all clients of etcd do it.
+ * Finds locks and elections by the form of their keys. In all etcd clients, a holder or waiter has a key made of the lock's name, a
+ * slash and its lease ID in hexadecimal. The oldest key holds the lock.
  *
- * Clients wait for every earlier key below the name, whatever its form. So a foreign key, such as data, can block a lock.
+ * Clients wait for every earlier key below the name, whatever its form, so a foreign key, such as data, can block a lock.
  */
 
 import { prefixEnd } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
 import { keyBytes, keyString } from "../../lib/key-string.ts";
 
-/** Keys on leases that are looked at; a cluster with more shows some of its locks. */
+/** Maximum number of leased keys to examine. A cluster with more shows only some of its locks. */
 const keysMax = 50_000;
 
-/** Keys that are looked at in search of foreign ones: below one name, and in all. */
+/** Maximum number of keys examined in the search for foreign keys: per lock, and in total. */
 const searchedPerLockMax = 5_000;
 const searchedMax = 20_000;
 
@@ -33,7 +33,7 @@ export interface Lock {
   readonly queue: readonly QueuedKey[];
 }
 
-/** Returns the locks that are held now, those that most wait for first. */
+/** Returns the currently held locks, those with the most waiters first. */
 export function locksOf(member: FullMember): Lock[] {
   let budget = searchedMax;
 

@@ -5,7 +5,7 @@ import { jsonSection, type ReportSection } from "../../member/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import type { MemberResources, WitnessHealth } from "./reports.ts";
 
-/** A member by its own word. */
+/** A member's report about itself. */
 export interface MemberReport {
   readonly version: string;
   /** The etcd-ts version. Absent from the reports of earlier releases. */
@@ -22,7 +22,7 @@ export interface MemberReport {
   readonly isBackupFailing?: boolean;
   /** Absent from the reports of earlier releases. */
   readonly witness?: WitnessHealth;
-  /** Way to each other member and back, by id. */
+  /** The round-trip time to each other member, keyed by ID. */
   readonly latenciesMs: Readonly<Record<string, number>>;
   /** Last entry of the log that each member holds, by id; only the leader knows. */
   readonly heldIndexes: Readonly<Record<string, number>>;

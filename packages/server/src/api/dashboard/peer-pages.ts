@@ -7,7 +7,7 @@ import { dashboardSection, reportOf } from "./member-report.ts";
 
 const historyPrefix = "/dashboard/history/";
 
-/** Returns the path of a member's figures since a moment; without one, of all that it keeps. */
+/** Returns the path of a member's figures since a time; without one, of its whole history. */
 export function historyPath(sinceMs: number | undefined): string {
   return `${historyPrefix}${sinceMs ?? ""}`;
 }

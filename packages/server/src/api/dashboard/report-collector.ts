@@ -1,6 +1,6 @@
 /**
- * Polls the other members' reports while the dashboard is open: each at most twice a second and never a second time
- * before it has responded. One that stands still keeps its connections for seconds; here it shows by its silence.
+ * Polls the other members' reports while the dashboard is open: each at most twice a second, with one request in
+ * flight. A hung member keeps its connections for seconds, but is detected here because it stops responding.
  */
 import { requestSection } from "../../member/index.ts";
 import type { Clock, PeerClient, PeerRequest } from "../../ports/index.ts";
@@ -10,9 +10,9 @@ import { dashboardSection, type MemberReport } from "./member-report.ts";
 const pauseMs = 450;
 /** Members of other implementations respond with 404, and are polled rarely. */
 const foreignPauseMs = 30_000;
-/** Members respond within some milliseconds; one that takes longer does not serve either. */
+/** Members normally respond within milliseconds. One that takes longer than this counts as unresponsive. */
 const silenceMs = 700;
-/** Reports are shown for so long after the last one. */
+/** How long a member's last report is shown. */
 const freshMs = 5_000;
 /** How long the first dashboard request waits for the members' reports. */
 const firstWaitMs = 250;
@@ -81,7 +81,7 @@ export class ReportCollector {
     return asked.isWaiting ? waitedMs > silenceMs : asked.hasFailed && waitedMs < freshMs;
   }
 
-  /** Returns the last word of a member, if it is not old. */
+  /** Returns a member's last report, unless it is outdated. */
   reportOf(id: bigint): MemberReport | undefined {
     const asked = this.#asked.get(id);
     const isFresh = asked?.answeredMs !== undefined && this.#clock.nowMs() - asked.answeredMs < freshMs;

@@ -1,7 +1,7 @@
 /**
- * The responses of a member to the page of the dashboard, as JSON holds them. Ids are hexadecimal, as `etcdctl` prints them; keys are base64;
- * moments are milliseconds since 1970 on the member's calendar. `null` stands where nothing is known: of a member that does not respond, or
- * of one that runs another make of etcd.
+ * The JSON responses of a member to the dashboard. IDs are hexadecimal, as `etcdctl` prints them; keys are base64;
+ * times are Unix milliseconds on the member's clock. `null` means unknown, as for a member that does not respond or
+ * runs Go etcd.
  */
 
 /** The response of `api/cluster`: the cluster as the responding member sees it now. */
@@ -13,9 +13,9 @@ export interface ClusterReport {
   /** `null` until the members have agreed on one. */
   readonly clusterVersion: string | null;
   readonly term: number;
-  /** Id of the leader; `null` while nobody leads. */
+  /** The ID of the leader; `null` if there is none. */
   readonly leader: string | null;
-  /** Size of the store at which writes stop; `null`: none. */
+  /** The store size at which writes are rejected; `null` if there is no quota. */
   readonly quotaBytes: number | null;
   /** Whether this member refuses changes that come from the page. */
   readonly isReadOnly: boolean;
@@ -116,7 +116,7 @@ export interface AlarmReport {
 /** A change of the cluster that was noticed. */
 export interface ClusterEvent {
   readonly at: number;
-  /** Said in a short sentence. */
+  /** A short sentence that describes the event. */
   readonly text: string;
   /** Whether it needs an operator's attention. */
   readonly isBad: boolean;
@@ -135,7 +135,7 @@ export const figureNames = [
   ...["dbBytes", "dbInUseBytes", "watchers", "leases", "clients", "heapBytes", "rssBytes"],
   // Bytes a second between this member and the others.
   ...["peerSentBytes", "peerReceivedBytes"],
-  // Share of one processor: 1 is all of it.
+  // CPU use as a share of one core.
   "cpu",
   // Proposals in flight, failed proposals per second, and leader changes since the member started.
   ...["proposalsPending", "proposalsFailed", "leaderChanges"],
@@ -159,9 +159,9 @@ export interface HistoryReport {
 export interface SlowRequest {
   /** The call in etcd's words: `Range`, `Put`, `Txn`, `MemberAdd`; of v2 `GET`, `PUT`, …. */
   readonly kind: string;
-  /** The first key that it names; of v2 a path. `null`: it names none, or the caller may not read it. */
+  /** The request's first key, or its path for v2; `null` if it has none or the caller may not read it. */
   readonly key: string | null;
-  /** Behind the last key, as requests name it; `null` for a single key. */
+  /** The range end, as in requests; `null` for a single key. */
   readonly rangeEnd: string | null;
   readonly ms: number;
   /** Moment at which it ended. */
@@ -175,7 +175,7 @@ export interface SlowRequest {
   readonly user?: string;
 }
 
-/** Keys that begin alike, in `api/children`. */
+/** A group of keys with a common prefix, in `api/children`. */
 export interface ChildReport {
   /** The part after the prefix, up to and including the separator, or to the end of the key if there is none. */
   readonly name: string;
@@ -188,7 +188,7 @@ export interface ChildReport {
 /** Watchers of one key or range, in `api/watchers`. */
 export interface WatchedReport {
   readonly key: string;
-  /** Behind the last key, as requests name it: one zero byte for all from `key` on. `null` for a single key. */
+  /** The range end, as in requests: one zero byte for all keys from `key` on, and `null` for a single key. */
   readonly rangeEnd: string | null;
   readonly count: number;
 }
@@ -229,6 +229,6 @@ export interface ChangesReport {
   /** Everything up to this revision was sent, or left out: a client that reconnects resumes after it. */
   readonly revision: number;
   readonly changes: readonly ChangeReport[];
-  /** Whether others are left out: too many at once, or compacted meanwhile. */
+  /** Whether some changes were omitted, because there were too many or they were compacted. */
   readonly isCut: boolean;
 }

@@ -20,7 +20,7 @@ function start() {
   return { clock, slow, add };
 }
 
-test("the slowest of a minute are kept, whatever comes by", () => {
+test("the slowest requests of each minute are kept, for any sequence of requests", () => {
   const { slow, add } = start();
   for (let tookMs = 1; tookMs <= 100; tookMs++) add(KV.Put.path, put(`k${tookMs}`), (tookMs * 37) % 101);
   assert.deepEqual(
@@ -30,7 +30,7 @@ test("the slowest of a minute are kept, whatever comes by", () => {
   assert.ok(slow.floorMs >= 91);
 });
 
-test("a quarter of an hour later they are forgotten", () => {
+test("slow requests are dropped after 15 minutes", () => {
   const { clock, slow, add } = start();
   add(KV.Put.path, put("a"), 500);
   clock.advance(60_000);
@@ -47,7 +47,7 @@ test("a quarter of an hour later they are forgotten", () => {
   );
 });
 
-test("a request is told by its first key, which is copied; a queue that waits is not slow", () => {
+test("a request is identified by a copy of its first key, and waiting in a queue does not count as slow", () => {
   const { slow, add } = start();
   const message = put("a");
   add(KV.Put.path, message, 9);

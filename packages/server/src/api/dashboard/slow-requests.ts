@@ -1,6 +1,6 @@
 /**
- * The slowest requests of the last quarter of an hour. The request metrics report those above `floorMs`, which rises until ten a
- * minute are left: for all others this costs one comparison.
+ * The slowest requests of the last 15 minutes. The request metrics report those above `floorMs`, which rises until ten
+ * per minute remain, so all other requests cost one comparison.
  */
 import {
   DeleteRangeRequest,
@@ -22,7 +22,7 @@ const perMinuteMax = 10;
 const leastMs = 1;
 const keyBytesMax = 4_096;
 
-/** A request that took its time. */
+/** A request that was slow. */
 export interface SlowEntry {
   readonly kind: string;
   /** The first keys that it names; undefined where there are none. */
@@ -43,13 +43,13 @@ interface Minute {
 
 const { KV } = services;
 
-/** Keeps what is handed over; see the top of this file. */
+/** Keeps the slowest of the reported requests; see the top of this file. */
 export class SlowRequests {
-  /** Requests that took less are of no interest now. */
+  /** The current threshold, below which requests are ignored. */
   floorMs = leastMs;
   readonly #clock: Clock;
   readonly #userOf: (call: HandledCall) => string;
-  /** By their beginning, the present one last. */
+  /** Sorted by start time, with the current minute last. */
   readonly #minutes: Minute[] = [];
 
   constructor(clock: Clock, userOf: (call: HandledCall) => string) {
@@ -110,7 +110,7 @@ function keysIn(path: string, message: Uint8Array): NamedKeys | undefined {
     const { compare, success, failure } = TxnRequest.decode(message);
     return keysOfOperation([...success, ...failure][0]) ?? compare[0];
   } catch {
-    // One that does not decode was slow all the same.
+    // A request that does not decode is still recorded as slow.
     return undefined;
   }
 }

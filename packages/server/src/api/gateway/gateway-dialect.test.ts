@@ -12,7 +12,7 @@ import { jsonPieces } from "./json-writer.ts";
 type Method = MethodInfo<unknown, unknown>;
 const methods = Object.values(services).flatMap((service) => Object.values(service) as Method[]);
 
-/** Bodies that were sent to a real etcd 3.4.23, and why its gateway refused them; `null`: it did not. */
+/** Request bodies sent to a real etcd 3.4.23, with its gateway's error, or `null` if it accepted them. */
 const recorded: readonly [path: string, body: string, refusal: string | null][] = JSON.parse(
   readFileSync(new URL("../../../src/api/gateway/testdata/etcd-3.4.23-refusals.json", import.meta.url), "utf8"),
 );
@@ -88,7 +88,7 @@ test("the parser accepts the same input as JSON.parse()", () => {
   );
 });
 
-test("nesting costs no stack, and a transaction that nests too deeply has too many operations", () => {
+test("parsing uses no recursion, and a too deeply nested transaction fails with too many operations", () => {
   const deep = `${'{"success":[{"request_txn":'.repeat(3000)}{}${"}]}".repeat(3000)}`;
   assert.throws(() => messageFromRaw(TxnRequest, loneRawValue(deep)), { code: "tooManyOps" });
   assert.throws(() => messageFromRaw(RangeRequest, loneRawValue("[".repeat(10_001))), /'\[' exceeded max depth$/);

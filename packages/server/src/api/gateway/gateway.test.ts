@@ -77,7 +77,7 @@ test("errors carry the API's text and code, and HTTP's status", async () => {
   assert.deepEqual([status, body.code], [400, 3]);
 });
 
-test("a watch answers a line for each message until its client goes, and leaves no watcher behind", async () => {
+test("a watch sends one line per message until its client disconnects, and leaks no watcher", async () => {
   const { host, post, json } = await fixture();
   const gone = new AbortController();
   const { body } = await post(
@@ -101,7 +101,7 @@ test("a watch answers a line for each message until its client goes, and leaves 
   assert.equal(lines().length, 3);
 });
 
-test("each message of a stream is one piece, up to 4 MiB: clients take a chunk for a message", async () => {
+test("each stream message up to 4 MiB is one chunk, because clients treat a chunk as a message", async () => {
   const { host, post, json } = await fixture();
   const gone = new AbortController();
   const { body } = await post("/v3/watch", '{"create_request":{"key":"YQ=="}}', gone.signal);
@@ -149,7 +149,7 @@ test("a very large revision is one line of a watch, written in small pieces", as
   await reading;
 });
 
-test("a call that ends answers once and is over", async () => {
+test("a call that ends sends one response and closes", async () => {
   const { host, post, json } = await fixture();
   await json("/v3/lease/grant", { ID: "7", TTL: 60 });
   const { body } = await post("/v3/lease/keepalive", '{"ID":7}');
@@ -163,7 +163,7 @@ test("a call that ends answers once and is over", async () => {
   assert.equal(JSON.parse(text).result.TTL, "60");
 });
 
-test("other paths and other methods of HTTP are not taken", async () => {
+test("other paths and HTTP methods are not handled", async () => {
   const { gateway } = await fixture();
   const ask = (method: string, path: string) => gateway({ method, path } as HttpRequest);
   assert.equal(ask("POST", "/v3/kv/nope"), undefined);
@@ -188,7 +188,7 @@ test("a stream is opened by the requests before the first that is malformed", as
   assert.equal((await post("/v3/lease/keepalive", "x")).status, 400);
 });
 
-test("the gateway of 3.4 has its paths, its words and its codes", async () => {
+test("the gateway of 3.4 has that release's paths, messages and codes", async () => {
   const { gateway, json, post } = await fixture({ dialect: gatewayOf34 });
   for (const path of ["/v3/auth/status", "/v3/maintenance/downgrade", "/v3beta/maintenance/hashkv"])
     assert.equal(gateway({ method: "POST", path } as HttpRequest), undefined);

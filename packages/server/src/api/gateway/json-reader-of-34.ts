@@ -1,7 +1,7 @@
 /**
- * Messages from JSON as the gateway of etcd 3.4 read them, which is stricter with base64 and more lenient elsewhere than later ones. What does
- * not fit is refused in the words of Go's libraries (`encoding/json`, `jsonpb`): they name Go's types, not the field. Fields are looked
- * at in the order of the message, those of a oneof last, so that of several mistakes the same one is reported.
+ * Reads messages from JSON as the gateway of etcd 3.4 did, which is stricter with base64 and more lenient elsewhere than later ones.
+ * Errors use the wording of Go's libraries (`encoding/json`, `jsonpb`), which names Go's types and not the field. Fields are checked
+ * in message order, with those of a oneof last, so that the same one of several errors is reported.
  */
 import { etcdError, type FieldInfo, type MessageType } from "@etcd-ts/proto";
 import { fieldInteger, fromBase64, JsonFieldError, jsonNameOf } from "./json-reader.ts";
@@ -89,8 +89,8 @@ function readBytes(value: RawValue): Uint8Array {
 }
 
 /**
- * Returns where Go finds a text not to be padded base64: at the character that does not belong there, or where a group of four begins that is not
- * complete. Ends of lines may stand anywhere.
+ * Returns the position at which Go rejects a text as padded base64: an invalid character, or the start of an incomplete
+ * group of four. Line breaks are allowed anywhere.
  */
 function badByteOf(text: string): number | undefined {
   const lineEnds = /[\r\n]*/y;

@@ -21,14 +21,14 @@ const ranges = {
   uint32: { min: 0n, max: 2n ** 32n - 1n },
 } as const;
 
-/** Makes a message of a parsed value; throws `JsonFieldError`. */
+/** Converts a parsed JSON value to a message. Throws `JsonFieldError`. */
 export function messageFromJson<T>(type: MessageType<T>, value: unknown, form: BytesForm): T {
   return readMessage(type, value, { form, path: "", depth: 0 }) as T;
 }
 
 interface Place {
   readonly form: BytesForm;
-  /** Of the value, for errors: `create_request.key`. */
+  /** The path of the value, for errors: `create_request.key`. */
   readonly path: string;
   readonly depth: number;
 }
@@ -117,7 +117,7 @@ function readInteger(value: unknown, { min, max }: { min: bigint; max: bigint },
   return whole;
 }
 
-/** Returns a whole number, which may stand in a text in any way that JSON has; undefined for anything else. */
+/** Returns an integer, given as a number or as a string in any JSON number syntax; undefined for anything else. */
 function wholeOf(value: unknown): bigint | undefined {
   if (typeof value === "bigint") return value;
   if (typeof value !== "string") return Number.isInteger(value) ? BigInt(value as number) : undefined;
@@ -125,7 +125,7 @@ function wholeOf(value: unknown): bigint | undefined {
   return /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/.test(value) ? wholeOf(Number(value)) : undefined;
 }
 
-/** Returns the bytes that a text stands for in the given form; where bytes are text, others come as `{"base64": "…"}`. */
+/** Decodes a bytes field in the given form. Where bytes are written as text, binary data is written as `{"base64": "…"}`. */
 function readBytes(value: unknown, place: Place): Uint8Array {
   const isPlain = place.form === "utf8";
   if (isPlain && typeof value === "string") return encoder.encode(value);
@@ -133,7 +133,7 @@ function readBytes(value: unknown, place: Place): Uint8Array {
   if (typeof text !== "string") throw misfit(place, isPlain ? 'a string or {"base64": "…"}' : "a base64 string", value);
   const standard = /[-_]/.test(text) ? text.replaceAll("-", "+").replaceAll("_", "/") : text;
   try {
-    // `atob` would overlook any space. Go's library takes a text for padded by its length, in which ends of lines count.
+    // `atob` ignores all whitespace. Go's library detects padding from the text's length, which includes line breaks.
     if (/[^A-Za-z0-9+/=\r\n]/.test(standard)) throw new TypeError("not base64");
     if (text.length % 4 !== 0 && text.includes("=")) throw new TypeError("not in groups of four");
     return fromBase64(standard);

@@ -1,6 +1,6 @@
 /**
- * Cuts a body into its JSON values as Go's `encoding/json` does, for the gateway of a member that says it is of etcd 3.4: literals keep their
- * spelling, and what is no JSON is refused at the same character and in the same words. Nesting costs no stack.
+ * Splits a body into JSON values as Go's `encoding/json` does, for a gateway that emulates etcd 3.4. Literals keep
+ * their spelling, and invalid JSON is rejected at the same character with the same message. It uses no recursion.
  */
 import { JsonSyntaxError } from "./json-values.ts";
 
@@ -9,7 +9,7 @@ export type RawValue = RawObject | RawArray | RawLiteral;
 
 interface RawObject {
   readonly kind: "object";
-  /** By name; of several with one name the last. */
+  /** The fields by name. Of duplicate names, the last one wins. */
   readonly fields: Map<string, RawValue>;
 }
 
@@ -23,7 +23,7 @@ interface RawLiteral {
   readonly text: string;
 }
 
-/** Yields the values of a text, which may stand one behind the other; throws `JsonSyntaxError` where one is malformed. */
+/** Yields the consecutive JSON values of a text. Throws `JsonSyntaxError` at a malformed one. */
 export function* rawValues(text: string): Generator<RawValue, void, undefined> {
   const scanner = new Scanner(text, "unexpected EOF");
   while (!scanner.isAtEnd()) yield scanner.value();
@@ -37,7 +37,7 @@ export function loneRawValue(text: string): RawValue {
   return value;
 }
 
-/** Refuses what is nested more deeply, as Go does. */
+/** Maximum nesting depth, the same as in Go. */
 const depthMax = 10_000;
 const digits = "0123456789";
 const hexDigits = `${digits}abcdefABCDEF`;
@@ -93,7 +93,7 @@ class Scanner {
     }
   }
 
-  /** A literal, or an object or array of which only the bracket was read, and space behind it. */
+  /** Reads a literal, or only the opening bracket of an object or array, and the whitespace after it. */
   #begun(depth: number): RawValue {
     this.#skip(space);
     const start = this.#at;
@@ -161,7 +161,7 @@ class Scanner {
     this.#at = pattern.lastIndex;
   }
 
-  /** Goes past the next character if it is one of these. */
+  /** Consumes the next character if it is one of `chars`. */
   #maybe(chars: string): boolean {
     const isThere = this.#at < this.#text.length && chars.includes(this.#text.charAt(this.#at));
     if (isThere) this.#at++;
@@ -191,7 +191,7 @@ const escapes: Readonly<Record<string, string>> = {
   "'": "\\'",
 };
 
-/** Quotes a character as Go does, which knows of longer ones only the first byte. */
+/** Quotes a character as Go does, which sees only the first byte of a multi-byte one. */
 function quoted(code: number): string {
   const byte = new TextEncoder().encode(String.fromCodePoint(code))[0]!;
   const char = String.fromCharCode(byte);

@@ -1,9 +1,9 @@
 /**
- * Cuts a body into its JSON values and parses them without losing digits: ids have more than a `number` holds, and clients of
- * every language write them as numbers. So whole numbers of 16 to 20 digits become `bigint`s, by way of marked texts.
+ * Splits a body into JSON values and parses them without losing digits. IDs exceed the precision of `number`, and
+ * clients write them as numbers. So integers of 16 to 20 digits are wrapped in marked strings, and become `bigint`s.
  */
 
-/** Thrown for a body that is no JSON. */
+/** Thrown for a body that is not valid JSON. */
 export class JsonSyntaxError extends Error {
   override readonly name = "JsonSyntaxError";
 }
@@ -12,7 +12,7 @@ export class JsonSyntaxError extends Error {
 const markBegin = '"\\u0000';
 const longInteger = /(?<![\d.eE+-])-?\d{16,20}(?![\d.eE])/g;
 
-/** The values of a text, which may stand one behind the other; at most `countMax` are read. */
+/** Yields the consecutive JSON values of a text, at most `countMax`. */
 export function* jsonValues(text: string, countMax: number): Generator<unknown, void, undefined> {
   let at = 0;
   for (let count = 0; count < countMax; count++) {
@@ -38,7 +38,7 @@ function nextValue(text: string, from: number): { text: string; end: number } | 
     const char = text[mark]!;
     at = char === '"' ? endOfString(text, mark) : mark + 1;
     const part = text.slice(mark, at);
-    // A text that begins like a mark gets another one in front of it.
+    // A string that already starts with the marker is escaped with a second one.
     parts.push(part.startsWith(markBegin) ? markBegin + part.slice(1) : part);
     if (char === "{" || char === "[") depth++;
     else if (char !== '"') depth--;
@@ -47,7 +47,7 @@ function nextValue(text: string, from: number): { text: string; end: number } | 
   return { text: parts.join(""), end: at };
 }
 
-/** Behind the quote that ends a string; a backslash takes the next character with it. */
+/** Returns the position after the closing quote of a string, skipping backslash escapes. */
 function endOfString(text: string, start: number): number {
   for (let quoteAt = text.indexOf('"', start + 1); quoteAt > 0; quoteAt = text.indexOf('"', quoteAt + 1)) {
     let slashes = 0;
@@ -68,7 +68,7 @@ function parse(text: string): unknown {
   }
 }
 
-/** Returns what stood in the body: a text that began like a mark, or else a long integer. */
+/** Restores a marked value: a string that started with the marker, or else a long integer. */
 function unmarked(text: string): string | bigint {
   return text.startsWith("\0") ? text : BigInt(text);
 }

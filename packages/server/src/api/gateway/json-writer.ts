@@ -1,7 +1,7 @@
 /**
- * Messages as JSON, the way Go's gateway writes them: fields by their names in the .proto files, 64-bit integers as texts,
- * enumerations by name, bytes in padded base64, defaults left out. Written as bytes and handed out in pieces, so that a long response
- * never stands in memory as a whole text.
+ * Writes messages as JSON, as Go's gateway does: field names from the .proto files, 64-bit integers as strings, enums
+ * by name, bytes in padded base64, and defaults omitted. The output is bytes in pieces, so that a long response is
+ * never in memory as one string.
  */
 import type { FieldInfo, MessageType } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
@@ -62,7 +62,7 @@ export class JsonBytes {
     this.#form = form;
   }
 
-  /** Returns the bytes written so far; writing goes on with an empty text. */
+  /** Returns the bytes written so far, and empties the buffer. */
   take(): Uint8Array<ArrayBuffer> {
     const taken = this.#bytes.subarray(0, this.length);
     this.#bytes = new Uint8Array(pieceBytes);

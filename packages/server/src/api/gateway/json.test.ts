@@ -41,7 +41,7 @@ test("every API message round-trips through JSON, with bytes in either encoding"
   }
 });
 
-test("a text of digits behind a zero character stays a text, and a long integer a number", () => {
+test("a string of digits after a NUL character stays a string, and a long integer stays a number", () => {
   const { key, lease } = read(PutRequest, '{"key":"\\u00001234567890123456789","lease":1234567890123456789}', "utf8");
   assert.deepEqual([key, lease], [bytes(`\0${"1234567890123456789"}`), 1234567890123456789n]);
 });
@@ -139,7 +139,7 @@ test("invalid JSON is rejected as a syntax error", () => {
   }
 });
 
-test("a deep nest is refused, and read in time that its length needs", () => {
+test("deep nesting is rejected in linear time", () => {
   const deep = (depth: number) => `${'{"success":[{"request_txn":'.repeat(depth)}{}${"}]}".repeat(depth)}`;
   assert.equal(read(TxnRequest, deep(20)).success.length, 1);
   assert.throws(() => read(TxnRequest, deep(2000)), /nested too deeply/);

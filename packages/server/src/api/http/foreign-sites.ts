@@ -14,7 +14,7 @@ import { plainError } from "./responses.ts";
 export interface ForeignSitesOptions {
   /** Origins that have full access; `*` allows all. */
   readonly cors: readonly string[];
-  /** Whether any name may lead here: `--host-whitelist` decides about names by itself, where it is given. */
+  /** Whether any host name is accepted here, because `--host-whitelist` is set and checks names itself. */
   readonly takesAllHosts: boolean;
   /** Whether members are reached by this name. */
   isKnownHost(host: string): boolean;
@@ -57,7 +57,7 @@ function needsListedOrigin(request: HttpRequest, cors: readonly string[]): boole
   return !URL.canParse(origin) || new URL(origin).host !== host;
 }
 
-/** Returns whether a page of another site sent this. A page of this machine, or from another port of the same host, is no stranger. */
+/** Returns whether a page of another site sent this request. Pages of this machine, or from another port of the same host, are not foreign. */
 export function isForeign({ headers }: HttpRequest): boolean {
   const { origin } = headers;
   if (origin === undefined || headers["sec-fetch-site"] === "same-origin") return false;
@@ -73,7 +73,7 @@ function isRebound(request: HttpRequest, { isKnownHost }: ForeignSitesOptions): 
   return isPublic && isLoopback(request.remoteAddress) && !isKnownHost(host);
 }
 
-/** Names that nobody can register. */
+/** Host names that cannot be publicly registered. */
 const unownedName = /\.(localhost|local|internal|home\.arpa|test|invalid|lan|home|corp)$/;
 
 function isLocalName(host: string): boolean {

@@ -1,6 +1,6 @@
 /**
- * Request parameters as Go's `Request.ParseForm` reads them: of body and query together, a name of the body first; of
- * names given twice the first. A broken pair is left out and remembered, since releases differ in whether they mind.
+ * Request parameters as Go's `Request.ParseForm` reads them: from body and query, with the body taking precedence and
+ * the first of duplicate names winning. A malformed pair is skipped and recorded, because only some releases reject it.
  */
 import type { HttpRequest } from "../../ports/index.ts";
 import { decodeBytes } from "./go-url.ts";
@@ -58,8 +58,8 @@ function addPair(pair: string, values: Map<string, string>): string | undefined 
 }
 
 /**
- * Engines keep a part of a text as a view of the whole, and the tree keeps values: a short one must not hold on to a long body
- * beside it. Escapes leave no view.
+ * Returns a copy of a value. V8 keeps a substring as a view of the whole string, so a short value stored in the tree
+ * would retain a long body. Unescaping already copies.
  */
 function onItsOwn(value: string, text: string): string {
   return 2 * value.length >= text.length ? value : decoder.decode(encoder.encode(value));
@@ -105,7 +105,7 @@ function subtypeProblem(rest: string): string | undefined {
   return rest.length > subtype.length + 1 ? "unexpected content after media subtype" : undefined;
 }
 
-/** Go forgives a semicolon at the end. */
+/** Go allows a trailing semicolon. */
 function areParameters(text: string): boolean {
   let rest = text;
   for (let found = parameterPattern.exec(rest); found !== null; found = parameterPattern.exec(rest))

@@ -4,7 +4,7 @@ import type { HttpHandler, HttpResponse } from "../../ports/index.ts";
 const encoder = new TextEncoder();
 const hexPair = /%(?![0-9a-fA-F]{2})/;
 
-/** Returns the path without percent escapes; undefined for a broken one. Bytes that are no UTF-8 become U+FFFD. */
+/** Percent-decodes a path; undefined for an invalid escape. Invalid UTF-8 becomes U+FFFD. */
 export function decodePath(path: string): string | undefined {
   if (!path.includes("%")) return path;
   if (hexPair.test(path)) return undefined;
@@ -15,7 +15,7 @@ export function decodePath(path: string): string | undefined {
   }
 }
 
-/** Returns whether decoding a path loses something: bytes that are no UTF-8. */
+/** Returns whether decoding a path loses information, because it has invalid UTF-8. */
 export function isLossyPath(path: string): boolean {
   try {
     decodeURIComponent(path);

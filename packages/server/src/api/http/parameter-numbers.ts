@@ -10,7 +10,7 @@ export function expirationAfter(ttl: bigint, nowMs: number): bigint {
   return at > latest ? latest : at;
 }
 
-/** Returns the number of 64 bits that plain digits stand for; undefined for any other text. */
+/** Parses plain digits as an unsigned 64-bit number; undefined for any other text. */
 export function parseUnsigned(text: string): bigint | undefined {
   if (!/^\d{1,40}$/.test(text)) return undefined;
   const value = BigInt(text);

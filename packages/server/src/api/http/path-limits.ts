@@ -3,15 +3,15 @@
  * whole path, so one long and deep path would cost far more than the request that names it.
  */
 
-/** Names a path may have. */
+/** Maximum number of segments in a path. */
 const pathNamesMax = 1000;
-/** Characters of a whole path. */
+/** Maximum length of a path in characters. */
 const pathCharsMax = 16_384;
 
 /** Returns the problem of a path that is too large; undefined when it is served. */
 export function pathProblem(path: string): string | undefined {
   if (path.length > pathCharsMax) return "path is too long";
-  // Shorter ones have fewer names than that, whatever they hold.
+  // A shorter path cannot have that many segments.
   return path.length >= pathNamesMax && path.split("/").length > pathNamesMax
     ? "path has too many segments"
     : undefined;

@@ -13,7 +13,7 @@ export function plainError(status: number, text: string, headers: Readonly<Recor
   };
 }
 
-/** Returns the 404 for a path that nobody serves. */
+/** Returns the 404 response for an unknown path. */
 export function pageNotFound(): HttpResponse {
   return plainError(404, "404 page not found");
 }
@@ -33,7 +33,7 @@ export function jsonResponse(
   return { status, headers: { ...headers, "Content-Type": "application/json" }, body };
 }
 
-/** Returns a response with a message in JSON, as members and auth give it. */
+/** Returns a JSON response with a message, in the format of the members and auth APIs. */
 export function messageResponse(
   status: number,
   message: string,

@@ -1,11 +1,11 @@
-/** A watch as the body of a response: events as they come, until the first, the last, or the client goes. */
+/** Streams a watch as a response body, until its first event, its end, or the client's disconnect. */
 import type { ClientSignal } from "../../ports/index.ts";
 import type { V2Event, V2Watcher } from "../../state/v2/index.ts";
 
 /** The form of a body of events, and its end. */
 export interface EventStreamOptions {
   readonly encode: (event: V2Event) => Uint8Array;
-  /** Whether to go on after the first event. */
+  /** Whether to continue after the first event. */
   readonly stream: boolean;
   /** Aborted when the client has gone; the watcher is closed then. */
   readonly signal: ClientSignal;
@@ -14,7 +14,7 @@ export interface EventStreamOptions {
 const encoder = new TextEncoder();
 const ended: IteratorResult<Uint8Array> = { value: undefined, done: true };
 
-/** Returns an encoder that writes an event once for all watchers who get it one after the other. */
+/** Returns an encoder that caches its last result, so that an event is encoded once for all of its watchers. */
 export function encodesOnce(format: (event: V2Event) => string): (event: V2Event) => Uint8Array {
   let last: { readonly event: V2Event; readonly bytes: Uint8Array } | undefined;
   return (event) => {
@@ -23,7 +23,7 @@ export function encodesOnce(format: (event: V2Event) => string): (event: V2Event
   };
 }
 
-/** Returns the body of a response; the watcher is closed when it ends, however it ends, and when the client goes before it begins. */
+/** Returns a response body for a watcher. The watcher is closed when the body ends in any way, or if the client disconnects before it starts. */
 export function eventStream(watcher: V2Watcher, options: EventStreamOptions): AsyncIterable<Uint8Array> {
   return new EventStream(watcher, options);
 }
@@ -65,7 +65,7 @@ class EventStream implements AsyncIterableIterator<Uint8Array> {
   }
 }
 
-/** Closes the watcher when the client goes; returns the function to call when done with it. */
+/** Closes the watcher when the client disconnects. Returns the function to call when done with it. */
 export function closeOnAbort(watcher: V2Watcher, signal: ClientSignal): () => void {
   const close = (): void => watcher.close();
   if (signal.aborted) close();

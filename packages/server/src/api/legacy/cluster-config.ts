@@ -1,6 +1,6 @@
 /**
- * 0.4's cluster configuration, a key of its own below `_etcd`: how many machines take part, and after how long an absent
- * one is replaced. Values below the least are raised to it.
+ * The cluster configuration of 0.4, stored in a key below `_etcd`: the number of active machines, and the delay before
+ * an absent one is replaced. Values below the minimum are raised to it.
  */
 import { Request } from "@etcd-ts/proto";
 import { clusterConfigPath } from "../../state/v2/index.ts";
@@ -8,7 +8,7 @@ import type { V2Member } from "../v2/index.ts";
 
 /** The configuration of a 0.4 cluster; times in seconds. */
 export interface ClusterConfig {
-  /** Machines beyond this number stand by. */
+  /** Machines beyond this number become standbys. */
   readonly activeSize: number;
   /** How long a machine may be unreachable before it is removed. */
   readonly removeDelay: number;
@@ -48,7 +48,7 @@ export function recordFirstClusterConfig(config: Partial<ClusterConfig> = {}): R
   return recordClusterConfig(changedConfig(defaults, { ...config }));
 }
 
-/** Returns the fields of a JSON object; undefined when the bytes are none. */
+/** Returns the fields of a JSON object; undefined if the bytes are not one. */
 export function parseFields(bytes: Uint8Array): Readonly<Record<string, unknown>> | undefined {
   try {
     const value: unknown = JSON.parse(new TextDecoder().decode(bytes));

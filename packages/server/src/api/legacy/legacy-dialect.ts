@@ -12,14 +12,14 @@ export interface LegacyTraits {
   readonly version: string;
   /** HEAD is served like GET, but without body and mostly without headers. */
   readonly servesHead: boolean;
-  /** Responses name the type of events, and of errors, as JSON; before, nobody set it and Go guessed. */
+  /** The content type of events, and below that of errors. Early releases did not set it, so Go detected it. */
   readonly eventType: string | undefined;
   readonly errorType: string;
-  /** Texts and statuses of the time before 0.2 was final. */
+  /** Uses the error texts and statuses from before the final 0.2 release. */
   readonly firstTexts: boolean;
   /** Events are flat, without a node inside. */
   readonly flatEvents: boolean;
-  /** Booleans are understood in any case, and every value that spells one is made small. */
+  /** Booleans are case-insensitive, and every value that spells one is converted to lower case. */
   readonly foldsBooleans: boolean;
   /** `dir=true`, compare-and-delete and `stream=true` are known. */
   readonly knowsDirectories: boolean;
@@ -31,7 +31,7 @@ export interface LegacyTraits {
   readonly reportsWholeComparison: boolean;
   /** Files without a value show an empty one. */
   readonly showsEmptyValues: boolean;
-  /** The event of an updated directory says that it is one. */
+  /** Whether the event of an updated directory marks it as a directory. */
   readonly marksUpdatedDirectories: boolean;
   readonly watchRules: WatchRules;
   /** `/v2/peers` and `/v1/peers` are served. */

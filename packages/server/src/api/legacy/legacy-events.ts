@@ -37,7 +37,7 @@ function asShown(event: V2Event, traits: LegacyTraits): V2Event {
   };
 }
 
-/** Returns an event of 0.2: the node's fields stand beside the action, the old value too, without a created index. */
+/** Formats an event as 0.2 did: the node's fields and the old value are at the top level, and there is no created index. */
 function flatEvent(event: V2Event): string {
   const { action, node, prevNode } = event;
   const isGone = action === v2Actions.delete || action === v2Actions.expire;

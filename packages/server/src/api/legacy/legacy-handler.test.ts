@@ -22,7 +22,7 @@ for (const [dialect, expected] of sets) {
   });
 }
 
-test("one tree looks to every generation as its own would", async () => {
+test("each dialect shows the same tree in its own format", async () => {
   const { ask, member } = serveDialect("0.4");
   await ask("PUT /v2/keys/d/a", { form: "value=1" });
   const flat = serveDialect("0.2");
@@ -33,7 +33,7 @@ test("one tree looks to every generation as its own would", async () => {
 });
 
 for (const dialect of ["0.2", "0.3", "0.4"] as const) {
-  test(`a member of ${dialect} that does not lead sends writers to the leader, and readers only when they ask`, async () => {
+  test(`a follower of ${dialect} redirects writes to the leader, and reads only on request`, async () => {
     const { ask, member } = serveDialect(dialect);
     const leader = { id: 7n, name: "m1", peerUrls: ["http://p:2"], clientUrls: ["http://c:2/"] };
     const own = member.members();
@@ -104,7 +104,7 @@ test("0.4 administers machines on its peer port", async () => {
   assert.equal(member.peek("/1/_etcd/machines/m0"), undefined);
 });
 
-test("the page of a redirect to the leader holds no markup of the client's", async () => {
+test("the body of a redirect to the leader contains no markup from the client", async () => {
   const { ask, member } = serveDialect("0.4");
   const leader = { id: 7n, name: "m1", peerUrls: ["http://p:2"], clientUrls: ["http://c:2"] };
   const own = member.members();

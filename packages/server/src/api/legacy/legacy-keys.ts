@@ -64,7 +64,7 @@ async function read(call: KeysCall): Promise<HttpResponse> {
     if (redirect !== undefined) return redirect;
   }
   if (values.get("wait") === "true") return watchKeys(call);
-  // Their log kept U+FFFD for bytes that are no UTF-8, and a read looked for the bytes themselves.
+  // These releases stored U+FFFD for invalid UTF-8, but a read looked up the original bytes.
   if (isLossyPath(request.path)) return treeError({ code: 100, cause: path, index: member.index() }, call);
   const { event, failure } = member.read({ path, recursive, sorted, nowMs: member.nowMs() });
   if (failure !== undefined) return treeError(failure, call);
@@ -132,7 +132,7 @@ function conditionOf(
   return { prevIndex: Number(index > safe ? safe : index), prevValue: values.get("prevValue") ?? "" };
 }
 
-/** Returns the moment to expire in nanoseconds; 0 for none, undefined when the parameter is no number. */
+/** Returns the expiry time in nanoseconds: 0 for none, and undefined if the parameter is not a number. */
 export function expirationOf({ values, member }: Pick<KeysCall, "values" | "member">): bigint | undefined {
   const text = values.get("ttl") ?? "";
   if (text === "") return 0n;
@@ -142,7 +142,7 @@ export function expirationOf({ values, member }: Pick<KeysCall, "values" | "memb
   return expirationAfter(ttl, member.nowMs());
 }
 
-/** Returns a request for the log. It names the release where its effect on the tree is particular to that, and nowhere else. */
+/** Returns a request for the log. It names the release only if the effect on the tree depends on it. */
 export function inTheirWay(init: Partial<Request>, { dialect }: LegacyParts): Request {
   const leavesTtl = init.method !== v2Methods.post && init.expiration === 0n && dialect !== "0.4";
   const leavesValue = init.prevExist === true && init.val === "" && dialect === "0.2";
@@ -158,20 +158,20 @@ async function dispatch(request: Request, call: KeysCall & { makesNode: boolean 
   const isAwaited = () => !call.request.signal.aborted;
   const { event, failure } = await propose({ ...request, time: nanosOf(member.nowMs()) }, member, isAwaited);
   if (event !== undefined) {
-    // 0.2 took a missing old value for a missing node.
+    // 0.2 treated a missing old value as a missing node.
     const hadNoValue = event.action === "set" && (event.prevNode?.value ?? "") === "";
     const created = isCreated(event) || (traits.flatEvents && hadNoValue);
     const body = call.request.method === "HEAD" ? "" : legacyEvent(event, call);
     return { status: created ? 201 : 200, headers: keysHeaders(call, event.node.modifiedIndex), body };
   }
   const problem = failure ?? { code: 300 as const, cause: "Empty result from raft", index: member.index() };
-  // 0.2 removes directories, the root among them, only with `recursive`, and does not say which one it kept.
+  // 0.2 removes directories, including the root, only with `recursive`, and its error does not name the directory.
   const isKept = request.method === "DELETE" && (problem.code === 102 || problem.code === 107);
   if (isKept && !traits.knowsDirectories) return treeError({ ...problem, code: 102, cause: "" }, call);
   return writeError(asSent(problem, call), call);
 }
 
-/** Returns the failure with an index beyond what the log holds exactly as it was sent. */
+/** Returns the failure with the index as the client sent it, if that is too large for the log to store exactly. */
 function asSent(failure: V2Failure, { values }: KeysCall): V2Failure {
   const text = values.get("prevIndex");
   if (failure.mismatch === undefined || text === undefined || failure.mismatch.wantedIndex < Number.MAX_SAFE_INTEGER)

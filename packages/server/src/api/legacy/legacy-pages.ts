@@ -77,7 +77,7 @@ function ownName({ member }: LegacyParts): string {
   return member.members().find(({ id }) => id === member.id)?.name ?? "";
 }
 
-/** Returns figures in JSON, whose type only 0.4 named. */
+/** Returns statistics as JSON. Only 0.4 set their content type. */
 function statsResponse(body: string, { traits }: LegacyParts): HttpResponse {
   return traits.servesHead ? jsonResponse(200, body) : textResponse(body);
 }

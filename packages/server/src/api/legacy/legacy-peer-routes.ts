@@ -21,7 +21,7 @@ import { accessError, bareRedirect, textResponse, whenAllowed } from "./legacy-r
 import type { LegacyOptions } from "./legacy-routes.ts";
 import { dismiss, machineName, takeIn } from "./machine-changes.ts";
 
-/** The store version these releases sent each other; they took part with no other. */
+/** The store version that these releases exchanged. They refused peers with any other. */
 const storeVersion = "2";
 
 /** The member with its guard, and the release to show. */
@@ -44,7 +44,7 @@ export function createLegacyPeerHandler({
     if (path === "/join") return join(request, { ...parts, activeSize });
     const removed = /^\/remove\/(.+)$/.exec(path)?.[1];
     if (removed !== undefined) {
-      // The way to remove a machine before 0.4 had administration.
+      // The way to remove a machine before 0.4 added its admin API.
       if (request.method !== "DELETE") return { status: 405, headers: {}, body: "" };
       const remove = () => removeMachine(request, { ...parts, path, machine: machineNamed(removed, parts) });
       return whenAllowed(guard.mayAdminister(request), { serve: remove, refuse: () => accessError(parts) });
@@ -129,7 +129,7 @@ async function changeConfig(request: HttpRequest, call: AdminCall): Promise<Http
   return failure === undefined ? configResponse(call) : plainError(500, failure.cause);
 }
 
-/** Removing a machine that is not there is fine, and says nothing. */
+/** Removes a machine. Removing an unknown one succeeds silently. */
 async function removeMachine(
   request: HttpRequest,
   call: AdminCall & { machine: ClusterMember | undefined },
@@ -159,7 +159,7 @@ function machineNamed(name: string, call: LegacyParts): ClusterMember | undefine
   return machinesOf(call).find((one) => one.name === name);
 }
 
-/** Sorted by name; one that has not started yet is there with what it sent when it joined. */
+/** Returns the machines sorted by name. One that has not started yet appears with the data of its join request. */
 function machinesOf({ member }: LegacyParts): ClusterMember[] {
   const machines = member.members().map((one) => ({ ...one, name: machineName(member, one) }));
   return machines.sort((left, right) => (left.name < right.name ? -1 : 1));

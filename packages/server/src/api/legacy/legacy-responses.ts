@@ -5,7 +5,7 @@ import { namespaces, parentPath, type V2Failure } from "../../state/v2/index.ts"
 import { escapeHtml, failureBody, type RedirectForm } from "../http/index.ts";
 import { guessedType, type LegacyParts } from "./legacy-dialect.ts";
 
-/** Returns a text whose type Go guesses. */
+/** Returns a text response with the content type that Go would detect. */
 export function textResponse(body: string, headers: Readonly<Record<string, string>> = {}): HttpResponse {
   return { status: 200, headers: body === "" ? headers : { "Content-Type": guessedType, ...headers }, body };
 }
@@ -33,7 +33,7 @@ export function treeError(failure: V2Failure, parts: LegacyParts): HttpResponse 
   return numberedError(inWordsOf({ ...failure, cause: shown }, parts), parts);
 }
 
-/** Returns the failure of a write: 0.2 blames the directory that holds the file in the way. */
+/** Returns the failure of a write. 0.2 names the directory that contains the conflicting file. */
 export function writeError(failure: V2Failure, parts: LegacyParts & { makesNode: boolean }): HttpResponse {
   const blamesParent = failure.code === 104 && parts.makesNode && parts.traits.firstTexts;
   return treeError(blamesParent ? { ...failure, cause: parentPath(failure.cause) } : failure, parts);
@@ -72,7 +72,7 @@ function inWordsOf(failure: V2Failure, { traits }: LegacyParts): V2Failure {
     const wanted = wantedIndexText ?? wantedIndex;
     return { ...failure, cause: `[${wantedValue} != ${value}] [${wanted} != ${index}]` };
   }
-  // 0.2 had no rule for the root: everything it forbade there, it forbade because the root is no file.
+  // 0.2 had no special error for the root, and reported "not a file" instead.
   if (failure.code === 107 && traits.firstTexts) return { ...failure, code: 102 };
   return failure;
 }
@@ -100,7 +100,7 @@ export function redirectToLeader(request: HttpRequest, parts: LegacyParts): Http
   return url === undefined ? parameterError(300, "", parts) : redirectTo(url, request);
 }
 
-/** Returns the redirect to the same place of another machine, whose client URL is given. */
+/** Returns a redirect to the same path at another machine's client URL. */
 export function redirectTo(url: string, request: HttpRequest): HttpResponse {
   const location = `${url.replace(/\/$/, "")}${request.path}${request.query === "" ? "" : `?${request.query}`}`;
   if (request.method !== "GET" && request.method !== "HEAD")
@@ -109,5 +109,5 @@ export function redirectTo(url: string, request: HttpRequest): HttpResponse {
   return { status: 307, headers: { "Content-Type": "text/html; charset=utf-8", Location: location }, body: page };
 }
 
-/** The redirect of the router of that time: no page, no type. */
+/** The redirect of the old router, without a body or a content type. */
 export const bareRedirect: RedirectForm = (location) => ({ status: 301, headers: { Location: location }, body: "" });

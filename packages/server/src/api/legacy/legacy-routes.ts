@@ -1,6 +1,6 @@
 /**
- * Everything a release before 2.0 serves on its client port, put together: the router of that time, which knew paths
- * and methods, and responded with 404 for whatever it did not know.
+ * The client routes of a release before 2.0. Like the router of those releases, it matches on path and method, and
+ * responds with 404 to anything else.
  */
 import type { HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import {
@@ -96,7 +96,7 @@ function createPages(parts: LegacyParts): LegacyRoute {
     if (page === undefined || !(request.method === "GET" || (request.method === "HEAD" && traits.servesHead)))
       return undefined;
     if (request.method !== "HEAD") return page();
-    // Go guesses no type for what it does not send.
+    // Go detects no content type for a body that it does not send.
     const { status, headers } = page();
     const { "Content-Type": type, ...others } = headers;
     return { status, headers: type === "application/json" ? headers : others, body: "" };

@@ -61,7 +61,9 @@ async function* continued(
   }
 }
 
-/** Returns the rules of a watch. 0.2 takes a path for the beginning of a text: with users, that would show keys the guard has not authorized. */
+/**
+ * Returns the rules of a watch. 0.2 matches a path as a string prefix, which with auth enabled would reveal keys that the guard has not authorized.
+ */
 export function watchRulesOf({ guard, traits }: LegacyParts): WatchRules {
   return guard.isEnabled && traits.watchRules === "0.2" ? "0.4" : traits.watchRules;
 }

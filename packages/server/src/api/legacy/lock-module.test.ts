@@ -4,7 +4,7 @@ import { etcdError } from "@etcd-ts/proto";
 import type { HttpResponse } from "../../ports/index.ts";
 import { type ServedDialect, serveDialect, settled, textOf } from "./testing/ask.ts";
 
-/** Moves time on, expiring what is due on the way, as a leader would. */
+/** Advances the clock and expires keys as they become due, as a leader would. */
 async function pass(served: ServedDialect, seconds: number): Promise<void> {
   for (let i = 0; i < seconds * 2; i++) {
     served.clock.advance(500);

@@ -1,7 +1,7 @@
 /**
- * `/mod/v2/lock`: a lock is a directory of in-order keys, each for a client that wants it; the first holds it. A waiting client
- * keeps his key alive, and leaves with it when he gives up or goes. The keys are ordinary ones below `_etcd/mod/lock`, so
- * a lock outlives the member it was taken from. Source: chapters Lock and Leader Module of the API document.
+ * `/mod/v2/lock`: a lock is a directory of in-order keys, one per contender, and the first key holds the lock. A waiter
+ * keeps its key alive, and removes it on timeout or disconnect. These are ordinary keys below `_etcd/mod/lock`, so a
+ * lock outlives the member that granted it. Source: the chapters Lock and Leader Module of the API document.
  */
 import { Request, type V2ErrorCode, v2Errors } from "@etcd-ts/proto";
 import type { ClientSignal, Clock, HttpRequest, HttpResponse, Timer } from "../../ports/index.ts";
@@ -23,7 +23,7 @@ import { anyFormValues } from "./multipart-form.ts";
 /** The keys of all locks, as clients of the tree see them. */
 export const lockKeys = "/_etcd/mod/lock";
 const prefix = `${namespaces.keys}${lockKeys}`;
-/** The generation whose in-order keys the module counts with. */
+/** The release whose in-order key numbering the module uses. */
 const dialect = "0.3";
 
 /** The parameters of a client that wants a lock. */
@@ -93,7 +93,7 @@ export class LockModule {
     return field === "value" ? textResponse(holder.value ?? "") : moduleError(209, "Get");
   }
 
-  /** Takes a lock, waiting for those before; a value that is in line already keeps its place. */
+  /** Acquires a lock, waiting for earlier contenders. A value that is already queued keeps its position. */
   async acquire(key: string, fields: AcquireFields): Promise<HttpResponse> {
     const timeout = fields.timeout === "" ? undefined : parseInteger(fields.timeout);
     if (fields.timeout !== "" && timeout === undefined) return moduleError(205, "Acquire");
@@ -129,7 +129,7 @@ export class LockModule {
     return failure === undefined ? textResponse("") : failureText(failure);
   }
 
-  /** Lets a lock, or a place in line, go. */
+  /** Releases a lock, or a position in its queue. */
   async release(key: string, fields: { index: string; value: string }): Promise<HttpResponse> {
     if (fields.index === "" && fields.value === "") return moduleError(207, "Release");
     if (fields.index !== "" && fields.value !== "") return moduleError(208, "Release");
@@ -167,7 +167,7 @@ export class LockModule {
     return failureText({ code: 100, cause: path, index: this.#member.index() });
   }
 
-  /** Returns the keys of everybody in line, the holder first. */
+  /** Returns the keys of all contenders, the holder first. */
   #places(directory: string): readonly NodeView[] | V2Failure {
     const { event, failure } = this.#read(directory);
     if (failure !== undefined) return failure;
@@ -195,13 +195,13 @@ export class LockModule {
     return propose(Request.create({ method: v2Methods.delete, path, time }), this.#member);
   }
 
-  /** A time to live of 0 means none, as the module's own client understood it. */
+  /** A TTL of 0 means no expiry, as the module's original client assumed. */
   #times(ttl: bigint): { time: bigint; expiration: bigint } {
     const nowMs = this.#member.nowMs();
     return { time: nanosOf(nowMs), expiration: ttl <= 0n ? 0n : expirationAfter(ttl, nowMs) };
   }
 
-  /** Waits until nobody is before `place`; resolves with a response when that will not be. */
+  /** Waits until `place` is first in the queue. Resolves with an error response if that cannot happen. */
   async #wait(
     directory: string,
     { place, timeout, signal }: { place: Place; timeout: bigint | undefined; signal: ClientSignal },
@@ -253,7 +253,7 @@ export class LockModule {
     for (const close of closes) close();
   }
 
-  /** Renews a place at half its time, so that it is still there when its turn comes. */
+  /** Renews a queue entry at half its TTL, so that it still exists when its turn comes. */
   #keepAlive(place: Place): KeepAlive {
     const broken = new AbortController();
     if (place.ttl <= 0n) return { broken: broken.signal, stop() {} };
@@ -281,7 +281,7 @@ export class LockModule {
 
 /** Renewals that go on until they are stopped. */
 interface KeepAlive {
-  /** Aborted when a renewal failed in a way nobody expects. */
+  /** Aborted when a renewal fails unexpectedly. */
   readonly broken: AbortSignal;
   stop(): void;
 }
@@ -297,7 +297,7 @@ export function moduleError(code: V2ErrorCode, cause: string): HttpResponse {
   return { status: http, headers, body: failureBody({ code, cause, index: 0 }, message) };
 }
 
-/** Returns a failure of the tree, in the words in which the module's own client repeated it. */
+/** Returns a tree failure in the wording that the module's original client passed on. */
 function failureText({ code, cause, index }: V2Failure): HttpResponse {
   const shown = cause.startsWith(namespaces.keys) ? cause.slice(namespaces.keys.length) : cause;
   return plainError(500, `${code}: ${v2Errors[code].message} (${shown}) [${index}]`);

@@ -26,7 +26,7 @@ for (const dialect of ["0.2", "0.3", "0.4"] as const) {
     assert.equal(member.members().length, 2);
   });
 
-  test(`a follower of ${dialect} sends a machine that joins to the leader`, async () => {
+  test(`a follower of ${dialect} redirects a joining machine to the leader`, async () => {
     const { member, join } = joining(dialect);
     const leader = { id: 7n, name: "m7", peerUrls: ["http://l:1"], clientUrls: ["http://l:2"] };
     const own = member.members();
@@ -37,14 +37,14 @@ for (const dialect of ["0.2", "0.3", "0.4"] as const) {
   });
 }
 
-test("a machine that joined and has not started yet is listed by the name it told", async () => {
+test("a machine that joined but has not started is listed under the name from its join request", async () => {
   const { peer, join } = joining();
   await join(wish);
   const machine = '{"name":"m1","state":"follower","clientURL":"","peerURL":"http://q:1"}';
   assert.equal(await textOf(await askHandler(peer, "GET /v2/admin/machines/m1")), `${machine}\n`);
 });
 
-test("a full cluster takes nobody in", async () => {
+test("a full cluster rejects joins", async () => {
   const { member, join } = joining();
   member.members = () =>
     [1, 2, 3].map((i) => ({ id: BigInt(i), name: `n${i}`, peerUrls: [`http://n${i}:1`], clientUrls: [] }));
@@ -77,7 +77,7 @@ for (const [what, fields, status, text] of refused) {
   });
 }
 
-test("a machine that has lost its disk gets a new place instead of its old one, when it says so", async () => {
+test("a machine that reports a lost disk replaces its old membership with a new one", async () => {
   const { member, join } = joining();
   const old = { id: 5n, name: "m1", peerUrls: ["http://r:1"], clientUrls: ["http://r:2"] };
   const members = member.members();
@@ -124,7 +124,7 @@ function keeping(count: number, config: object) {
   return { member, keeper, removed, gone, pass, start };
 }
 
-test("MachineMonitor lets machines go until there are as many as the active size, never the leader", async () => {
+test("MachineMonitor removes machines down to the active size, but never the leader", async () => {
   const { member, removed, pass, start, keeper } = keeping(7, { activeSize: 3 });
   await start();
   await pass(10);
@@ -145,7 +145,7 @@ test("MachineMonitor removes a machine that was unreachable for the remove delay
   keeper.stop();
 });
 
-test("MachineMonitor gives everybody the whole delay when the leader changes, and does nothing while it does not lead", async () => {
+test("MachineMonitor restarts every removal delay after a leader change, and is idle on a follower", async () => {
   const { member, removed, gone, pass, start, keeper } = keeping(3, { removeDelay: 5, activeSize: 3 });
   await start();
   gone.add(2n);
@@ -160,7 +160,7 @@ test("MachineMonitor gives everybody the whole delay when the leader changes, an
   keeper.stop();
 });
 
-test("a machine that stands by sends everybody to the leader, and says when it knows none", async () => {
+test("a standby redirects all clients to the leader, and reports when there is none", async () => {
   let leader: string | undefined;
   const handler = createStandbyHandler({ cors: [], leaderUrl: () => leader });
   const lost = await askHandler(handler, "GET /v2/keys/a");

@@ -1,4 +1,4 @@
-/** Machines that come and go, as releases before 2.0 reported to each other at their peer ports. */
+/** The requests by which machines joined and left through the peer port in releases before 2.0. */
 import { EtcdError } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { machinesPath, recordMachine, recordMachineGone } from "../../state/v2/index.ts";
@@ -35,7 +35,7 @@ export async function takeIn(
   if (own === undefined && members.length >= activeSize) return parameterError(103, "", parts);
   return told(member, async () => {
     if (isLost) await member.removeMember(own.id);
-    // Before the machine counts: until it has started, nothing may be possible any more.
+    // Record the machine before it becomes a voter, because the cluster may then lack a quorum until it has started.
     const { failure } = await propose(recordMachine({ ...wanted, dialect: parts.dialect }), member);
     if (failure !== undefined) return failure.cause;
     const outcome = await member.addMember([wanted.peerUrl]);
@@ -53,7 +53,7 @@ export function dismiss(member: V2Member, machine: ClusterMember): Promise<HttpR
     const name = machineName(member, machine);
     if (!isThere || name === "") return undefined;
     const { failure } = await propose(recordMachineGone(name), member);
-    // A record that is not there is no failure.
+    // A missing record is not a failure.
     return failure === undefined || failure.code === 100 ? undefined : failure.cause;
   });
   return response.then((one) => (isThere ? one : undefined));
@@ -80,7 +80,7 @@ async function told(member: V2Member, change: () => Promise<string | undefined>)
   }
 }
 
-/** The raft index of a change, as a number of seven bits a byte, in eight bytes. */
+/** Returns the Raft index of a change, as a varint padded to eight bytes. */
 function indexResponse(member: V2Member): HttpResponse {
   const body = new Uint8Array(8);
   let rest = member.raftIndex();

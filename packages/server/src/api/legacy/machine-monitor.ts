@@ -1,13 +1,13 @@
 /**
- * The care of a 0.4 cluster's leader for its machines, once a second: while more take part than the active size says, one
- * that does not lead is let go, whichever; one that was unreachable for the remove delay, too. They stand by or are gone.
+ * The 0.4 leader's check of its machines, once a second. It removes an arbitrary follower while the cluster exceeds its active size,
+ * and any machine that was unreachable for the remove delay. Removed machines become standbys if they still run.
  */
 import type { Clock, Logger, Random, Timer } from "../../ports/index.ts";
 import type { ClusterMember, V2Member } from "../v2/index.ts";
 import { readClusterConfig } from "./cluster-config.ts";
 import { dismiss } from "./machine-changes.ts";
 
-/** The member, and the parts of the process that keeping machines needs. */
+/** The member, and the process's parts that the machine monitor needs. */
 export interface MachineMonitorParts {
   readonly member: V2Member;
   readonly clock: Clock;
@@ -22,7 +22,7 @@ const roundMs = 1_000;
 /** Removes machines from `start()` to `stop()`, while this one leads. */
 export class MachineMonitor {
   readonly #parts: MachineMonitorParts;
-  /** When others were last reached, or this machine began to lead. */
+  /** When each other machine was last reached, or when this one became leader. */
   readonly #reachedMs = new Map<bigint, number>();
   #timer: Timer | undefined;
   #stopped = false;

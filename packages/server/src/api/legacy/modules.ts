@@ -101,7 +101,7 @@ function createLeaderModule(
   };
 }
 
-/** Status and body of the lock's response; its headers were left behind, and the type guessed anew. */
+/** Returns the status and body of the lock's response. As in the original, its headers are dropped and the content type is detected again. */
 async function passedOn(response: HttpResponse | Promise<HttpResponse>): Promise<HttpResponse> {
   const { status, body } = await response;
   return { status, headers: body === "" ? {} : { "Content-Type": guessedType }, body };

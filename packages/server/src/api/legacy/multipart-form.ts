@@ -6,7 +6,7 @@ import type { HttpRequest } from "../../ports/index.ts";
 import { parseForm, parseMediaType } from "../http/index.ts";
 
 const partsMax = 1000;
-/** The headers of a part; more is no form that a browser sends. */
+/** Maximum size of a part's headers. No browser sends more. */
 const headCharsMax = 4096;
 const headLinesMax = 32;
 

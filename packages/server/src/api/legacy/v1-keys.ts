@@ -81,7 +81,7 @@ function read(call: KeysCall): HttpResponse {
   return found(event, call);
 }
 
-/** Returns what a read or a watch found, with the index of the tree; 0.2 showed the node's. */
+/** Returns the response for a read or a watch, with the tree's index; 0.2 reported the node's index. */
 function found(event: V2Event, { member, traits }: KeysCall): HttpResponse {
   return textResponse(v1Event(event, { traits, index: traits.flatEvents ? undefined : member.index() }));
 }

@@ -1,4 +1,4 @@
-/** A member as the pages for operators see it. */
+/** A member's interface for the operational endpoints. */
 import { AlarmType, etcdError, RangeRequest } from "@etcd-ts/proto";
 import { Role } from "@etcd-ts/raft";
 import { waitMs } from "../../lib/wait.ts";
@@ -10,7 +10,7 @@ import type { OpsMember } from "./ops-member.ts";
 /** A leadership transfer leaves a member without a leader for one round of votes, which is no failure. */
 const transferMs = 250;
 
-/** The parts of the process that operators see and change beside the member. */
+/** The parts of the process, other than the member, that the operational endpoints read and change. */
 export interface OpsProcess {
   setLogLevel(level: LogLevel): void;
   /** Returns values for `/debug/vars` under Go's names: command line, memory, open files. */
@@ -25,7 +25,7 @@ export function createOpsMember(member: Member, process: OpsProcess): OpsMember 
       member.leaderId !== 0n || waitMs(member.ports.clock, transferMs).then(() => member.leaderId !== 0n),
     isLearner: () => member.isLearner,
     read: async ({ serializable }) => {
-      // It has to pass through everything a client's read passes through; what it finds does not matter.
+      // The check must take the same path as a client's read. Its result does not matter.
       if (!serializable) {
         // A probe would time out before the read does.
         if (member.cluster.isolation.isActive) return etcdError("noLeader").text;

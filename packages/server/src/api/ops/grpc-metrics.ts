@@ -6,7 +6,7 @@
 import { grpcCodeNames } from "@etcd-ts/proto";
 import type { Counter, Metrics } from "../../ports/index.ts";
 
-/** How a method sends, in the words of the label `grpc_type`. */
+/** The kind of a method, as a value of the label `grpc_type`. */
 export type GrpcType = "unary" | "client_stream" | "server_stream" | "bidi_stream";
 
 /** Counts of one method; the caller keeps it, so that counting needs no look-up. */

@@ -5,7 +5,7 @@ import type { LogLevel } from "../../ports/index.ts";
 export interface OpsMember {
   /** Names of active alarms: NOSPACE, CORRUPT. */
   alarms(): readonly string[];
-  /** Whether there is a leader, now or after a moment. */
+  /** Returns whether there is a leader, possibly after a brief wait. */
   hasLeader(): boolean | Promise<boolean>;
   isLearner(): boolean;
   /** Reads one key as root, within the member's request timeout; the reason when it fails, else `undefined`. */

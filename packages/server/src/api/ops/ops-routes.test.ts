@@ -72,7 +72,7 @@ async function expect(
   assert.deepEqual([response.status, response.body, response.headers["Content-Type"]], [status, body, type]);
 }
 
-test("/health says why not, in etcd's words", async () => {
+test("/health reports why it fails, in etcd's wording", async () => {
   const sick = (member: Partial<OpsMember>) => ({ given: { member }, status: 503 });
   await expect("/health", { status: 200, body: '{"health":"true","reason":""}' });
   await expect("/health", {
@@ -89,7 +89,7 @@ test("/health says why not, in etcd's words", async () => {
   });
 });
 
-test("/health can leave alarms out and can ask this member only", async () => {
+test("/health can exclude alarms, and can check only this member", async () => {
   const alarms = () => ["NOSPACE"];
   await expect("/health?exclude=NOSPACE", {
     status: 200,
@@ -119,7 +119,7 @@ test("/health is counted", async () => {
   assert.equal(metrics.value("etcd_server_health_success"), 1);
 });
 
-test("3.4 answers as 3.4 did", async () => {
+test("the 3.4 dialect responds like etcd 3.4", async () => {
   const given = { compat: "3.4" } as const;
   await expect("/health", { status: 200, body: '{"health":"true"}', given });
   await expect("/health", {
@@ -136,7 +136,7 @@ test("3.4 answers as 3.4 did", async () => {
   await expect("/livez", { status: 404, body: "404 page not found\n", given });
 });
 
-test("/version names what is not known yet as etcd does", async () => {
+test("/version reports undecided versions as etcd does", async () => {
   await expect("/version", {
     status: 200,
     body: '{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}',
@@ -201,7 +201,7 @@ test("health checks are counted by kind, name and outcome", async () => {
   assert.equal(metrics.value("etcd_server_healthcheck", labels), 0);
 });
 
-test("only GET is taken where etcd takes only GET; /metrics takes all", async () => {
+test("routes accept only GET where etcd does, and /metrics accepts every method", async () => {
   for (const path of ["/health", "/version", "/debug/vars", "/livez", "/readyz/non_learner"])
     for (const method of ["POST", "HEAD", "PUT"]) {
       const response = await get(path, {}, { method });
@@ -225,7 +225,7 @@ test("/debug/vars has Go's form", async () => {
   });
 });
 
-test("other paths are not found, in Go's words", async () => {
+test("other paths get Go's 404 response", async () => {
   for (const path of ["/", "/nope", "/health/", "/v2/keys", "/config/local/log"])
     await expect(path, { status: 404, body: "404 page not found\n" });
 });
@@ -282,7 +282,7 @@ test("OPTIONS is answered before any handler", async () => {
   assert.deepEqual((await handler(requestOf("/v3/kv/put", { method: "OPTIONS" }))).body, "");
 });
 
-test("the host whitelist guards what comes without TLS", async () => {
+test("the host whitelist applies to requests without TLS", async () => {
   const refusedHosts: string[] = [];
   const handler = withAccessControl(() => ok, {
     ...open,
@@ -307,7 +307,7 @@ test("the host whitelist guards what comes without TLS", async () => {
   assert.equal(headersOf(refusal)["Access-Control-Allow-Origin"], undefined);
 });
 
-test("a certificate's name is never taken for the gateway's user", async () => {
+test("a certificate's common name is never used as the gateway's user", async () => {
   const status = async (path: string, cn: string, refuses = true) =>
     (await withAccessControl(() => ok, { ...open, refusesCommonNames: () => refuses })(requestOf(path, { cn }))).status;
   assert.deepEqual(
@@ -322,7 +322,7 @@ test("a certificate's name is never taken for the gateway's user", async () => {
   );
 });
 
-test("headers are added to answers that come later, too", async () => {
+test("headers are also added to asynchronous responses", async () => {
   const handler = withAccessControl(() => Promise.resolve(ok), open);
   assert.equal(headersOf(await handler(requestOf("/")))["Access-Control-Allow-Origin"], "*");
 });

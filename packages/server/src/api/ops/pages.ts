@@ -121,7 +121,7 @@ function changeLogLevel(request: HttpRequest, member: OpsMember): HttpResponse {
   return { status: 204, headers: {}, body: "" };
 }
 
-/** Go finds the field whatever its case. */
+/** Reads the level from a body. Like Go, it matches the field name case-insensitively. */
 function levelName(body: Uint8Array): string | undefined {
   try {
     const fields = Object.entries(JSON.parse(new TextDecoder().decode(body)) as object);

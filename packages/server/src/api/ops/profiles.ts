@@ -1,6 +1,6 @@
 /**
- * `/debug/pprof/`: profiles of the running server at the addresses where Go's programs have theirs, in V8's formats. What only Go has
- * (goroutines, its locks, its trace) is refused in words, because tools fetch it unprompted.
+ * `/debug/pprof/`: profiles of the running server at Go's URLs, in V8's formats. Go-only profiles (goroutines, locks,
+ * trace) get an explanatory error, because tools fetch them automatically.
  */
 import type { HttpRequest, HttpResponse, HttpRoute, ProfileKind, Profiler } from "../../ports/index.ts";
 import { plainError, refuseMethod } from "../http/index.ts";

@@ -1,4 +1,4 @@
-/** Grants and revocations: sets of names, sorted, and the words in which a wrong one is refused. */
+/** Grants and revocations on sorted sets of names, and the error messages for invalid ones. */
 import type { Permissions, Texts, V2Role, V2User } from "./auth-records.ts";
 
 /** The refusal of a change of users or roles, as clients see it. */

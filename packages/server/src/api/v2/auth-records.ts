@@ -1,13 +1,13 @@
 /**
- * Users and roles as they are kept in the tree and sent to clients: JSON in Go's order of fields, where a list that was
- * never set is `null` and differs from an empty one.
+ * Users and roles as they are stored in the tree and sent to clients: JSON in Go's field order, in which an unset list
+ * is `null` and differs from an empty one.
  */
 import { quote } from "../../lib/go-json.ts";
 
 /** A list of texts, or none. */
 export type Texts = readonly string[] | null;
 
-/** The keys that a role lets one read and write: paths, or beginnings of paths with `*` at the end. */
+/** The keys that a role may read and write: paths, or path prefixes that end with `*`. */
 export interface Permissions {
   readonly read: Texts;
   readonly write: Texts;
@@ -32,7 +32,7 @@ export interface V2User {
 
 const noPermissions: Permissions = { read: null, write: null };
 
-/** The role nobody can change. */
+/** The root role, which cannot be changed. */
 export const rootRole: V2Role = {
   role: "root",
   permissions: { read: ["/*"], write: ["/*"] },
@@ -73,7 +73,7 @@ function formatTexts(texts: Texts): string {
   return texts === null ? "null" : `[${texts.map(quote).join(",")}]`;
 }
 
-/** Reads a role; undefined when the text is no JSON of one. */
+/** Parses a role; undefined if the text is not a role's JSON. */
 export function parseRole(text: string): V2Role | undefined {
   return parse(text, (fields) => ({
     role: textOf(fields, "role"),
@@ -83,7 +83,7 @@ export function parseRole(text: string): V2Role | undefined {
   }));
 }
 
-/** Reads a user; undefined when the text is no JSON of one. */
+/** Parses a user; undefined if the text is not a user's JSON. */
 export function parseUser(text: string): V2User | undefined {
   return parse(text, (fields) => ({
     user: textOf(fields, "user"),

@@ -33,12 +33,12 @@ interface Changed<T extends object> {
   readonly val: string;
 }
 
-/** How often a change is tried that others keep coming before. */
+/** Maximum number of attempts for a change that conflicts with concurrent ones. */
 const attemptsMax = 8;
 const root = namespaces.auth;
 const enabledPath = `${root}/enabled`;
 
-/** Users, roles and the switch: read from this member's tree, changed through the log. */
+/** Users, roles and the enabled flag: read from the local tree, and changed through the log. */
 export class V2AuthStore {
   readonly #member: V2Member;
   readonly #passwords: Passwords;
@@ -130,7 +130,7 @@ export class V2AuthStore {
     return failure === undefined ? { done: {} } : { failure };
   }
 
-  /** Turns checking on; a guest role that is missing is made, and allows everything. */
+  /** Enables authentication. A missing guest role is created with full access. */
   async enable(): Promise<AuthOutcome<object>> {
     if (this.isEnabled) return authProblem(409, "already enabled");
     if (this.user("root") === undefined) return authProblem(409, "No root user available, please create one");
@@ -178,7 +178,7 @@ export class V2AuthStore {
     return (await this.#propose({ method: "DELETE", path, prevExist: true })).failure;
   }
 
-  /** Makes the directories and the switch, once in the life of a cluster. */
+  /** Creates the directories and the enabled flag, once per cluster. */
   async #prepare(): Promise<V2Failure | undefined> {
     const wanted = [
       { path: root, dir: true },

@@ -1,4 +1,4 @@
-/** `/v2/auth`: users, roles, and the switch. Nearly all of it is for root alone once the switch is on. */
+/** `/v2/auth`: users, roles, and enabling authentication. Once it is enabled, nearly everything here requires root. */
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { failureResponse, jsonResponse, messageResponse, refuseMethod } from "../http/index.ts";
 import { isAuthProblem } from "./auth-changes.ts";
@@ -124,7 +124,7 @@ async function putUser(call: Call, name: string): Promise<HttpResponse> {
   const isChange = (user.grant ?? []).length > 0 || (user.revoke ?? []).length > 0;
   const hasRoles = (user.roles ?? []).length > 0;
   if (isChange && hasRoles) return messageResponse(400, "User JSON contains both roles and grant/revoke", headers);
-  // With roles, a user is made and must not be there; with a password alone, it may be either.
+  // A request with roles creates a user, who must not exist. One with only a password creates or updates.
   const creates = !isChange && (hasRoles || store.user(name) === undefined);
   const outcome = creates ? await store.createUser(user) : await store.updateUser(user);
   const status = creates && !hasRoles ? 201 : 200;

@@ -5,7 +5,7 @@ import type { FullMember } from "../../features/index.ts";
 import { FakeClock } from "../../ports/testing/index.ts";
 import { createV2Member } from "./create-v2-member.ts";
 
-test("a full store takes no more keys over v2, but lets them be removed", async () => {
+test("a full store rejects v2 writes, but allows deletes", async () => {
   const member = {
     admits: (costBytes: number) => costBytes === 0,
     proposeV2: (_request: Request, done: (error: undefined, result: object) => void) => done(undefined, {}),

@@ -31,7 +31,7 @@ import { waitFor } from "./wait-for.ts";
 export interface KeysDialect {
   /** Whether `noValueOnSuccess` is known: 3.3 brought it. */
   readonly knowsNoValue: boolean;
-  /** Whether the event of an expired directory says that it was one. */
+  /** Whether the event of an expired directory marks it as a directory. */
   readonly marksExpiredDirectories: boolean;
   readonly watchRules: WatchRules;
 }
@@ -79,7 +79,7 @@ interface KeysCall extends KeysParts {
 function serve(http: HttpRequest, call: KeysCall): HttpResponse | Promise<HttpResponse> {
   const { member, parsed } = call;
   const { request } = parsed;
-  // A read through the log does not wait for an event, whatever its other options.
+  // A quorum read does not wait for an event, regardless of its other options.
   if (request.wait && !request.quorum) return watch(request, { ...call, signal: http.signal });
   const asked = { call, http, ended: call.meter?.begin(request) };
   const isRead = request.method === "GET" || request.method === "HEAD";
@@ -96,7 +96,7 @@ function serve(http: HttpRequest, call: KeysCall): HttpResponse | Promise<HttpRe
     );
   }
   const isAwaited = () => !http.signal.aborted;
-  // `asFailure` makes a response of a rejection here and not in `propose`: on the path of every write, a promise less.
+  // `asFailure` converts a rejection here and not in `propose`, which saves one promise on every write.
   return member.propose(isRead ? { ...request, method: v2Methods.quorumGet } : request, isAwaited).then(
     (one) => respondWithResult(one, asked),
     (error: unknown) => respondWithResult(asFailure(error), asked),
@@ -111,7 +111,7 @@ function respondWithResult(
   if (event === undefined) {
     const { prevIndex } = parsed.request;
     const { cause, ...rest } = failure ?? nothing;
-    // An index beyond what the log holds exactly is repeated as it was sent.
+    // An index too large for the log to store exactly is echoed as it was sent.
     const isInexact = rest.mismatch !== undefined && prevIndex >= Number.MAX_SAFE_INTEGER;
     const exact = isInexact ? cause.replace(`[${prevIndex} != `, `[${BigInt(parsed.prevIndexText)} != `) : cause;
     const refusal = refuse({ ...rest, cause: exact }, call);

@@ -6,7 +6,7 @@ export function asPagesOf23(handler: HttpHandler): HttpHandler {
   return async (request) => {
     const response = await handler(request);
     if (request.path === "/health" && typeof response.body === "string") {
-      // 2.3 gave no reason when it was not well.
+      // 2.3 gave no reason when it was unhealthy.
       return { ...response, body: response.body.replace(/\{"health":"(true|false)"[^}]*\}/, '{"health": "$1"}') };
     }
     if (request.path !== "/metrics" || response.status !== 200) return response;

@@ -15,7 +15,7 @@ export function createPeerMembers(member: V2Member): HttpRoute {
   };
 }
 
-/** Ids are numbers here, and what is empty is left out. */
+/** Formats a member for peers: its ID is a number, and empty fields are omitted. */
 function formatPeer({ id, name, peerUrls, clientUrls }: ClusterMember): string {
   const nameField = name === "" ? "" : `,"name":${quote(name)}`;
   const clients = clientUrls.length === 0 ? "" : `,"clientURLs":[${clientUrls.map(quote).join(",")}]`;

@@ -1,4 +1,4 @@
-/** Requests on keys by method, as etcd 2 and 3 count and time them: once they were read and authorized, and watches not at all. */
+/** Counts and times key requests by method, as etcd 2 and 3 do: after parsing and authorization, and excluding watches. */
 import type { Request } from "@etcd-ts/proto";
 import type { Clock, Counter, Histogram, Metrics } from "../../ports/index.ts";
 
@@ -8,7 +8,7 @@ export interface RequestMeterParts {
   readonly clock: Pick<Clock, "nowMs">;
 }
 
-/** Series of one method; those of what never happened are not there. */
+/** The series of one method, each declared on first use. */
 interface MethodSeries {
   readonly received: Counter;
   seconds?: Histogram;

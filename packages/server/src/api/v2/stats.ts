@@ -10,7 +10,7 @@ export function storeStats(member: V2Member): HttpResponse {
   return jsonResponse(200, JSON.stringify(member.storeStats()));
 }
 
-/** Returns figures of this member: role, start, and what passed between it and the others. */
+/** Returns this member's statistics: its role, start time and peer traffic. */
 export function selfStats(member: V2Member): HttpResponse {
   const own = member.members().find(({ id }) => id === member.id);
   const stats = member.selfStats();
@@ -30,7 +30,7 @@ export function selfStats(member: V2Member): HttpResponse {
   return jsonResponse(200, JSON.stringify({ ...head, ...transferStats(stats) }));
 }
 
-/** Returns the figures of what was sent and received; rates only where there are any. */
+/** Returns the send and receive statistics, with rates only if there are any. */
 export function transferStats(stats: SelfStats): Record<string, number> {
   return {
     recvAppendRequestCnt: stats.recvAppendRequestCount,
@@ -59,7 +59,7 @@ export function formatFollower({ latencyMs, failCount, successCount }: FollowerS
   return JSON.stringify({ latency: latencyMs, counts: { fail: failCount, success: successCount } });
 }
 
-/** Returns a moment in the form that JSON shows it in. */
+/** Formats a timestamp for the statistics' JSON. */
 export function timeText(ms: number): string {
   return formatTime(nanosOf(ms));
 }

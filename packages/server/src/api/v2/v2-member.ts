@@ -1,6 +1,6 @@
 /**
- * The member as the HTTP APIs before v3 see it. Reads and watches are of this member's own tree; everything that
- * changes goes through the log. Whatever a member cannot do now it refuses with an `EtcdError`, whose text clients see.
+ * The member's interface for the HTTP APIs before v3. Reads and watches use the local tree, and every change goes
+ * through the log. A request that the member cannot serve now fails with an `EtcdError`, whose text clients see.
  */
 import type { Request } from "@etcd-ts/proto";
 import type { Overload } from "../../features/limits/index.ts";
@@ -49,7 +49,7 @@ export interface V2Member {
   read(options: ReadOptions): V2Result;
   /** Schedules large listings. If absent, they are served at once. */
   readonly listings?: Overload & { isLarge(options: Pick<ReadOptions, "path" | "recursive">): boolean };
-  /** A node of this member's tree with what it holds, without counting as a read. */
+  /** Returns a node of the local tree with its content, without counting as a read. */
   peek(path: string): NodeView | undefined;
   watch(options: WatchOptions): V2Watcher | V2Failure;
   /** All members, in the order of their ids. */

@@ -34,7 +34,7 @@ async function fixture(options: ApiMemberOptions = {}) {
   return { api, logIn, root, asRoot, refusal };
 }
 
-test("a token ends with a new password, with its user and with the checks, but not with other changes", async () => {
+test("a token is invalidated by a new password, by deleting its user and by disabling auth, but not by other changes", async () => {
   const { logIn, asRoot, refusal } = await fixture();
   const first = await logIn("u");
   await asRoot(Auth.RoleAdd, { name: "another" });
@@ -78,7 +78,7 @@ test("a password that changed while it was checked is checked again", async () =
   await assert.rejects(logIn("u"), { code: "authFailed" });
 });
 
-test("no password is ever in the log, on the disk or in a line for operators", async () => {
+test("no password ever appears in the Raft log, on disk or in the server's log", async () => {
   const lines: string[] = [];
   const note = (message: string, fields?: LogFields) => void lines.push(JSON.stringify([message, fields]));
   const log = { debug: note, info: note, warn: note, error: note };
@@ -112,7 +112,7 @@ async function filesIn({ disk }: FakeHost, dir: string): Promise<string> {
   return found;
 }
 
-test("a password that a member before 3.5 left in clear is hashed here, and nothing is committed before it is", async () => {
+test("a plaintext password from a member before 3.5 is hashed here, before the next backend commit", async () => {
   const host = new FakeHost();
   const finish: (() => void)[] = [];
   host.passwords = {
@@ -138,7 +138,7 @@ test("a password that a member before 3.5 left in clear is hashed here, and noth
   await api.settled(committing);
 });
 
-test("whoever may not set a password does not have one hashed", async () => {
+test("a password is not hashed for a caller who may not set it", async () => {
   let hashed = 0;
   const hash = (password: string) => {
     hashed++;
@@ -164,7 +164,7 @@ test("a short password is set with a warning, one too long for the hash is refus
   await assert.rejects(api.ask(Auth.UserAdd, { name: "c", password: "x".repeat(73) }), { code: "passwordTooLong" });
 });
 
-test("the common name of a verified certificate names a user, where that is wanted, and never for the gateway", async () => {
+test("a verified certificate's common name identifies a user if configured, but never for the gateway", async () => {
   const { refusal } = await fixture({ trustsCertificates: true });
   const certified = (commonName: string, isVerified = true) => {
     const names = { commonName, dnsNames: [], ipAddresses: [], uris: [] };
@@ -181,7 +181,7 @@ test("the common name of a verified certificate names a user, where that is want
   assert.equal(await distrusting.refusal({ tls: certified("root") }), "userEmpty");
 });
 
-test("a token is found in `token` and `authorization`, and Bearer before it is left out", async () => {
+test("a token is read from `token` or `authorization`, without a Bearer prefix", async () => {
   const { root, refusal } = await fixture();
   const as = (name: string, value: string) => refusal({ metadata: Metadata.of([[name, value]]) });
   assert.equal(await as("authorization", root), undefined);
@@ -189,7 +189,7 @@ test("a token is found in `token` and `authorization`, and Bearer before it is l
   assert.equal(await as("x-token", root), "userEmpty");
 });
 
-test("a lease that runs out is revoked, whoever's keys hang on it", async () => {
+test("an expired lease is revoked, regardless of who may write its keys", async () => {
   const { api, asRoot } = await fixture();
   await asRoot(Lease.LeaseGrant, { id: 7n, ttl: 5 });
   await asRoot(KV.Put, { key: text("secret"), lease: 7n });
@@ -197,7 +197,7 @@ test("a lease that runs out is revoked, whoever's keys hang on it", async () => 
   assert.equal((await asRoot(KV.Range, { key: text("secret") })).count, 0);
 });
 
-test("signed tokens name their users until they expire or users change", async () => {
+test("signed tokens identify their users until they expire or the users change", async () => {
   const verified: string[] = [];
   const tokens = new Map<string, VerifiedToken>();
   const signer: TokenSigner = {
@@ -226,7 +226,7 @@ test("signed tokens name their users until they expire or users change", async (
   assert.equal(await refusal({ token }), "authOldRevision");
 });
 
-test("a watch is judged when it is asked for, with the token as it is then", async () => {
+test("a watch is authorized when it is created, with the token's state at that time", async () => {
   const { api, logIn, asRoot } = await fixture();
   const token = await logIn("u");
   const watch = async (key: string) =>
@@ -242,7 +242,7 @@ function watchOf(key: string) {
   return { ...request, progressNotify: false, prevKv: false, fragment: false };
 }
 
-test("users, roles and the checks survive a restart, tokens do not", async () => {
+test("users, roles and the enabled state survive a restart, and tokens do not", async () => {
   const { api, root } = await fixture();
   await api.settled(api.member.stop());
   const again = await ApiMember.start({ host: api.host });

@@ -100,7 +100,7 @@ test("a call that needs a leader is refused while there is none, others are not"
   assert.deepEqual(open(Watch.Watch.path).seen, ["handled"]);
 });
 
-test("a call that needs a leader is judged after the election in progress", () => {
+test("a call that requires a leader waits for the election in progress", () => {
   const { member, ask } = fixture();
   const askWhileElecting = (winner: bigint) => {
     member.leaderId = 0n;

@@ -19,7 +19,7 @@ function fixture({ hasEtcd34 = false } = {}) {
   return { known, reads, tokens: new SimpleCallerTokens(member as never, () => 0) };
 }
 
-test("a token of an entry that this member has not applied yet is judged when it has caught up", async () => {
+test("a token from an entry that this member has not applied yet is checked after it has caught up", async () => {
   const { known, reads, tokens } = fixture();
   for (const token of ["abcdefghijklmnop.7", "bbbbbbbbbbbbbbbb.9", "no token", ""])
     assert.equal(tokens.learn(token), undefined);

@@ -25,7 +25,7 @@ test("a buffer encodes the kvs field across any chunk boundaries, and releases a
   );
 });
 
-test("beyond the shared budget a large buffer only counts, and a small one still holds", () => {
+test("over the shared budget a large buffer only counts bytes, and a small one still stores them", () => {
   const memory = new KvsMemory(8 * mebibyte);
   const first = new KvsBuffer(memory);
   const second = new KvsBuffer(memory);

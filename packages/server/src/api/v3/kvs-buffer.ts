@@ -9,7 +9,7 @@ import { BufferPool } from "@etcd-ts/wire";
 import { kvsTag } from "./kvs-field.ts";
 
 const mebibyte = 1024 * 1024;
-/** One burst of a connection. */
+/** The size of one write burst on a connection. */
 const chunkBytes = 128 * 1024;
 const smallBytesMax = mebibyte;
 /** The size of the largest buffer, which holds a page of 500 objects of 32 KiB. */

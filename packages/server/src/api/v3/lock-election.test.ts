@@ -54,7 +54,7 @@ async function fixture() {
   return { host, member, calls, caller, ask, settle, grant, keys, lock };
 }
 
-test("a lock passes to who waits, and its revision grows from holder to holder", async () => {
+test("a lock passes to the next waiter, and its revision increases with each holder", async () => {
   const { host, ask, settle, grant, lock } = await fixture();
   await grant(1n);
   await grant(2n);
@@ -71,7 +71,7 @@ test("a lock passes to who waits, and its revision grows from holder to holder",
   assert.ok(header!.revision > first.header!.revision);
 });
 
-test("a waiting client that goes leaves the queue, and with a lease of the server's making the lease goes too", async () => {
+test("a waiter that disconnects leaves the queue, and a lease that the server granted for it is revoked", async () => {
   const { host, ask, settle, grant, keys, lock, member } = await fixture();
   await grant(1n);
   await grant(2n);
@@ -90,7 +90,7 @@ test("a waiting client that goes leaves the queue, and with a lease of the serve
   assert.deepEqual(await keys(), []);
 });
 
-test("a client that goes while its key is being written leaves none behind", async () => {
+test("a client that disconnects while its key is being written leaves no key behind", async () => {
   const { host, settle, grant, keys, lock } = await fixture();
   await grant(1n);
   const gone = new AbortController();
@@ -101,7 +101,7 @@ test("a client that goes while its key is being written leaves none behind", asy
   assert.deepEqual(await keys(), []);
 });
 
-test("a second call with the holder's lease that is given up does not take the lock away", async () => {
+test("cancelling a second call with the holder's lease does not release the lock", async () => {
   const { settle, grant, keys, lock } = await fixture();
   await grant(1n);
   await settle(lock(1n));
@@ -111,7 +111,7 @@ test("a second call with the holder's lease that is given up does not take the l
   assert.deepEqual(await keys(), ["job/1"]);
 });
 
-test("who waits with a lease that ends is told so", async () => {
+test("a waiter whose lease ends gets an error", async () => {
   const { host, ask, settle, grant, lock } = await fixture();
   await grant(1n);
   await grant(2n);
@@ -123,7 +123,7 @@ test("who waits with a lease that ends is told so", async () => {
   await assert.rejects(settle(second), (error: EtcdError) => error.code === "mutexSessionExpired");
 });
 
-test("observers hear of each leader and each value in order", async () => {
+test("observers receive each leader and each value in order", async () => {
   const { host, calls, caller, ask, settle, grant } = await fixture();
   await grant(1n);
   await grant(2n);

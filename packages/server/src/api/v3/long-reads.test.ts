@@ -15,7 +15,7 @@ function fixture() {
   return { reads, seen, start, pass };
 }
 
-test("reads get one slice a turn each, in the order in which they asked", () => {
+test("reads get one slice per turn each, in request order", () => {
   const { seen, start, pass } = fixture();
   function* read(name: string): LongRead {
     for (let slice = 1; slice <= 2; slice++) {
@@ -105,7 +105,7 @@ test("a read blocked by backpressure resumes on drain, and ignores drain events 
   assert.deepEqual(seen, ["first", "second"]);
 });
 
-test("a read that throws fails, and its place is free again", () => {
+test("a read that throws fails, and frees its slot", () => {
   const { reads, seen, start, pass } = fixture();
   function* read(): LongRead {
     yield reads.transactions;

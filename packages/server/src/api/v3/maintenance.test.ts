@@ -41,7 +41,7 @@ async function fixture(version: string) {
   return { host, member, ask };
 }
 
-test("alarms are told with a header and in the words of 3.7, or as 3.4 did", async () => {
+test("alarm responses have the header and wording of 3.7, or the form of 3.4", async () => {
   for (const [version, hasHeader, end] of [
     ["3.7.1", true, ""],
     ["3.4.23", false, " "],
@@ -68,7 +68,7 @@ test("the status of a member of 3.4 has the fields of 3.4", async () => {
   }
 });
 
-test("the compacted revision itself is hashed, but by a member of 3.4", async () => {
+test("the compacted revision itself can be hashed, except on a 3.4 member", async () => {
   for (const version of ["3.7.1", "3.4.23"]) {
     const { host, member, ask } = await fixture(version);
     for (const key of ["a", "b"]) await put(host, member, key);

@@ -120,7 +120,7 @@ const requests: readonly Partial<RangeRequest>[] = [
 ];
 
 for (const { name, values } of stores) {
-  test(`of ${name} Range and RangeStream answer what the store holds`, () => {
+  test(`Range and RangeStream return the stored keys for ${name}`, () => {
     const { store, run } = fixture(values);
     for (const fields of requests) {
       const request = RangeRequest.create({ ...everything, serializable: true, ...fields });

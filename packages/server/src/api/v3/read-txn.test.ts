@@ -66,12 +66,12 @@ function fixture(keys: number) {
   return { store, call, run };
 }
 
-test("a short transaction that only reads is answered at once", () => {
+test("a short read-only transaction is served at once", () => {
   const { call } = fixture(3);
   assert.equal(call().response?.responses.length, 8);
 });
 
-test("a long one does not hold up the event loop: it is read over many turns, and then answered whole", () => {
+test("a long read-only transaction is read over many event loop turns, and returned in one response", () => {
   const { call, run } = fixture(3000);
   const ended = call();
   const atOnce = ended.response;
@@ -83,7 +83,7 @@ test("a long one does not hold up the event loop: it is read over many turns, an
   );
 });
 
-test("only a few long ones are read at a time, the others after them, and who goes lets the next one in", () => {
+test("concurrent long transactions are limited, and a cancelled one frees its slot", () => {
   const { call, run } = fixture(3000);
   const calls = Array.from({ length: 8 }, call);
   calls[0]!.cancel();

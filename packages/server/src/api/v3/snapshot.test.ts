@@ -88,7 +88,7 @@ async function takeAll(client: SlowClient, settle: () => Promise<void>): Promise
   for (await settle(); client.status === undefined || client.waiting.length > 0; await settle()) client.take();
 }
 
-test("a snapshot is one moment of the store, counts down what is to come, and ends with its digest", async () => {
+test("a snapshot is a consistent view of the store, reports the remaining bytes, and ends with its digest", async () => {
   const { backend, begin, settle, views } = fixture("3.7.0");
   for (let i = 0; i < 2000; i++) backend.put(buckets.key, bytes(`key${i}`), new Uint8Array(100));
   const client = begin();
@@ -110,14 +110,14 @@ test("a snapshot is one moment of the store, counts down what is to come, and en
   assert.deepEqual(views, { opened: 1, closed: 1 });
 });
 
-test("a store of before 3.6 has no version", async () => {
+test("a store from before 3.6 has no storage version", async () => {
   const { begin, settle } = fixture("3.5.0");
   const client = begin();
   await takeAll(client, settle);
   assert.deepEqual([...new Set(client.taken.map(({ version }) => version))], [""]);
 });
 
-test("nothing is read ahead of a client that takes nothing, and a long value comes whole", async () => {
+test("nothing is read ahead of a stalled client, and a long value arrives intact", async () => {
   const { backend, begin, settle } = fixture("3.7.0");
   const long = new Uint8Array(1_000_000).fill(7);
   backend.put(buckets.key, bytes("long"), long);
@@ -130,7 +130,7 @@ test("nothing is read ahead of a client that takes nothing, and a long value com
   assert.ok(file.includes(Buffer.from(long)));
 });
 
-test("a client that gives up at any moment leaves no view open, and its place to the next", async () => {
+test("a client that cancels at any point leaks no view, and frees its slot", async () => {
   const { backend, begin, settle, views } = fixture("3.7.0");
   backend.put(buckets.key, bytes("long"), new Uint8Array(1_000_000));
   for (let messages = 0; messages < 12; messages++) {
@@ -149,7 +149,7 @@ test("a client that gives up at any moment leaves no view open, and its place to
   await takeAll(begin(), settle);
 });
 
-test("a client that stalls loses its snapshot, and the log says how much of it was not taken", async () => {
+test("the snapshot of a stalled client is aborted, and the unsent size is logged", async () => {
   const told: [string, LogFields | undefined][] = [];
   const log = { ...silentLogger, warn: (message: string, fields?: LogFields) => void told.push([message, fields]) };
   const { backend, begin, settle, views } = fixture("3.7.0", log);

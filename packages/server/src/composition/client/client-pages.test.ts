@@ -56,7 +56,7 @@ for (const dialect of dialects) {
     assert.deepEqual([await status("good:1"), await status("evil:1")], [200, 421]);
   });
 
-  test(`a listener of ${dialect} shows other websites nothing unless it is told to`, async () => {
+  test(`a listener of ${dialect} allows no cross-origin reads unless configured`, async () => {
     const headers = { origin: "http://evil" };
     const allowed = async (limits: Limits) => {
       const response = await askHandler(api(dialect, limits), "GET /v2/keys/", { headers });
@@ -66,7 +66,7 @@ for (const dialect of dialects) {
     assert.equal(await allowed({ cors: ["*"] }), "*");
   });
 
-  test(`a listener of ${dialect} refuses paths without end, those of modules too`, async () => {
+  test(`a listener of ${dialect} rejects overlong paths, including those of modules`, async () => {
     const { status } = await askHandler(api(dialect), `POST /mod/v2/lock${"/a".repeat(5_000)}`, { form: "ttl=9" });
     assert.equal(status, 400);
   });

@@ -32,7 +32,7 @@ type Ask = (path: string, body?: object, headers?: Readonly<Record<string, strin
 const put = (ask: Ask, key: string, headers = pageHeaders) =>
   ask("/dashboard/api/v3/kv/put?encoding=utf8", { key, value: "v" }, headers);
 
-test("the page finds everything below its own address", async (t) => {
+test("the dashboard loads everything from below its own URL", async (t) => {
   const { ask, url } = await serve(t);
   const redirect = await fetch(`${url}/dashboard`, { redirect: "manual" });
   assert.deepEqual([redirect.status, redirect.headers.get("location")], [302, "dashboard/"]);
@@ -113,7 +113,7 @@ test("a request that cannot be served returns the reason", async (t) => {
     assert.equal((await ask(`/dashboard/api/${path}`)).status, status, path);
 });
 
-test("nothing below the page's address changes anything without the page's header", async (t) => {
+test("every write below the dashboard's URL requires the dashboard's header", async (t) => {
   const { ask } = await serve(t);
   const simple = { "Content-Type": "text/plain" };
   assert.equal((await put(ask, "a", simple as never)).status, 403);

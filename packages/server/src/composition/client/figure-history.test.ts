@@ -43,7 +43,7 @@ test("a page that opens after an incident sees it, in steps of five seconds", ()
   assert.deepEqual([series.leases.at(-1), series.cpu.at(-1)], [2, 0.25]);
 });
 
-test("a page that asks on gets every second once", () => {
+test("a page that keeps polling gets each second's sample once", () => {
   const { clock, history, run } = start();
   run(10, 1);
   let sinceMs = clock.wallMs() - 5_000;
@@ -71,7 +71,7 @@ test("at most an hour of samples is kept, and the oldest are dropped first", () 
   assert.deepEqual(history.since(clock.wallMs() + 60_000).series.put, []);
 });
 
-test("a calendar that is put right moves the steps with it", () => {
+test("a correction of the wall clock shifts the samples with it", () => {
   const { clock, history, run } = start();
   run(10, 0);
   clock.jumpWall(hourMs);

@@ -41,7 +41,7 @@ test("requests count by the client's API version, and as unknown without one", (
   assert.deepEqual([requests("unary", "3.5"), requests("unary", "unknown"), requests("stream", "3.5")], [2, 1, 1]);
 });
 
-test("clients cannot fill the memory with versions", () => {
+test("client versions cannot create unbounded metric series", () => {
   const { observed, requests, metrics } = observer();
   observed.onCallStarted(put, from("nonsense"));
   for (let n = 0; n < 1000; n++) observed.onCallStarted(put, from(`3.${n}`));
@@ -54,7 +54,7 @@ test("clients cannot fill the memory with versions", () => {
   assert.equal(requests("unary", "unknown"), 1001 - 31);
 });
 
-test("reads are timed by type and outcome, a transaction that only reads under a name of its own", () => {
+test("reads are timed by type and outcome, and read-only transactions under a separate label", () => {
   const { observed, metrics } = observer();
   observed.onCallHandled("/etcdserverpb.KV/Range", 0, call(0));
   observed.onCallHandled("/etcdserverpb.KV/Range", 11, call(0));
@@ -66,7 +66,7 @@ test("reads are timed by type and outcome, a transaction that only reads under a
   assert.equal(count("Txn", "true"), undefined);
 });
 
-test("a unary call that took too long is reported, a stream that stood long is not", () => {
+test("a slow unary call is reported, but a long-lived stream is not", () => {
   const { observed, clock, slow } = observer();
   clock.advance(1000);
   observed.onCallHandled(put, 0, call(700));

@@ -19,7 +19,7 @@ function fixture() {
   return { of, member, values };
 }
 
-test("every listener tells the version of its own dialect", () => {
+test("every listener reports the version of its own dialect", () => {
   const { of, member } = fixture();
   member.membership.clusterVersion = "3.7.0";
   const told = (["2.3", "3.4", "3.7"] as const).map((dialect) => [
@@ -34,7 +34,7 @@ test("every listener tells the version of its own dialect", () => {
   ]);
 });
 
-test("the metric of the cluster's version follows the cluster, and is not there before a decision", async () => {
+test("the cluster version metric follows the cluster, and is absent until a version is set", async () => {
   const { of, member, values } = fixture();
   const { metricsText } = of("3.7");
   await metricsText.text();

@@ -57,7 +57,7 @@ function tell(call: StreamCall, response: Partial<etcdserverpb.WatchResponse>): 
   call.send(etcdserverpb.WatchResponse.encode(etcdserverpb.WatchResponse.create({ header, ...response })));
 }
 
-/** Keys over the server above, by way of these ports. */
+/** Returns a client for the fake server's keys, connecting through these ports. */
 function keysOver(ports: readonly number[], more: Partial<GrpcKeysOptions> = {}): GrpcKeys {
   said.length = 0;
   failure = undefined;
@@ -68,7 +68,7 @@ function keysOver(ports: readonly number[], more: Partial<GrpcKeysOptions> = {})
   return new GrpcKeys({ clock }, { endpoints, ...times, user: "", password: "", ...more });
 }
 
-/** Waits until the server has been told something. */
+/** Waits until the server has received the given request. */
 async function heard(line: string): Promise<void> {
   while (!said.includes(line)) await new Promise<void>((resolve) => clock.setTimer(1, resolve));
 }
@@ -100,7 +100,7 @@ test("an endpoint that refuses connections is unavailable, and the retry uses th
   keys.close();
 });
 
-test("a cluster without a leader is unavailable for now, a refusal is for good", async () => {
+test("a cluster without a leader is a temporary error, and a rejection is permanent", async () => {
   const keys = keysOver([listener.port]);
   failure = { code: GrpcCode.unavailable, message: "etcdserver: no leader" };
   await assert.rejects(keys.get("/a"), ServiceUnavailableError);
@@ -109,7 +109,7 @@ test("a cluster without a leader is unavailable for now, a refusal is for good",
   keys.close();
 });
 
-test("a watch ends at the first change, or when its revision is gone, and the connection stays", async () => {
+test("a watch ends at the first change or when its revision is compacted, and the connection stays open", async () => {
   const keys = keysOver([listener.port]);
   const changed = keys.waitForChange("/members", 9);
   await heard("watch from 10");

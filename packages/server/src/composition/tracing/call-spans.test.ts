@@ -27,7 +27,7 @@ function fixture({ samplesPerMillion = 1_000_000 } = {}) {
 const put = services.KV.Put.path;
 const putMessage = PutRequest.encode(PutRequest.create({ key: encode("a"), value: encode("secret") }));
 
-test("a call is a span with its work inside, and what is written stays out of it", () => {
+test("a call produces a span with a child for its work, and without the written values", () => {
   const { clock, spans, observer, call } = fixture();
   const handled = call(putMessage);
   clock.advance(5);
@@ -41,7 +41,7 @@ test("a call is a span with its work inside, and what is written stays out of it
   assert.deepEqual(work?.traceId, whole.traceId);
 });
 
-test("the caller's trace goes on, if it is recorded; others are drawn", () => {
+test("a caller's sampled trace is continued, and other calls are sampled at random", () => {
   const { spans, observer, call } = fixture({ samplesPerMillion: 500_000 });
   observer.onCallHandled(put, 0, call(putMessage));
   observer.onCallHandled(put, 0, call(putMessage, traceparent("00")));
@@ -90,7 +90,7 @@ test("a watch lasts as long as its stream", () => {
   assert.equal(spans[1]?.attributes["rpc.response.status_code"], "CANCELLED");
 });
 
-test("a request that does not decode has no work to show", () => {
+test("a request that does not decode has no inner span", () => {
   const { spans, observer, call } = fixture();
   observer.onCallHandled(put, 13, call(Uint8Array.of(0xff)));
   assert.deepEqual(

@@ -20,7 +20,7 @@ const span: Span = {
   error: "why",
 };
 
-test("spans are encoded as OTLP has them", () => {
+test("spans are encoded in the OTLP format", () => {
   const fields = [
     "0a9401", // one ResourceSpans
     "0a18 0a16 0a0c 736572766963652e6e616d65 1206 0a04 65746364", // resource: service.name is etcd
@@ -63,7 +63,7 @@ function fixture({ isAway = false, log = silentLogger as Logger } = {}) {
   return { clock, received, exporter, tries: () => triesCount };
 }
 
-test("spans that came within some seconds are sent together", async () => {
+test("spans from the same few seconds are exported in one batch", async () => {
   const { clock, received, exporter } = fixture();
   exporter.add(span);
   exporter.add(span);
@@ -74,7 +74,7 @@ test("spans that came within some seconds are sent together", async () => {
   assert.deepEqual(received, [encodeSpans(resource, [span, span])]);
 });
 
-test("a collector that is away is told of once, and holds up nothing", async () => {
+test("an unreachable collector is logged once, and blocks nothing", async () => {
   const lines: string[] = [];
   const { clock, exporter, tries } = fixture({
     isAway: true,

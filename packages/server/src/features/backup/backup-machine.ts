@@ -63,7 +63,7 @@ const transitions: Record<State["name"], readonly State["name"][]> = {
   uploading: ["choosing", "standby"],
 };
 
-/** In intervals: how often a member on standby lists the segments of a busy cluster. */
+/** How often a member on standby lists the segments of a busy cluster, in backup intervals. */
 const standbyListIntervals = 15;
 /** In intervals: how long a member without the timeline's key leaves it to the others, before it starts a timeline with its own key. */
 const keyChangeIntervals = 45;

@@ -21,7 +21,7 @@ import { recordBranch } from "./timeline-record.ts";
 /** The store to restore into, and the callbacks for progress and warnings. */
 export type RestoreParts = Omit<ReplayParts, "timeline">;
 
-/** How often a restore starts, if retention keeps deleting the checkpoint that it started from. */
+/** Maximum number of attempts for a restore whose starting checkpoint keeps being deleted by retention. */
 const attemptsMax = 10;
 
 /**
@@ -126,7 +126,7 @@ export function detachFromCluster({ state: { backend, v2, extensions }, point }:
     const range = { ...prefixRange(new TextEncoder().encode(keyPrefix)), limit: Number.POSITIVE_INFINITY };
     for (const { key } of backend.slice(buckets.meta, range)) backend.delete(buckets.meta, key);
   }
-  // The directory of the members stays: its presence says that the tree records them.
+  // Keep the members' directory, because its presence shows that the tree records members.
   const members = v2.peek(`${namespaces.members}/members`)?.nodes?.map(({ key }) => key) ?? [];
   for (const path of [...members, `${namespaces.members}/removed_members`, indexMarkerPath, backupFoldersPath]) {
     if (v2.peek(path) !== undefined)

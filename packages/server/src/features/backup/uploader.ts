@@ -52,7 +52,7 @@ export const missingKeyProblem =
 
 /** Backup intervals between routine comparisons of the timelines, while this timeline is the default one. */
 const lineageIntervals = 1_800;
-/** The same, while another timeline is the default one. */
+/** Backup intervals between comparisons of the timelines, while another timeline is the default one. */
 const doubtIntervals = 120;
 /** Bounds the size of a heartbeat. Side branches beyond it become undecided, until they are pruned. */
 const outlivedMax = 1_000;
@@ -62,7 +62,7 @@ export class DisplacedError extends Error {
   override readonly name = "DisplacedError";
 }
 
-/** One member's turn as the uploader of a timeline. */
+/** Uploads to a timeline for as long as this member is the cluster's uploader. */
 export class Uploader {
   /** The key that this uploader encrypts with; empty if it does not. */
   readonly keyId: string;
@@ -249,7 +249,7 @@ export class Uploader {
     await this.#repeatNotices(all);
     if (standingOf(own, all) !== "undecided") return;
     const rivals = currentTimelines(all).filter((one) => one !== own);
-    // A superseded cluster that comes back ends its successor's standing, which the successor does not see by itself.
+    // A superseded cluster that resumes writing ends its successor's status as the default timeline. The successor would not notice that by itself.
     await alertTimelines(rivals.filter(({ heartbeat }) => heartbeat?.problem === "" && heartbeat.notice === undefined));
   }
 

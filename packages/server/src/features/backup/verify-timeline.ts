@@ -59,7 +59,7 @@ interface Checked {
   reached: Reached | undefined;
 }
 
-/** How often the checkpoints are listed, if retention keeps deleting all that were listed. */
+/** Maximum number of listings, if retention keeps deleting all listed checkpoints. */
 const listingsMax = 10;
 
 /**

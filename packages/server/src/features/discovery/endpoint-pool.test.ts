@@ -14,19 +14,19 @@ function draws(pool: EndpointPool, count: number): Record<string, number> {
   return seen;
 }
 
-test("endpoints without weight take turns", () => {
+test("endpoints without weights are used round-robin", () => {
   const pool = new EndpointPool([endpoint("a"), endpoint("b"), endpoint("c")], { random: new SeededRandom(1) });
   assert.deepEqual(draws(pool, 9), { a: 3, b: 3, c: 3 });
 });
 
-test("weights decide the share, and who has none is asked now and then", () => {
+test("weights set each endpoint's share, and one with weight 0 is tried occasionally", () => {
   const endpoints = [endpoint("a", 0, 3), endpoint("b", 0, 1), endpoint("c")];
   const { a = 0, b = 0, c = 0 } = draws(new EndpointPool(endpoints, { random: new SeededRandom(1) }), 10_000);
   assert.ok(a / b > 2.7 && a / b < 3.3, `${a} to ${b}`);
   assert.ok(c > 50 && c < 150, `${c}`);
 });
 
-test("a lower priority is asked once all of the better one are silent, until one answers again", () => {
+test("a lower priority is used while all endpoints of the higher one are unreachable", () => {
   const first = endpoint("first", 1);
   const second = endpoint("second", 2, 10);
   const pool = new EndpointPool([second, first], { random: new SeededRandom(1) });

@@ -1,6 +1,6 @@
 /**
- * The endpoints behind a gateway, and whose turn it is: among those that respond, the best priority counts (the lowest number); within it
- * weights decide, and endpoints without one take turns (RFC 2782, as etcd's gateway has it).
+ * Selects among the endpoints behind a gateway. Of the reachable ones, those with the best (lowest) priority are used. Within a
+ * priority, weights set the shares, and endpoints without a weight are used round-robin (RFC 2782, as in etcd's gateway).
  */
 import type { Random } from "../../ports/index.ts";
 
@@ -10,7 +10,7 @@ export interface ClientEndpoint {
   readonly port: number;
   /** 0 to 65535; lower ones are tried first. */
   readonly priority: number;
-  /** Share of the connections among equal priorities; 0: only now and then when others have a weight. */
+  /** Its share of the connections within its priority. With 0, it is used only occasionally if others have a weight. */
   readonly weight: number;
 }
 
@@ -50,12 +50,12 @@ export class EndpointPool {
     });
   }
 
-  /** Leaves an endpoint out from now on. */
+  /** Marks an endpoint as unreachable, so that it is skipped. */
   failed(endpoint: ClientEndpoint): void {
     this.#silent.add(endpoint);
   }
 
-  /** Takes an endpoint in again. */
+  /** Marks an endpoint as reachable again. */
   answered(endpoint: ClientEndpoint): void {
     this.#silent.delete(endpoint);
   }

@@ -8,7 +8,7 @@ import type { Clock } from "../../ports/index.ts";
 import { ServiceUnavailableError } from "./backoff.ts";
 import type { V3Entry, V3Keys } from "./v3-keys.ts";
 
-/** A way to an endpoint. */
+/** An endpoint, and how to connect to it. */
 export interface Endpoint {
   /** `host:port`, for the `:authority` of requests. */
   readonly authority: string;
@@ -37,7 +37,7 @@ const passing: ReadonlySet<number> = new Set([
   GrpcCode.unavailable,
 ]);
 
-/** Servers end connections that are pinged more often. */
+/** Servers close connections that ping more often than this. */
 const keepAliveMsMin = 10_000;
 
 interface Session {
@@ -166,7 +166,7 @@ function decode(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }
 
-/** The message in a response, or why it is none: thrown out of a callback it would end the process. */
+/** Decodes a response, or returns the error, because throwing from a callback would crash the process. */
 function decoded<T>(codec: { decode(bytes: Uint8Array): T }, bytes: Uint8Array): T | Error {
   try {
     return codec.decode(bytes);

@@ -6,7 +6,7 @@ import { ClusterFullError, joinByPeers } from "./join-by-peers.ts";
 
 const self = { name: "n3", peerUrl: "http://c:1", clientUrl: "http://c:2" };
 
-/** A cluster that takes in whoever asks, unless it refuses. */
+/** A fake cluster that accepts every join, unless it is set to refuse. */
 class Cluster {
   members = [
     { id: "1", name: "n1", peerURLs: ["http://a:1"], clientURLs: ["http://a:2"] },
@@ -56,26 +56,26 @@ function join(cluster: Cluster, peers: readonly string[]): Promise<string> {
   return settled(clock, joinByPeers({ client: cluster, clock, log: silentLogger }, peers, self));
 }
 
-test("joinByPeers() is taken in by the first peer that answers, and names everybody", async () => {
+test("joinByPeers() joins through the first peer that responds, and returns all members", async () => {
   const cluster = new Cluster();
   const text = await join(cluster, ["http://nobody:1", "http://a:1"]);
   assert.equal(text, "n1=http://a:1,2=http://b:1,n3=http://c:1");
 });
 
-test("joinByPeers() goes to the leader when a follower sends it there", async () => {
+test("joinByPeers() follows a follower's redirect to the leader", async () => {
   const cluster = new Cluster();
   await join(cluster, ["http://b:1"]);
   assert.ok(cluster.asked.includes("POST http://a:1/join"));
 });
 
-test("joinByPeers() asks again until a leader is there", async () => {
+test("joinByPeers() retries until there is a leader", async () => {
   const cluster = new Cluster();
   cluster.refusals = 3;
   await join(cluster, ["http://a:1"]);
   assert.equal(cluster.asked.filter((line) => line.startsWith("POST")).length, 4);
 });
 
-test("joinByPeers() asks for nothing when its place is there already", async () => {
+test("joinByPeers() sends no join request if it is already a member", async () => {
   const cluster = new Cluster();
   await join(cluster, ["http://a:1"]);
   const before = cluster.asked.length;
@@ -83,14 +83,14 @@ test("joinByPeers() asks for nothing when its place is there already", async () 
   assert.deepEqual(cluster.asked.slice(before), ["GET http://a:1/members"]);
 });
 
-test("joinByPeers() asks for a new place when it has lost the disk with which it had served", async () => {
+test("joinByPeers() requests a new membership after losing its data", async () => {
   const cluster = new Cluster();
   cluster.members.push({ id: "9", name: "n3", peerURLs: ["http://c:1"], clientURLs: ["http://c:2"] });
   await join(cluster, ["http://a:1"]);
   assert.deepEqual(cluster.wishes, [{ name: "n3", raftURL: "http://c:1", etcdURL: "http://c:2", replaces: "9" }]);
 });
 
-test("joinByPeers() tells at once that the cluster is full, and where it is", async () => {
+test("joinByPeers() reports a full cluster at once, with its addresses", async () => {
   const cluster = new Cluster();
   cluster.refusals = 1;
   cluster.refusal = answer(
@@ -114,7 +114,7 @@ const refused: readonly (readonly [string, readonly string[], RegExp])[] = [
 ];
 
 for (const [when, peers, line] of refused) {
-  test(`joinByPeers() gives up with one line when ${when}`, async () => {
+  test(`joinByPeers() fails with a one-line error when ${when}`, async () => {
     await assert.rejects(join(new Cluster(), peers), { message: line });
   });
 }

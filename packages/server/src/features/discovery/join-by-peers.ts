@@ -20,10 +20,10 @@ export interface JoiningMachine {
   readonly clientUrl: string;
 }
 
-/** The cluster has as many machines as take part in it. */
+/** The cluster already has its maximum number of active machines. */
 export class ClusterFullError extends Error {
   override readonly name = "ClusterFullError";
-  /** Where its machines are reached. */
+  /** The peer URLs of its machines. */
   readonly peerUrls: readonly string[];
 
   constructor(message: string, peerUrls: readonly string[]) {
@@ -38,7 +38,7 @@ const pauseMs = 500;
 const takenInPauseMs = 50;
 const noMorePeers = 103;
 
-/** Resolves with the initial cluster, this machine included; rejects when no peer takes it in within half a minute. */
+/** Resolves with the initial cluster, including this machine. Rejects if no peer accepts it within half a minute. */
 export async function joinByPeers(ports: JoinPorts, peers: readonly string[], self: JoiningMachine): Promise<string> {
   const others = peers.filter((peer) => peer !== self.peerUrl);
   if (others.length === 0) throw new Error(`cannot join the cluster through ${peers.join(", ")}: that is this machine`);
@@ -69,7 +69,7 @@ async function joinThrough(
   checkName(members, self);
   const own = members.find(({ peerUrls }) => peerUrls.includes(self.peerUrl));
   if (own !== undefined && own.name === "") {
-    // A machine that was taken in and has not started has no name yet.
+    // A machine that has joined but not started has no name yet.
     const nameOf = (one: ReadonlyMember) => (one === own ? self.name : one.name || formatId(one.id));
     const entries = members.flatMap((one) => one.peerUrls.map((url) => `${nameOf(one)}=${url}`));
     return { cluster: entries.join(",") };
@@ -86,7 +86,7 @@ async function joinThrough(
   return { reason: reasonOf(peer, response) };
 }
 
-/** A name stands for one machine, and so does an address. */
+/** Checks that no other machine has this name or this address. */
 function checkName(members: readonly ReadonlyMember[], { name, peerUrl }: JoiningMachine): void {
   const namesake = members.find((member) => member.name === name);
   if (namesake !== undefined && !namesake.peerUrls.includes(peerUrl)) {

@@ -64,7 +64,7 @@ test("an entry is kept for a week, and renewed long before", async () => {
   assert.equal(service.nodes.size, 0);
 });
 
-test("a machine alone at a cluster that was founded says so", async () => {
+test("a machine reports an initialized cluster in which no other peer is registered", async () => {
   const service = new FakeService();
   await discoveryOf(service, "a").peers();
   const line = "Discovery found an initialized cluster but no reachable peers are registered.";

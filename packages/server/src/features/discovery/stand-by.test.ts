@@ -10,7 +10,7 @@ const machine = (name: string, state: string): ListedMachine => {
 };
 const nothing: StandbyInfo = { Running: true, Cluster: [], SyncInterval: 5 };
 
-/** Machines that tell of each other; a url that is not among them does not answer. */
+/** Fake machines that list each other. Any other URL does not respond. */
 class World {
   machines: unknown = [machine("a", "leader"), machine("b", "follower"), machine("c", "follower")];
   config: unknown = { activeSize: 3, removeDelay: 1800, syncInterval: 2 };
@@ -48,7 +48,7 @@ class World {
   }
 }
 
-test("StandBy knows the leader as soon as it has started, and keeps what it hears", async () => {
+test("StandBy knows the leader once it has started, and stores updates", async () => {
   const world = new World();
   const standBy = world.standBy();
   assert.equal(standBy.leaderUrl, undefined);
@@ -58,7 +58,7 @@ test("StandBy knows the leader as soon as it has started, and keeps what it hear
   standBy.stop();
 });
 
-test("StandBy waits while the cluster is full, and tells once that there is a place", async () => {
+test("StandBy waits while the cluster is full, and reports a vacancy once", async () => {
   const world = new World();
   await world.standBy().start();
   await world.advance(20);
@@ -71,7 +71,7 @@ test("StandBy waits while the cluster is full, and tells once that there is a pl
   assert.equal(world.asked.length, asked);
 });
 
-test("StandBy asks as often as the cluster says", async () => {
+test("StandBy polls at the cluster's sync interval", async () => {
   const world = new World();
   await world.standBy().start();
   const before = world.asked.length;
@@ -79,7 +79,7 @@ test("StandBy asks as often as the cluster says", async () => {
   assert.equal(world.asked.length - before, 2 * 10);
 });
 
-test("StandBy takes part again when it is among the machines: it was interrupted when it joined", async () => {
+test("StandBy resumes an interrupted join if it is already in the machine list", async () => {
   const world = new World();
   world.machines = [machine("a", "leader"), machine("self", "follower"), machine("c", "follower")];
   await world.standBy().start();
@@ -87,7 +87,7 @@ test("StandBy takes part again when it is among the machines: it was interrupted
   assert.equal(world.places.length, 1);
 });
 
-test("StandBy goes on with what it knew while nobody answers, and does not join without a leader", async () => {
+test("StandBy keeps its last known state while no peer responds, and does not join without a leader", async () => {
   const world = new World();
   const known = { Running: true, Cluster: [machine("b", "leader"), machine("x", "follower")], SyncInterval: 1 };
   world.alive.clear();
@@ -102,7 +102,7 @@ test("StandBy goes on with what it knew while nobody answers, and does not join 
   standBy.stop();
 });
 
-test("StandBy believes no answer that is no list of machines", async () => {
+test("StandBy ignores a response that is not a machine list", async () => {
   for (const machines of [null, {}, [], ["a"], [{ name: "a", state: "leader" }]]) {
     const world = new World();
     world.machines = machines;
@@ -113,7 +113,7 @@ test("StandBy believes no answer that is no list of machines", async () => {
   }
 });
 
-test("StandBy goes on asking at its own pace when it is told an interval that is none", async () => {
+test("StandBy keeps its own polling interval if the cluster's is invalid", async () => {
   for (const syncInterval of ["soon", null, -1, {}]) {
     const world = new World();
     world.config = { activeSize: 3, removeDelay: 1800, syncInterval };
@@ -126,7 +126,7 @@ test("StandBy goes on asking at its own pace when it is told an interval that is
   }
 });
 
-test("the standby file is found again as it was written, or not at all", async () => {
+test("the standby file is read back as written, or not at all", async () => {
   const disk = new FakeDisk({ random: new SeededRandom(1) });
   assert.equal(await readStandbyFile(disk, "/d"), undefined);
   const info = { Running: true, Cluster: [machine("a", "leader")], SyncInterval: 5 };
@@ -138,7 +138,7 @@ test("the standby file is found again as it was written, or not at all", async (
   assert.equal(await readStandbyFile(after, "/d"), undefined);
 });
 
-test("a standby file that is damaged counts as none", async () => {
+test("a corrupt standby file is treated as missing", async () => {
   const disk = new FakeDisk({ random: new SeededRandom(1) });
   for (const text of ["", "{", "null", '{"Running":true}', '{"Running":false,"Cluster":[],"SyncInterval":5}']) {
     await disk.mkdir("/d");

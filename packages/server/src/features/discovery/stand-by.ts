@@ -33,7 +33,7 @@ export interface StandByParts {
   readonly peerUrls: readonly string[];
   /** Called with each update; awaited before the next. */
   keep(info: StandbyInfo): Promise<void>;
-  /** There is a place in the cluster of these peer addresses; called once, and nothing is polled afterwards. */
+  /** Called once when the cluster at these peer URLs has a vacancy. Polling then stops. */
   onPlace(peerUrls: readonly string[]): void;
 }
 
@@ -63,7 +63,7 @@ export class StandBy {
     this.#timer?.cancel();
   }
 
-  /** Where clients are sent; undefined while no leader is known. */
+  /** The URL to which clients are redirected; undefined while no leader is known. */
   get leaderUrl(): string | undefined {
     return this.#info.Cluster.find(({ state }) => state === "leader")?.clientURL;
   }
@@ -107,7 +107,7 @@ export class StandBy {
   }
 }
 
-/** The list in a response, or on disk; undefined when it is none. */
+/** Parses the machine list from a response or from disk; undefined if it is invalid. */
 export function machinesIn(value: unknown): readonly ListedMachine[] | undefined {
   if (!Array.isArray(value) || value.length === 0 || value.length > machinesMax) return undefined;
   const machines = value.filter(isMachine);

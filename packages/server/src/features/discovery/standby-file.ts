@@ -13,13 +13,13 @@ export async function readStandbyFile(disk: Disk, dataDir: string): Promise<Stan
   return text === undefined ? undefined : decode(text);
 }
 
-/** Keeps what is known, durably. */
+/** Durably writes the standby's view of the cluster. */
 export async function writeStandbyFile(disk: Disk, dataDir: string, info: StandbyInfo): Promise<void> {
   await disk.mkdir(dataDir);
   await replaceTextFile(disk, { path: pathOf(dataDir), text: `${JSON.stringify(info)}\n` });
 }
 
-/** The machine takes part from now on. */
+/** Removes the file, when the machine becomes an active member. */
 export async function removeStandbyFile(disk: Disk, dataDir: string): Promise<void> {
   const file = pathOf(dataDir);
   if ((await disk.stat(file)) === undefined) return;

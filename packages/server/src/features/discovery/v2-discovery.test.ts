@@ -12,13 +12,13 @@ interface Node {
   readonly createdIndex: number;
 }
 
-/** A v2 key space of one directory, with long polls, that may be away or tell anything. */
+/** A fake v2 key space of one directory, with long polls, which can be unavailable or return arbitrary responses. */
 class FakeService implements WebClient {
   readonly asked: string[] = [];
   readonly #nodes = new Map<string, Node>();
   #index = 10;
   #waiting: (() => void)[] = [];
-  /** Requests that get no answer from now on, though they take effect when they `lose` it only. */
+  /** The number of upcoming requests that get no response. With `lose`, they still take effect. */
   failures = 0;
   lost = 0;
   override: ((url: string) => WebResponse | undefined) | undefined;
@@ -88,7 +88,7 @@ class Fixture {
     return discoverV2({ web: this.service, clock: this.clock, log: silentLogger }, url, { memberId, entry, resuming });
   }
 
-  /** Lets time pass until the promise has settled, and tells how much that was. */
+  /** Advances the clock until the promise settles, and returns the elapsed time. */
   async settle<T>(promise: Promise<T>): Promise<number> {
     const startMs = this.clock.nowMs();
     let isDone = false;
@@ -116,7 +116,7 @@ test("initial members wait for each other and all find the same, in the order of
   assert.ok(fixture.service.asked.some((line) => line.startsWith("GET ?wait=true&recursive=true&waitIndex=")));
 });
 
-test("a key is the member's id in hexadecimal, below the URL, whose last slash does not count", async () => {
+test("a key is the member ID in hexadecimal below the URL, ignoring a trailing slash", async () => {
   const fixture = new Fixture("1");
   const joining = fixture.join(0xbeefn, { url: `${base}/`, entry: "m=http://10.0.0.1:2380" });
   await fixture.settle(joining);
@@ -126,7 +126,7 @@ test("a key is the member's id in hexadecimal, below the URL, whose last slash d
   );
 });
 
-test("more than enough: who comes late is refused and does not register, the first go on", async () => {
+test("with too many members, a late one is rejected without registering, and the first ones proceed", async () => {
   const fixture = new Fixture("2");
   const first = fixture.join(1n);
   const second = fixture.join(2n);
@@ -135,7 +135,7 @@ test("more than enough: who comes late is refused and does not register, the fir
   assert.ok(!fixture.service.asked.includes("PUT /3?prevExist=false"));
 });
 
-test("a race for the last place: who registered behind it is refused", async () => {
+test("in a race for the last slot, the member that registered later is rejected", async () => {
   const fixture = new Fixture("1");
   const create = fixture.service.ask.bind(fixture.service);
   fixture.service.ask = (request) => {
@@ -154,7 +154,7 @@ test("a service that is unavailable is asked again after 2, 4 and 8 seconds", as
   assert.ok(tookMs >= 14_000 && tookMs < 15_000, `${tookMs} ms`);
 });
 
-test("a registration whose answer got lost is found on the next try", async () => {
+test("a registration whose response was lost is found on retry", async () => {
   const fixture = new Fixture("1");
   fixture.service.lost = 1;
   const joining = fixture.join(1n);
@@ -162,7 +162,7 @@ test("a registration whose answer got lost is found on the next try", async () =
   assert.equal(await joining, entryOf(1n));
 });
 
-test("a member that registered before is refused with an empty disk, and goes on where it was interrupted", async () => {
+test("a registered member is rejected with an empty disk, but resumes an interrupted discovery", async () => {
   const fixture = new Fixture("2");
   fixture.service.set("1", entryOf(1n));
   await assert.rejects(fixture.join(1n), { message: "discovery: found duplicate id" });

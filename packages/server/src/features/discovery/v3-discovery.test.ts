@@ -9,7 +9,7 @@ import type { V3Entry, V3Keys } from "./v3-keys.ts";
 const root = "/_etcd/registry/t1";
 const entryOf = (id: bigint) => `m${id}=http://10.0.0.${id}:2380`;
 
-/** A key space in memory that may be away. */
+/** An in-memory key space that can be made unavailable. */
 class FakeKeys implements V3Keys {
   failures = 0;
   watches = 0;
@@ -65,7 +65,7 @@ class Fixture {
     return discoverV3(ports, token, { memberId, entry, resuming: false });
   }
 
-  /** Lets time pass until the promise has settled, and tells how much that was. */
+  /** Advances the clock until the promise settles, and returns the elapsed time. */
   async settle<T>(promise: Promise<T>): Promise<number> {
     const startMs = this.clock.nowMs();
     let isDone = false;
@@ -99,13 +99,13 @@ test("initial members wait for each other and all find the same, in the order of
   assert.ok(fixture.keys.watches >= 2);
 });
 
-test("a key is the member's id in hexadecimal, below the token, whose stray slashes do not count", async () => {
+test("a key is the member ID in hexadecimal below the token, ignoring extra slashes", async () => {
   const fixture = await Fixture.of("1");
   await fixture.settle(fixture.join(0xbeefn, { token: "/t1/", entry: "m=http://10.0.0.1:2380" }));
   assert.equal(await fixture.keys.get(`${root}/members/beef`), "m=http://10.0.0.1:2380");
 });
 
-test("who comes late is refused and does not register; who registered before comes in time", async () => {
+test("a late member is rejected without registering, and one that registered earlier proceeds", async () => {
   const fixture = await Fixture.of("2");
   for (const id of [1n, 2n]) await fixture.keys.put(`${root}/members/${id}`, entryOf(id));
   await assert.rejects(fixture.join(3n), { message: "discovery: cluster is full" });
@@ -113,7 +113,7 @@ test("who comes late is refused and does not register; who registered before com
   assert.equal(await fixture.join(2n), `${entryOf(1n)},${entryOf(2n)}`);
 });
 
-test("a race for the last place: who registered behind it is refused", async () => {
+test("in a race for the last slot, the member that registered later is rejected", async () => {
   const fixture = await Fixture.of("1");
   const put = fixture.keys.put.bind(fixture.keys);
   fixture.keys.put = async (key, value) => {
@@ -133,11 +133,11 @@ test("a key space that is unavailable is asked again after 2, 4 and 8 seconds", 
   assert.ok(tookMs >= 14_000 && tookMs < 15_000, `${tookMs} ms`);
 });
 
-test("a watch that ends at once, again and again, is not asked for without a pause", async () => {
+test("a watch that keeps ending immediately is retried with a pause", async () => {
   const fixture = await Fixture.of("2");
   fixture.keys.waitForChange = async () => {
     fixture.keys.watches++;
-    // Whoever never pauses would never let go of the process.
+    // A retry loop without a pause would hang the test process.
     assert.ok(fixture.keys.watches < 1_000, "watched without end");
   };
   const joining = fixture.join(1n);
@@ -151,7 +151,7 @@ test("a watch that ends at once, again and again, is not asked for without a pau
   assert.equal(await joining, `${entryOf(1n)},${entryOf(2n)}`);
 });
 
-test("a member key that names nobody is passed over", async () => {
+test("a member key with an invalid value is skipped", async () => {
   const fixture = await Fixture.of("1");
   await fixture.keys.put(`${root}/members/junk`, "nobody");
   assert.equal(await fixture.join(1n), entryOf(1n));

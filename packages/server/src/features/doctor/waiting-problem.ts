@@ -2,7 +2,7 @@
 import type { doctorpb } from "@etcd-ts/proto";
 import { decodeWaitingReport } from "../joining/index.ts";
 
-/** Returns the problem in a `WaitingReport`, or undefined if the value is none. It is critical if ending the wait loses data. */
+/** Returns the problem in a `WaitingReport`; undefined if the value is not one. It is critical if ending the wait loses data. */
 export function waitingProblem(value: unknown): doctorpb.Problem | undefined {
   const report = decodeWaitingReport(value);
   if (report === undefined) return undefined;

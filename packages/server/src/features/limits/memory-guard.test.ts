@@ -76,7 +76,7 @@ test("a burst of allocation sheds connections without waiting for a timer", () =
   assert.deepEqual(limits, [12.5 * mebibyte]);
 });
 
-/** Submits writes to a guard's admission, and records what has become of each. */
+/** Submits writes to a guard's admission check, and records the outcome of each. */
 function writes(guard: MemoryGuard) {
   const admission = new Admission();
   limitPendingWrites(admission, { memory: guard, proposals: { count: 0 } });

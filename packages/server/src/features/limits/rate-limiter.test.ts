@@ -218,7 +218,7 @@ test("watches count across streams, including those opened before the limit was 
   assert.equal(limiter.refusalOfWatch(alice), undefined);
 });
 
-test("statistics keep the busiest of very many addresses, and forget after ten seconds", () => {
+test("statistics keep the busiest of very many addresses, and expire after ten seconds", () => {
   const clock = new FakeClock();
   const stats = new ClientStats(clock);
   const result = { code: 0, message: "", responseBytes: 10 };
@@ -247,7 +247,7 @@ test("an address loses its port and brackets", () => {
   assert.deepEqual(remotes.map(clientAddressOf), ["10.0.0.1", "::1", "10.0.0.1", "fe80::1%eth0", "local", "local"]);
 });
 
-test("probes pass an exhausted limit, but are no way to read much", () => {
+test("probes pass an exhausted limit, but cannot be used for large reads", () => {
   const { clock, limiter, check, set, passing } = fixture();
   const get = (key: string, rangeEnd = "") => {
     const encoder = new TextEncoder();

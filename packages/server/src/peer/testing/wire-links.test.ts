@@ -14,7 +14,7 @@ function append(index: number, { term, count }: { term: number; count: number })
   return Object.assign(message, { from, term, logTerm: term, index, entries, commit: index });
 }
 
-test("WireLinks carry appends that follow each other, that repeat, and that go back, and everything else", () => {
+test("WireLinks carry consecutive, repeated and rewound appends, and all other messages", () => {
   const links = new WireLinks(from);
   const run = {};
   const vote = Object.assign(newMessage(MessageType.vote, to), { from, term: 3, logTerm: 2, index: 9 });

@@ -1,7 +1,7 @@
 /**
- * The ways from one member to others in simulations: every message is written as bytes and read again, with the codecs and
- * the state of the two streams that real members keep open, in pieces as they come out of a socket. So nothing of one
- * member's memory reaches another, and what the codecs lose is lost.
+ * The links from one member to others in simulations. Every message is encoded and decoded with the codecs and the
+ * state of the two real streams, in pieces as from a socket. So members share no memory, and anything that the codecs
+ * lose is lost.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
@@ -20,7 +20,7 @@ export class WireLinks {
     this.#from = from;
   }
 
-  /** The message as its target reads it; `run` stands for one run of the target's process: a new one gets new streams. */
+  /** Returns the message as its target decodes it. `run` identifies one run of the target's process; a new run gets new streams. */
   carry(message: Message, run: object): Message {
     let link = this.#links.get(run);
     if (link === undefined) {
@@ -46,7 +46,7 @@ class WireLink {
     encoder.encode(message, pieces);
     const read: Message[] = [];
     for (const piece of pieces) {
-      // Now and then a frame comes in two parts, cut at another place each time: frames break anywhere.
+      // Occasionally split a frame in two, at a different position each time.
       const turn = this.#pieces++;
       const cut = turn % wholePieces === 0 ? (turn / wholePieces) % (piece.length + 1) : 0;
       if (cut > 0) decoder.push(piece.slice(0, cut), read);

@@ -5,12 +5,12 @@ import type { DiskErrorCode } from "../index.ts";
 export interface DiskOperation {
   readonly kind: "mkdir" | "rename" | "remove" | "syncdir" | "create" | "open" | "lock" | "close" | ContentsKind;
   readonly path: string;
-  /** For a write: where and how much. */
+  /** The position and size of a write. */
   readonly range?: { readonly position: number; readonly sizeBytes: number };
 }
 type ContentsKind = "write" | "truncate" | "preallocate" | "datasync" | "sync";
 
-/** A fault of one operation: an error, or for a sync the lie of a disk that reports success and did nothing. */
+/** A fault of one operation: an error or, for a sync, a false report of success. */
 export type DiskFault = DiskErrorCode | "skip";
 
 /** Thrown by direct operations of a disk whose power is off. */

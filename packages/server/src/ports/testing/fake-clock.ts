@@ -71,7 +71,7 @@ export class FakeClock implements Clock {
     this.endOfTurn(run);
   }
 
-  /** Ends the current turn: runs everything handed to `endOfTurn`, and what that hands over in its turn. */
+  /** Ends the current turn: runs all `endOfTurn` callbacks, including those that they add. */
   runTurn(): void {
     for (let turns = 0; this.#turn.length > 0; turns++) {
       assert(turns < turnsMax, "endOfTurn work asks for another turn without end");

@@ -1,11 +1,11 @@
 /**
- * A disk in memory that forgets what was not synced. Every operation has a number and a line in the trace, so that a
- * test can compare the order of writes and syncs with a golden file, and cut the power before any one of them.
+ * An in-memory disk that loses unsynced data in a power cut. Every operation has a number and a line in the trace, so a
+ * test can compare the order of writes and syncs with a golden file, and cut the power before any of them.
  *
- * After `cutPower` (or `cutPowerAt`) this disk is off: background operations never end, direct ones throw
- * `PowerCutError`. What is left is a new disk, chosen by the seeded randomness. `killProcess` is the milder crash:
- * files stay as they were seen, locks and open files are gone. Without a clock everything ends at once (promises in a
- * microtask, callbacks before the call returns); with one, after what `delayMs` says.
+ * After `cutPower` or `cutPowerAt` this disk is off: background operations never complete, and direct ones throw
+ * `PowerCutError`. The surviving state is a new disk, chosen with the seeded random numbers. `killProcess` is a milder
+ * crash: files keep their visible content, and locks and open files are released. Without a clock every operation
+ * completes at once (promises in a microtask, callbacks before the call returns); with one, after `delayMs`.
  */
 import { assert } from "../../lib/assert.ts";
 import {
@@ -80,7 +80,7 @@ export class FakeDisk implements Disk {
     this.#cutAt = number;
   }
 
-  /** Turns the power off and gives the disk as it is found afterwards; options of the new one may differ. */
+  /** Turns the power off, and returns a new disk with the surviving state. Its options may differ. */
   cutPower(options: Partial<FakeDiskOptions> & { survival?: Survival } = {}): FakeDisk {
     this.#turnOff();
     const { random } = this.#options;
@@ -238,7 +238,7 @@ export class FakeDisk implements Disk {
     if (usedBytes(this.#root) + byBytes > capacityBytes) throw failure("noSpace", "write", path);
   }
 
-  /** How many of `bytes` a failing write got done. */
+  /** Returns how many of `bytes` a failing write has written. */
   tornLength(bytes: number): number {
     return this.#options.random.below(bytes + 1);
   }

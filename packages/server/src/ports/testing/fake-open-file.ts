@@ -1,7 +1,7 @@
 /**
- * An open file of the fake disk. Writes show at once and wait for a sync; a background sync covers what was written
- * before it started; a failing write leaves a random part of itself; a failing sync loses for ever what it should have
- * made durable, as Linux does, so that code which retries a failed sync is found out.
+ * An open file of the fake disk. Writes are visible at once and durable after a sync. A background sync covers the
+ * writes before its start. A failing write leaves a random part of its data. As on Linux, a failing sync permanently
+ * loses its data, which exposes code that retries a failed sync.
  */
 import { assert } from "../../lib/assert.ts";
 import { joined } from "../../lib/bytes.ts";

@@ -1,7 +1,4 @@
-/**
- * The network of a member that has nobody to talk to: what is sent is lost and nothing arrives, as on a machine with its
- * cable out. For tests of one member.
- */
+/** A network without peers, for tests of a single member: sent messages are lost, and nothing arrives. */
 import type { PeerNetwork, PeerResponse } from "../index.ts";
 
 /** Loses everything; every request fails. */

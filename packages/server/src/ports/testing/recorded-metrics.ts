@@ -6,7 +6,7 @@ export class RecordedMetrics implements Metrics {
   readonly #values = new Map<string, number>();
   readonly #reads = new Map<string, () => number>();
 
-  /** The figure of a series; `undefined` when nobody declared it. */
+  /** Returns the value of a series; `undefined` if it was not declared. */
   value(name: string, labels: Readonly<Record<string, string>> = {}): number | undefined {
     const series = seriesOf({ name, labels });
     return this.#reads.get(series)?.() ?? this.#values.get(series);

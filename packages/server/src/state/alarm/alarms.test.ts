@@ -31,7 +31,7 @@ test("an alarm is stored as etcd stores it: the message is the key", () => {
   assert.equal(entry!.value.length, 0);
 });
 
-test("NONE cannot be raised or cleared, and asks for every kind", () => {
+test("NONE cannot be raised or cleared, and lists alarms of every type", () => {
   const alarms = new Alarms({ backend: new MemoryBackend(), metrics: new RecordedMetrics() });
   assert.equal(alarms.activate(1n, AlarmType.NONE), undefined);
   assert.equal(alarms.deactivate(1n, AlarmType.NONE), undefined);

@@ -29,7 +29,7 @@ test("requests with credentials are not described", () => {
   assert.equal(describeRequest("authenticate", bytes("root:password")), "");
 });
 
-test("a description has a bound", () => {
+test("a description's length is bounded", () => {
   const long = PutRequest.encode(PutRequest.create({ key: new Uint8Array(1_000_000) }));
   assert.ok(describeRequest("put", long).length < 3000);
 });

@@ -18,10 +18,10 @@ const inForm = (digits: string, release: string) =>
   toHex(entriesForRelease([entry(fromHex(digits))], release)![0]!.data);
 const old = recordedEntries["3.4.23"];
 const young = recordedEntries["3.7.1"];
-/** The part of an entry by which its proposer knows it. */
+/** Extracts the request ID, by which the proposer recognizes an entry. */
 const idOf = (digits: string) => /08([0-9a-f]{14}b9a001)/.exec(digits)![1]!;
 
-test("what a member of 3.4 says of itself and the cluster reaches one of 3.7 byte for byte as that release writes it", () => {
+test("member attributes and the cluster version from 3.4 are converted to the exact bytes that 3.7 writes", () => {
   for (const [said, written] of [
     [old.v2Attributes, young.clusterMemberAttrSet],
     [old.v2Version, young.clusterVersionSet.replace("332e37", "332e34")],
@@ -29,7 +29,7 @@ test("what a member of 3.4 says of itself and the cluster reaches one of 3.7 byt
     assert.equal(inForm(said, "3.7.1"), written.replace(idOf(written), idOf(said)));
 });
 
-test("what a member of 3.7 says of itself and the cluster reaches one of 3.4 as a write to the v2 tree, which 3.7 gets back as it was", () => {
+test("member attributes and the cluster version from 3.7 reach 3.4 as v2 writes, and convert back unchanged", () => {
   for (const said of [young.clusterMemberAttrSet, young.clusterVersionSet]) {
     const written = inForm(said, "3.4.23");
     const request = readLogRequest(fromHex(written));
@@ -43,7 +43,7 @@ test("what a member of 3.7 says of itself and the cluster reaches one of 3.4 as 
   );
 });
 
-test("another request of v2 reaches a member of 3.6 or later as a read, with the request inside for whoever keeps the tree", () => {
+test("any other v2 request reaches a member of 3.6 or later wrapped in a read, for members that keep a v2 tree", () => {
   const request = Request.create({ id: 7n, method: "PUT", path: "/1/a", val: "é", prevExist: false, time: 5n });
   const bare = toHex(Request.encode(request));
   const carried = inForm(bare, "3.7.1");
@@ -54,7 +54,7 @@ test("another request of v2 reaches a member of 3.6 or later as a read, with the
   assert.equal(inForm(carried, "3.7.1"), carried);
 });
 
-test("entries that every release reads are passed on as they are, and those of a cluster without a choice of form too", () => {
+test("entries that every release reads, and those that need no conversion in this cluster, pass unchanged", () => {
   const { put, leaseGrant, deleteRange, authEnable, downgradeInfoSet } = young;
   const same = [put, leaseGrant, deleteRange, authEnable, downgradeInfoSet, "", "ff"].map((digits) =>
     entry(fromHex(digits)),
@@ -67,7 +67,7 @@ test("entries that every release reads are passed on as they are, and those of a
   assert.equal(entriesForRelease(own, "3.4.23"), own);
 });
 
-test("while nobody knows what the reader is, nothing is written that might end it or that it might skip", () => {
+test("while the reader's release is unknown, no entry is sent that it might crash on or skip", () => {
   for (const said of [
     old.v2Attributes,
     old.v2Version,
@@ -79,7 +79,7 @@ test("while nobody knows what the reader is, nothing is written that might end i
     assert.equal(entriesForRelease([entry(fromHex(young.put)), entry(fromHex(said), 2)], undefined), undefined);
 });
 
-test("a run with an entry in another form is made of new objects: encoders know a run by its first entry", () => {
+test("converting a batch creates new objects, because encoders identify a batch by its first entry", () => {
   const run = [entry(fromHex(young.put)), entry(fromHex(old.v2Version), 2)];
   const changed = entriesForRelease(run, "3.7.1")!;
   assert.deepEqual(changed[0], run[0]);
@@ -87,13 +87,13 @@ test("a run with an entry in another form is made of new objects: encoders know 
   assert.equal(toHex(run[1]!.data), old.v2Version, "the log keeps its own");
 });
 
-test("3.6 is the first release that reads no requests of v2", () => {
+test("3.6 is the first release that cannot read v2 requests", () => {
   for (const release of ["3.0.0", "3.5.21"]) assert.equal(inForm(old.v2Version, release), old.v2Version);
   for (const release of ["3.6.0-alpha.0", "3.6.5", "3.10.0", "4.0.0"])
     assert.notEqual(inForm(old.v2Version, release), old.v2Version);
 });
 
-test("a question that 3.4 does not know reaches it as a read, and is the same question when it comes back", () => {
+test("a query that 3.4 does not support reaches it as a read, and converts back unchanged", () => {
   const asked = toHex(wrapInternalRequest({ headerId: 7n, username: "root", field: "authStatus", raw: EMPTY_BYTES }));
   const carried = inForm(asked, "3.4.23");
   assert.equal(peekInternalRequest(fromHex(carried)).field, "range");
@@ -101,7 +101,7 @@ test("a question that 3.4 does not know reaches it as a read, and is the same qu
   for (const release of ["3.5.21", "3.7.1"]) assert.equal(inForm(asked, release), asked);
 });
 
-test("3.4, which would take the hash of a password for none, gets a password that nobody knows", () => {
+test("3.4, which would treat a hashed password as empty, gets an unguessable password", () => {
   const passwordIn = (digits: string) => {
     const { password, hashedPassword } = AuthUserAddRequest.decode(peekInternalRequest(fromHex(digits)).raw);
     return { password, hashedPassword };

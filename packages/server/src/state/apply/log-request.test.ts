@@ -23,7 +23,7 @@ test("a request of v3 is left encoded", () => {
   }
 });
 
-test("a request of v2 inside one of v3 is the same request", () => {
+test("a v2 request wrapped in a v3 request decodes to the same request", () => {
   const request = Request.create({ id: 5n, method: "PUT", path: "/1/a" });
   const wrapped = Uint8Array.of(0x08, 9, 0x12, Request.encode(request).length, ...Request.encode(request));
   assert.deepEqual(readLogRequest(wrapped), { field: "v2", id: 5n, request });

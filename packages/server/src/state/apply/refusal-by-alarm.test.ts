@@ -20,7 +20,7 @@ for (const { name, request, expected } of [
   });
 }
 
-test("NOSPACE refuses what grows, CORRUPT everything, and clearing them admits again", () => {
+test("NOSPACE rejects requests that add data, CORRUPT rejects all, and clearing the alarms accepts them again", () => {
   const alarms = new Alarms({ backend: new MemoryBackend(), metrics: new RecordedMetrics() });
   const codes = () => (["grows", "shrinks"] as const).map((growth) => refusalByAlarm(alarms, growth)?.code);
   assert.deepEqual(codes(), [undefined, undefined]);

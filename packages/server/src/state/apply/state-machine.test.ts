@@ -9,14 +9,14 @@ import { StateMachine } from "./state-machine.ts";
 import { fromHex, recordedEntries } from "./testing/index.ts";
 import { UnknownRequestError } from "./unknown-request.ts";
 
-/** A machine with nothing but a membership: whatever else an entry touched would throw. */
+/** A state machine with only a membership, so that an entry that touches anything else throws. */
 function fixture() {
   const membership = new Membership({ backend: new MemoryBackend(), maxLearners: 1 });
   const state = { membership, auth: {} as Auth } as CoreState;
   return { membership, machine: new StateMachine(state, new Extensions([], state)) };
 }
 
-test("an entry of a release to come is refused by its number, and one of no form as what it is; none is skipped", () => {
+test("an entry from a future release is rejected with its field number, a malformed one as malformed, and neither is skipped", () => {
   const { machine } = fixture();
   for (const [digits, kind] of [
     // The next number that etcd may give to a request about the cluster, and one of a single byte.
@@ -43,7 +43,7 @@ test("reads and tests that etcd may put into the log change nothing", () => {
   }
 });
 
-test("a downgrade that was asked for at a member of etcd is known here", () => {
+test("a downgrade requested at a Go member is recorded here", () => {
   const { membership, machine } = fixture();
   machine.apply({ data: fromHex(recordedEntries["3.7.1"].downgradeInfoSet), index: 1 });
   assert.deepEqual(membership.downgrade, { enabled: true, targetVersion: "3.6.0" });

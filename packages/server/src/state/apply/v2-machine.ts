@@ -94,7 +94,7 @@ export class V2Machine {
   #renumberIfMarked({ method, path }: Request, entryIndex: number): void {
     const isClientWrite = method !== v2Methods.sync && method !== v2Methods.quorumGet && path !== indexMarkerPath;
     if (!isClientWrite || this.#v2.peek(indexMarkerPath) === undefined) return;
-    // After a downgrade, members of an etcd that keeps its tree would not follow.
+    // After a downgrade, Go members that keep their v2 tree would not apply this.
     if (compareMinor(this.#membership.clusterVersion ?? "", firstReleaseWithoutTree) < 0) return;
     this.#record([Request.create({ method: v2Methods.delete, path: indexMarkerPath })]);
     this.#v2.renumber(changesPerEntryMax * entryIndex);

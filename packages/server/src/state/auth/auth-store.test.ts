@@ -36,13 +36,13 @@ test("a user is stored as etcd stores it, and a fresh store is at auth revision 
   const all = { start: EMPTY_BYTES, limit: 10 };
   const [user] = backend.slice(buckets.authUsers, all);
   assert.deepEqual([...user!.key], [117]);
-  // name, password, and options that are there though they say nothing
+  // The name, the password, and an options field that is present but empty.
   assert.deepEqual([...user!.value], [10, 1, 117, 18, 4, 104, 97, 115, 104, 34, 0]);
   const auth = backend.slice(buckets.auth, all).map(({ key, value }) => [new TextDecoder().decode(key), ...value]);
   assert.deepEqual(auth, [["authRevision", 0, 0, 0, 0, 0, 0, 0, 2]]);
 });
 
-test("the checks need a user root with the role root, who then cannot lose it", () => {
+test("enabling auth requires a root user with the root role, which then cannot be revoked", () => {
   const { store } = create();
   assert.equal(store.enable(), "rootUserNotExist");
   store.addUser("root", { password: hash, noPassword: false });
@@ -60,7 +60,7 @@ test("the checks need a user root with the role root, who then cannot lose it", 
   assert.equal(store.deleteUser("root"), undefined);
 });
 
-test("what is refused changes nothing, not even the auth revision", () => {
+test("a rejected change leaves everything unchanged, including the auth revision", () => {
   const { store } = populated();
   const { revision } = store;
   const refusals = [
@@ -93,7 +93,7 @@ test("what is refused changes nothing, not even the auth revision", () => {
   assert.equal(store.revision, revision);
 });
 
-test("permissions stand in the order of their keys, and one that is granted again changes its type", () => {
+test("permissions are sorted by key, and granting one again changes its type", () => {
   const { store } = populated();
   const granted = () =>
     store
@@ -111,7 +111,7 @@ test("permissions stand in the order of their keys, and one that is granted agai
     [WRITE, "m", ""],
     [READ, "m", "n"],
   ]);
-  // Only the first with a key is looked at, as in etcd: members must agree on what comes of it.
+  // As in etcd, only the first permission with the key is examined. All members must get the same result.
   store.grantPermission("r", permission("m", "n", READWRITE));
   assert.equal(granted().length, 4);
   store.revokePermission("r", permission("m", "n"));
@@ -121,14 +121,14 @@ test("permissions stand in the order of their keys, and one that is granted agai
   ]);
 });
 
-test("a deleted role is taken from everybody", () => {
+test("deleting a role revokes it from every user", () => {
   const { store } = populated();
   store.grantRole("u", "r");
   store.deleteRole("r");
   assert.deepEqual(store.user("u")?.roles, []);
 });
 
-test("what a user may do follows from their roles as they are now", () => {
+test("a user's permissions follow from their current roles", () => {
   const { store } = populated();
   const mayRead = (key: string, rangeEnd = "") =>
     store.permissionsOf("u")!.allows("read", { key: bytes(key), rangeEnd: bytes(rangeEnd) });

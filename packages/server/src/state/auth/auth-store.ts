@@ -1,10 +1,10 @@
 /**
- * Users, roles, and whether requests are authorized against them: replicated, changed by committed entries only, free of time and
- * randomness. Kept as etcd keeps them: buckets `authUsers` and `authRoles` hold `authpb` messages by name, bucket `auth`
+ * Users, roles, and whether authentication is enabled. This is replicated state: only committed entries change it, and it uses no time
+ * or randomness. It is stored as in etcd: the buckets `authUsers` and `authRoles` hold `authpb` messages by name, and bucket `auth`
  * holds `authEnabled` (one byte) and `authRevision` (eight bytes, big endian).
  *
- * Invariants: every change of a user or role, and turning the checks off, makes one auth revision; what is refused changes
- * nothing. While the checks are on there is a user `root` with the role `root`. Source: etcd's server/auth.
+ * Invariants: every change of a user or role, and disabling authentication, increments the auth revision; a rejected request changes
+ * nothing. While authentication is enabled, there is a user `root` with the role `root`. Source: etcd's server/auth.
  */
 import { authpb, EMPTY_BYTES, type EtcdErrorCode } from "@etcd-ts/proto";
 import { compareBytes, equalBytes } from "../../lib/bytes.ts";
@@ -18,7 +18,7 @@ export const rootName = "root";
 const enabledKey = (): Uint8Array => bytesOf("authEnabled");
 const revisionKey = (): Uint8Array => bytesOf("authRevision");
 
-/** Why a change was not made; undefined when it was, or nothing had to be changed. */
+/** Why a change was rejected; undefined if it was made or was a no-op. */
 export type AuthRefusal = EtcdErrorCode | undefined;
 
 /** The hash of a password; undefined where a request carried something else. */
@@ -42,7 +42,7 @@ export class AuthStore {
     this.reload();
   }
 
-  /** Reads everything anew: after a snapshot has replaced the backend's content. */
+  /** Reloads everything after a snapshot has replaced the backend's content. */
   reload(): void {
     this.#users.reload();
     this.#roles.reload();
@@ -50,7 +50,7 @@ export class AuthStore {
     const wasEnabled = this.#isEnabled;
     this.#isEnabled = this.#backend.get(buckets.auth, enabledKey())?.[0] === 1;
     const revision = this.#backend.get(buckets.auth, revisionKey());
-    // A store that never saw a user is at 1, as etcd's are: members that count from elsewhere would disagree for ever.
+    // A fresh store is at auth revision 1, as in etcd. Members that started from different values would disagree forever.
     if (revision === undefined) this.#setRevision(1);
     else this.#revision = Number(new DataView(revision.buffer, revision.byteOffset).getBigUint64(0));
     if (this.#isEnabled && !wasEnabled) this.#notifyEnabled();
@@ -134,7 +134,7 @@ export class AuthStore {
     return this.#changed();
   }
 
-  /** Replaces a user's hash; one without password stays without. */
+  /** Replaces a user's password hash. A user created without a password keeps none. */
   changePassword(name: string, password: StoredPassword): AuthRefusal {
     const user = this.#users.get(name);
     if (user === undefined) return "userNotFound";
@@ -144,13 +144,13 @@ export class AuthStore {
     return this.#changed();
   }
 
-  /** Puts the hash of a password where `place` stood for it, if nothing else has been put there since; no change of its own. */
+  /** Replaces the placeholder `place` with a password's hash, unless the password has changed since. It does not count as a change. */
   settlePassword(name: string, place: Uint8Array, password: Uint8Array): void {
     const user = this.#users.get(name);
     if (user?.password === place) this.#users.put({ ...user, password });
   }
 
-  /** Grants a role; the role `root` can be granted although nobody has added it. */
+  /** Grants a role. The role `root` can be granted even if it has not been added. */
   grantRole(name: string, role: string): AuthRefusal {
     const user = this.#users.get(name);
     if (user === undefined) return "userNotFound";
@@ -251,7 +251,7 @@ function isFor(one: authpb.Permission, { key, rangeEnd }: Pick<authpb.Permission
   return equalBytes(one.key, key) && equalBytes(one.rangeEnd, rangeEnd);
 }
 
-/** Permissions are for one key, for keys below an end behind the first, or for everything from a key on. */
+/** Returns whether a permission is valid: a single key, a range whose end is after its start, or an open-ended range. */
 function isGrantable({ key, rangeEnd }: authpb.Permission): boolean {
   if (key.length === 0) return false;
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;

@@ -23,13 +23,13 @@ export interface AuthParts {
   readonly log: Logger;
   /** Hashes passwords from members before 3.5, which replicate them in plaintext. If absent, users added by those members cannot log in here. */
   readonly passwords?: Pick<Passwords, "hash"> | undefined;
-  /** 0 stands for etcd's five minutes. */
+  /** The token TTL; 0 selects etcd's default of five minutes. */
   readonly tokenTtlSeconds: number;
 }
 
 const tokenTtlSecondsDefault = 300;
 
-/** Opens what the backend holds; throws when it cannot be read. */
+/** Loads the auth state from the backend. Throws if it cannot be read. */
 export function openAuth({ backend, leases, clock, log, passwords, tokenTtlSeconds }: AuthParts): Auth {
   const store = new AuthStore({ backend });
   const hash = (password: string) =>
@@ -42,7 +42,7 @@ export function openAuth({ backend, leases, clock, log, passwords, tokenTtlSecon
   };
 }
 
-/** Reads users and roles anew: a snapshot has replaced the backend's content. */
+/** Reloads users and roles after a snapshot has replaced the backend's content. */
 export function reloadAuth({ store, tokens }: Auth): void {
   store.reload();
   // The new state may have deleted their users or changed their passwords.

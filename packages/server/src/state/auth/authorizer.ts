@@ -1,10 +1,10 @@
 /**
- * Decides who may do what, in one place: for entries of the log when they are applied, and for reads before they are served. It
- * walks the whole request: both branches of a transaction and its compares, nested ones too, the previous value that is requested
- * for, the keys on a lease. What it does not allow is refused.
+ * Makes all authorization decisions: for log entries when they are applied, and for reads before they are served. It
+ * checks the whole request: the compares and both branches of a transaction, nested ones too, a requested previous
+ * value, and the keys attached to a lease. Anything not allowed is denied.
  *
- * Members apply the same refusals to the same entries, so the rules are etcd's to the letter. Every method returns the code of
- * the refusal, or undefined; while the checks are off, nothing is refused. Source: etcd's apply/auth.go and auth/store.go.
+ * All members must reject the same entries, so the rules match etcd's exactly. Every method returns an error code, or
+ * undefined; while authentication is disabled, nothing is denied. Source: etcd's apply/auth.go and auth/store.go.
  */
 import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
 import { EMPTY_BYTES } from "@etcd-ts/proto";
@@ -43,7 +43,7 @@ export class Authorizer {
     this.#leases = leases;
   }
 
-  /** Whether anything is refused to anybody. */
+  /** Whether authentication is enabled, so that requests can be denied. */
   get isEnabled(): boolean {
     return this.#store.isEnabled;
   }
@@ -94,18 +94,18 @@ export class Authorizer {
     return this.#leased("write", by, id);
   }
 
-  /** Seeing which keys hang on a lease. */
+  /** Checks permission to list the keys attached to a lease. */
   refusalOfLeaseRead(by: Requester, id: bigint): AuthRefusal {
     return this.#leased("read", by, id);
   }
 
-  /** Looking at a user: oneself, or as root. */
+  /** Checks permission to read a user: only that user and root may. */
   refusalOfUserGet(by: Requester, name: string): AuthRefusal {
     const refusal = this.refusalUnlessRoot(by);
     return refusal !== undefined && name === by.username ? undefined : refusal;
   }
 
-  /** Looking at a role: one's own, or as root. */
+  /** Checks permission to read a role: only its holders and root may. */
   refusalOfRoleGet(by: Requester, name: string): AuthRefusal {
     const refusal = this.refusalUnlessRoot(by);
     const isOwn = refusal !== undefined && this.#store.user(by.username)?.roles.includes(name) === true;

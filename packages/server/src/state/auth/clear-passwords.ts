@@ -1,7 +1,7 @@
 /**
- * Passwords that stand in the log themselves: members older than 3.5 write them so, and each member hashes them on its own. That
- * takes longer than applying an entry may, so the user comes first and the hash a moment later. Nothing is committed to the store
- * between the two: a member that dies there applies the entry again.
+ * Plaintext passwords in the log: members before 3.5 write them that way, and each member hashes them itself. Hashing
+ * is too slow for the apply path, so the user is added first and the hash shortly after. The store does not commit in
+ * between, so a member that crashes then applies the entry again.
  */
 import type { Backend, Logger } from "../../ports/index.ts";
 import type { AuthStore } from "./auth-store.ts";

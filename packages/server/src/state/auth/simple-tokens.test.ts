@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { FakeClock } from "../../ports/testing/index.ts";
 import { SimpleTokens } from "./simple-tokens.ts";
 
-test("a token lives on with each use and ends its time after the last one", () => {
+test("a token's TTL restarts with each use", () => {
   const clock = new FakeClock();
   const tokens = new SimpleTokens(clock, { ttlMs: 1000 });
   tokens.assign("a", "u");
@@ -16,7 +16,7 @@ test("a token lives on with each use and ends its time after the last one", () =
   assert.equal(tokens.use("b"), undefined);
 });
 
-test("a user who is sent away gets new tokens, the old ones have ended", () => {
+test("after a user's tokens are invalidated, the old ones fail and new ones work", () => {
   const tokens = new SimpleTokens(new FakeClock(), { ttlMs: 1000 });
   tokens.assign("a", "u");
   tokens.assign("b", "other");
@@ -30,7 +30,7 @@ test("a user who is sent away gets new tokens, the old ones have ended", () => {
   assert.equal(tokens.use("c"), undefined);
 });
 
-test("expired tokens go when others come, those in use stay, and there are never too many", () => {
+test("issuing tokens evicts expired ones and keeps those in use, and their number is bounded", () => {
   const clock = new FakeClock();
   const tokens = new SimpleTokens(clock, { ttlMs: 1000, countMax: 50 });
   for (let i = 0; i < 40; i++) tokens.assign(`old ${i}`, "u");

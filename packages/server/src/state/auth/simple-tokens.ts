@@ -1,9 +1,8 @@
 /**
- * The tokens of kind "simple": texts that say nothing by themselves, known to every member because they come from the log. Each
- * member forgets a token by its own clock, some time after its last use there. None survives a restart, as in etcd: clients
- * log in again.
+ * Tokens of the kind "simple": opaque strings that every member knows because they come from the log. Each member expires a token by
+ * its own clock, some time after its last use there. As in etcd, none survives a restart, and clients log in again.
  *
- * Bounds: at most `countMax` tokens; beyond them the oldest go. Expired ones go when others come.
+ * Bounds: at most `countMax` tokens, beyond which the oldest are evicted. Expired ones are dropped when new ones are added.
  */
 import type { Clock } from "../../ports/index.ts";
 
@@ -28,7 +27,7 @@ const countMaxDefault = 1_000_000;
 /** Maximum number of expired tokens dropped per new token: enough to keep up, and too few to cause a pause. */
 const dropsMax = 100;
 
-/** All tokens that a user got since they were last sent away. */
+/** All tokens issued to a user since their tokens were last invalidated. */
 interface Holder {
   readonly username: string;
   isGone: boolean;
@@ -60,7 +59,7 @@ export class SimpleTokens {
     return this.#tokens.size;
   }
 
-  /** Whether a token was given to anybody here; it may have ended since. */
+  /** Returns whether this member has recorded the token, which may have expired since. */
   has(token: string): boolean {
     return this.#tokens.has(token);
   }
@@ -94,7 +93,7 @@ export class SimpleTokens {
     return found.holder.username;
   }
 
-  /** Ends all tokens of a user. */
+  /** Invalidates all tokens of a user. */
   forget(username: string): void {
     const holder = this.#holders.get(username);
     if (holder === undefined) return;
@@ -102,13 +101,13 @@ export class SimpleTokens {
     this.#holders.delete(username);
   }
 
-  /** Ends all tokens of all users. */
+  /** Invalidates all tokens of all users. */
   clear(): void {
     this.#tokens.clear();
     this.#holders.clear();
   }
 
-  /** Those in front came first. One that was used since goes to the end; from the first that came lately on, all did. */
+  /** Drops expired tokens from the front, which has the oldest. One that was used since moves to the end, and the first recent one ends the scan. */
   #dropExpired(nowMs: number): void {
     let drops = 0;
     for (const [token, found] of this.#tokens) {

@@ -29,7 +29,7 @@ export class UserPermissions {
   }
 
   #add({ permType, key, rangeEnd }: authpb.Permission): void {
-    // Releases before 3.5 took permissions without a key; they allow nothing.
+    // Releases before 3.5 accepted permissions without a key, which allow nothing.
     if (key.length === 0) return;
     const interval = intervalOf(key, rangeEnd);
     if (permType === READ || permType === READWRITE) this.#allowed.read.add(interval);

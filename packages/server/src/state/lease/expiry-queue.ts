@@ -1,9 +1,9 @@
 /**
- * The leader's clockwork over its leases: which have expired, and which need a checkpoint. Volatile; it starts empty
- * with every new leader.
+ * The leader's queues of leases that have expired or need a checkpoint. They are volatile, and start empty with every
+ * new leader.
  *
- * Renewing touches no queue: a lease is looked at under its old time and moved then. So a renewal costs a few
- * assignments, however many leases there are, and each lease is moved at most once per TTL. Work per call is bounded.
+ * A renewal touches no queue: a lease is examined at its old due time, and moved then. So a renewal costs a few
+ * assignments for any number of leases, and each lease is moved at most once per TTL. Work per call is bounded.
  */
 import { PlacedHeap } from "../../lib/placed-heap.ts";
 import { type CheckpointItem, type DueItem, fullMs, type Lease } from "./lease.ts";
@@ -24,7 +24,7 @@ const visitsMax = 20_000;
 export class ExpiryQueue {
   readonly #expiries = new PlacedHeap<Lease>(isDueBefore);
   readonly #checkpoints = new PlacedHeap<CheckpointItem>(isDueBefore);
-  /** Leases renewed while a checkpoint still shortens them elsewhere. */
+  /** Leases that were renewed, and whose checkpoint must be cleared on the other members. */
   readonly #withdrawals = new Set<bigint>();
   readonly #checkpointIntervalMs: number;
 
@@ -55,7 +55,7 @@ export class ExpiryQueue {
     if (lease.remainingTtl > 0) this.#withdrawals.add(lease.id);
   }
 
-  /** Returns ids of expired leases, soonest first; each comes again only after a pause. */
+  /** Returns the IDs of expired leases, earliest first. Each is returned again only after a pause. */
   expired(nowMs: number, limit: number): bigint[] {
     const ids: bigint[] = [];
     for (let visits = 0; ids.length < limit && visits < visitsMax; visits++) {

@@ -38,7 +38,7 @@ export class HeldKeys {
     else if (key > held.last) held.last = key;
   }
 
-  /** Takes a key from its lease, if it has one. */
+  /** Detaches a key from its lease, if it has one. */
   detach(key: string): void {
     const id = this.#leaseOf.get(key);
     if (id === undefined) return;

@@ -4,9 +4,9 @@
  */
 import type { HeapItem } from "../../lib/placed-heap.ts";
 
-/** An item that the leader looks at when its time has come. */
+/** An item that the leader examines when it is due. */
 export interface DueItem extends HeapItem {
-  /** When it is looked at next, in the leader's monotonic milliseconds. */
+  /** When the lease is next examined, in the leader's monotonic milliseconds. */
   dueMs: number;
 }
 
@@ -17,7 +17,7 @@ export interface Lease extends DueItem {
   readonly ttl: number;
   /** Seconds left at the last checkpoint, 0 without one. */
   remainingTtl: number;
-  /** When it runs out, in the leader's monotonic milliseconds; `Infinity` on every other member. */
+  /** When the lease expires, in the leader's monotonic milliseconds; `Infinity` on every other member. */
   expiryMs: number;
   /** Its revocation was handed out: it has expired and must not be renewed any more. */
   offered: boolean;
@@ -30,7 +30,7 @@ export interface CheckpointItem extends DueItem {
   readonly lease: Lease;
 }
 
-/** Makes a lease as it was granted or loaded, before any leader gave it a time to run out. */
+/** Creates a lease as it was granted or loaded, before a leader has set its expiry time. */
 export function createLease(id: bigint, { ttl, remainingTtl }: { ttl: number; remainingTtl: number }): Lease {
   return {
     dueMs: 0,

@@ -136,7 +136,7 @@ class Run {
   }
 }
 
-test("a lessor does what a plain list of leases does, under any history, clock and restart", () => {
+test("a lessor behaves like a plain list of leases under any history, clock and restart", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 120, size: "max" }), (steps) => {
       const run = new Run();

@@ -21,7 +21,7 @@ function setUp(options: Partial<LessorOptions> = {}) {
 }
 
 describe("grant()", () => {
-  test("raises a TTL to the least and refuses one above the longest", () => {
+  test("raises a TTL to the minimum, and rejects one above the maximum", () => {
     const { lessor } = setUp();
     const ttls = [1, 0, -1, 2, 3, 9_000_000_000].map((ttl, i) => lessor.grant(BigInt(i + 1), ttl));
     assert.deepEqual(
@@ -32,14 +32,14 @@ describe("grant()", () => {
     assert.equal(lessor.exists(7n), false);
   });
 
-  test("refuses an id in use and the id 0, takes negative and extreme ones", () => {
+  test("rejects an ID in use and ID 0, and accepts negative and extreme IDs", () => {
     const { lessor } = setUp();
     for (const id of [-7n, 2n ** 63n - 1n, -(2n ** 63n)]) assert.equal(lessor.grant(id, 60).outcome, "granted");
     assert.deepEqual(lessor.grant(-7n, 60), { outcome: "leaseExists" });
     assert.deepEqual(lessor.grant(0n, 60), { outcome: "leaseNotFound" });
   });
 
-  test("the least TTL is one and a half election timeouts, rounded up", () => {
+  test("the minimum TTL is one and a half election timeouts, rounded up", () => {
     assert.equal(minLeaseTtl({ electionTicks: 10, tickMs: 100 }), 2);
     assert.equal(minLeaseTtl({ electionTicks: 50, tickMs: 100 }), 8);
     assert.equal(minLeaseTtl({ electionTicks: 5, tickMs: 10 }), 1);
@@ -61,7 +61,7 @@ describe("grant()", () => {
 });
 
 describe("keys of a lease", () => {
-  test("a key hangs on the lease of its last put, and revoke() returns what is left, sorted", () => {
+  test("a key is attached to the lease of its last put, and revoke() returns the remaining keys, sorted", () => {
     const { lessor } = setUp();
     lessor.grant(1n, 60);
     lessor.grant(2n, 60);
@@ -117,7 +117,7 @@ describe("expiry", () => {
     assert.equal(lessor.timeToLive(1n)?.ttl, 10);
   });
 
-  test("a renewed lease outlives its TTL, and its renewal answers the granted TTL", () => {
+  test("a renewed lease outlives its TTL, and the renewal returns the granted TTL", () => {
     const { lessor, clock, metrics } = setUp();
     lessor.promote(0);
     lessor.grant(1n, 2);
@@ -144,7 +144,7 @@ describe("expiry", () => {
     assert.deepEqual(lessor.keepAlive(1n), { outcome: "leaseNotFound" });
   });
 
-  test("a lease whose revocation was lost is offered again after a pause, a new leader starts it anew", () => {
+  test("a lease whose revocation was lost is reported again after a pause, and a new leader restarts its TTL", () => {
     const { lessor, clock } = setUp();
     lessor.promote(0);
     lessor.grant(1n, 2);
@@ -158,7 +158,7 @@ describe("expiry", () => {
     assert.equal(lessor.keepAlive(1n).outcome, "renewed");
   });
 
-  test("expired() names the soonest first and no more than asked for", () => {
+  test("expired() returns the earliest leases first, up to the limit", () => {
     const { lessor, clock } = setUp();
     lessor.promote(0);
     for (const ttl of [9, 3, 7, 5]) lessor.grant(BigInt(ttl), ttl);
@@ -181,7 +181,7 @@ describe("expiry", () => {
     assert.equal(metrics.value("etcd_debugging_lease_granted_total"), 2);
   });
 
-  test("after a change of leader no second has more expiries than allowed, and none comes early", () => {
+  test("after a leader change, expiries are rate-limited per second, and none is early", () => {
     const { lessor, clock } = setUp({ expiriesPerSecond: 10 });
     for (let i = 1; i <= 95; i++) lessor.grant(BigInt(i), i <= 90 ? 5 : 30);
     lessor.promote(0);
@@ -213,7 +213,7 @@ describe("restart and checkpoints", () => {
     assert.equal(again.attach(1n, bytes("a")), true);
   });
 
-  test("a long lease is checkpointed while it runs down, and the next leader goes on from there", () => {
+  test("a long lease's remaining TTL is checkpointed, and the next leader continues from it", () => {
     const { lessor, clock, open } = setUp();
     lessor.promote(0);
     lessor.grant(1n, 1000);
@@ -232,7 +232,7 @@ describe("restart and checkpoints", () => {
     assert.equal(next.timeToLive(1n)?.grantedTtl, 1000);
   });
 
-  test("renewing a checkpointed lease asks to withdraw the checkpoint", () => {
+  test("renewing a checkpointed lease requests that the checkpoint be cleared", () => {
     const { lessor, clock, open } = setUp();
     lessor.promote(0);
     lessor.grant(1n, 1000);

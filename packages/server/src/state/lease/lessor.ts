@@ -27,7 +27,7 @@ import { encodeLeaseRecord, leaseKey } from "./lease-record.ts";
 import { loadLeases } from "./load-leases.ts";
 import { leaseTtlMax } from "./min-ttl.ts";
 
-/** The outcome of a grant; `ttl` is the granted one, raised to the least if it was shorter. */
+/** The outcome of a grant. `ttl` is the granted TTL, raised to the minimum if necessary. */
 export type GrantOutcome =
   | { readonly outcome: "granted"; readonly ttl: number }
   | { readonly outcome: "leaseExists" | "leaseTtlTooLarge" | "leaseNotFound" };
@@ -108,7 +108,7 @@ export class Lessor {
     return lessor;
   }
 
-  /** Loads everything anew, after a snapshot has replaced the store; `attach` must follow as after `open`. */
+  /** Reloads everything after a snapshot has replaced the store. `attach` must follow, as after `open`. */
   reload(): void {
     this.demote();
     this.#leases.clear();
@@ -236,8 +236,8 @@ export class Lessor {
   }
 
   /**
-   * Starts to count every lease down, from its last checkpoint or its full TTL, plus `extendMs` for the time in which
-   * nobody could renew it. Called again while leading, it starts anew.
+   * Starts every lease's countdown from its last checkpoint or its full TTL, plus `extendMs` for the time in which it
+   * could not be renewed. Calling it again as leader restarts the countdowns.
    */
   promote(extendMs: number): void {
     const nowMs = this.clock.nowMs();

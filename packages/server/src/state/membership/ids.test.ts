@@ -38,7 +38,7 @@ for (const { initialCluster, token, ids, clusterId } of observed)
     assert.equal(formatId(bootstrap.value.clusterId), clusterId);
   });
 
-test("the order in which addresses and members are named does not matter, the token and the moment do", () => {
+test("IDs are independent of the order of URLs and members, but depend on the token and the time", () => {
   const id = (urls: string[], token = "t", unixSeconds?: number) => computeMemberId(urls, { token, unixSeconds });
   assert.equal(id(["http://b:1", "http://a:1"]), id(["http://a:1", "http://b:1"]));
   assert.notEqual(id(["http://a:1"]), id(["http://a:1"], "u"));

@@ -29,7 +29,7 @@ export function formatId(id: bigint): string {
   return id.toString(16);
 }
 
-/** The id behind such a text; `undefined` when it is none. */
+/** Parses a hexadecimal ID; `undefined` if the text is invalid. */
 export function parseId(text: string): bigint | undefined {
   return /^[0-9a-fA-F]{1,16}$/.test(text) ? BigInt(`0x${text}`) : undefined;
 }

@@ -22,7 +22,7 @@ test("a name may repeat, and empty parts are skipped", () => {
   assert.equal(parsed("").size, 0);
 });
 
-test("an address that etcd would refuse is refused in its words", () => {
+test("an invalid URL is rejected with etcd's message", () => {
   const refused = (text: string) => {
     const cluster = parseInitialCluster(text);
     assert.ok(!cluster.ok);
@@ -73,7 +73,7 @@ const bootstraps: readonly (readonly [string, string, ReturnType<typeof local>, 
 for (const [name, text, member, error] of bootstraps)
   test(`bootstrap: ${name}`, () => assert.equal(checkBootstrap(parsed(text), member), error));
 
-test("joining does not compare addresses, the cluster's members do that", () => {
+test("joining leaves the comparison of URLs to the cluster's members", () => {
   assert.equal(checkJoin(parsed("a=http://a:1,b=http://b:1"), local("b", "http://other:1")), undefined);
   assert.match(checkJoin(parsed("a=http://a:1"), local("b"))!, /couldn't find local name/);
 });

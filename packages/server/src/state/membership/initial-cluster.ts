@@ -49,16 +49,16 @@ export function formatInitialCluster(cluster: InitialCluster): string {
 export interface LocalMember {
   readonly name: string;
   readonly advertisePeerUrls: readonly string[];
-  /** Why the advertised addresses are not the listed ones, when more than their texts was compared. */
+  /** Why the advertised URLs differ from the listed ones, if they were compared after resolving them. */
   readonly mismatch?: string | undefined;
 }
 
-/** Why this member cannot found this cluster; `undefined` when it can. */
+/** Returns why this member cannot bootstrap this cluster; `undefined` if it can. */
 export function checkBootstrap(cluster: InitialCluster, local: LocalMember): string | undefined {
   return checkLocalName(cluster, local) ?? checkAdvertised(cluster, local) ?? checkDuplicates(cluster);
 }
 
-/** Why this member cannot join a cluster that exists; its addresses are compared with the cluster's own later. */
+/** Returns why this member cannot join an existing cluster. Its URLs are compared with the cluster's later. */
 export function checkJoin(cluster: InitialCluster, local: LocalMember): string | undefined {
   return checkLocalName(cluster, local) ?? checkDuplicates(cluster);
 }
@@ -69,7 +69,7 @@ export function checkDiscoveredCluster(cluster: InitialCluster, local: LocalMemb
   return checkBootstrap(cluster, local);
 }
 
-/** The members that found the cluster, with the ids every one of them computes alike. */
+/** Returns the initial members of the cluster, with the IDs that each of them computes identically. */
 export function bootstrapCluster(cluster: InitialCluster, token: string): Parsed<BootstrappedCluster> {
   const members = new Map<bigint, ReadonlyMember>();
   for (const [name, urls] of cluster) {

@@ -8,7 +8,7 @@ import type { Member } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
 import type { Parsed } from "./urls.ts";
 
-/** A member nobody changes: updates replace it. */
+/** An immutable member record, which updates replace. */
 export type ReadonlyMember = Readonly<Omit<Member, "peerUrls" | "clientUrls">> & {
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];

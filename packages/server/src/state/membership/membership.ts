@@ -1,7 +1,8 @@
 /**
- * The members of the cluster: a replicated, deterministic state machine, changed only by committed entries and kept in the buckets `members` (id
- * in hexadecimal → JSON), `members_removed` (id → who removed it) and `cluster` (version, downgrade), as etcd keeps them. A removed id never comes
- * back. The witness is part of the membership (`witness-setting.ts`). Before a change is applied, `validate` says whether it still holds: everybody then skips it alike.
+ * The members of the cluster: a replicated, deterministic state machine that only committed entries change. As in etcd, it is stored in the buckets
+ * `members` (ID in hexadecimal → JSON), `members_removed` (ID → who removed it) and `cluster` (version, downgrade). A removed ID is never reused. The
+ * witness is part of the membership (`witness-setting.ts`). Before a change is applied, `validate` checks that it is still valid; if not, every
+ * member skips it.
  */
 import type { EtcdErrorCode } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
@@ -25,7 +26,7 @@ export type MembershipChange =
   | { readonly type: "remove"; readonly id: bigint; readonly cause?: RemovalCause }
   | { readonly type: "update"; readonly id: bigint; readonly peerUrls: readonly string[] };
 
-/** Why a change no longer holds: keys of the error table. */
+/** Why a change is no longer valid, as keys of the error table. */
 export type MembershipRefusal =
   | "membershipIdRemoved"
   | "membershipIdExists"
@@ -97,7 +98,7 @@ export class Membership {
     this.reload();
   }
 
-  /** Reads everything anew: after a snapshot has replaced the backend's content. */
+  /** Reloads everything after a snapshot has replaced the backend's content. */
   reload(): void {
     this.#removed.clear();
     const removed = this.#entries(buckets.membersRemoved);

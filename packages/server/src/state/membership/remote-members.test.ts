@@ -15,7 +15,7 @@ function cluster(text: string) {
   return parsed.value;
 }
 
-test("a list of members survives the way there and back, ids beyond 2^53 included", () => {
+test("a member list round-trips, including IDs beyond 2^53", () => {
   assert.deepEqual(decodeMembers(encodeMembers(members)), { ok: true, value: members });
   for (const text of ["", "{}", "[1]", '[{"name":"a"}]']) assert.equal(decodeMembers(text).ok, false, text);
 });

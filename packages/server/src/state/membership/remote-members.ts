@@ -38,8 +38,8 @@ export interface OwnView {
 }
 
 /**
- * The member of a running cluster that has the peer addresses which `--initial-cluster` gives this one. Both lists must
- * name the same members, or one side's view of the cluster is wrong.
+ * Finds the member of a running cluster that has this member's peer URLs from `--initial-cluster`. Both lists must have
+ * the same members; otherwise one side's view of the cluster is wrong.
  */
 export function findSelf(members: readonly ReadonlyMember[], view: OwnView): Parsed<ReadonlyMember> {
   const problem = (text: string) => ({ ok: false, error: `error validating peerURLs: ${text}` }) as const;
@@ -54,7 +54,7 @@ export function findSelf(members: readonly ReadonlyMember[], view: OwnView): Par
   for (const member of members) {
     const meaning = meaningOf(member.peerUrls, resolved);
     const match = byUrls.get(meaning);
-    // Each member is matched once: two members with one address are no match for two others.
+    // Match each member only once, so that two members with the same URL cannot both match it.
     byUrls.delete(meaning);
     if (match === undefined) {
       const failure = resolved?.failure === undefined ? "" : `, last resolver error (${resolved.failure})`;

@@ -45,7 +45,7 @@ const different: readonly (readonly [string, string[], string[], string])[] = [
 for (const [name, left, right, reason] of different)
   test(`different: ${name}`, async () => assert.equal(await compare(left, right), reason));
 
-test("names are looked up all at once, again until they are known, and one nobody knows stands for itself", async () => {
+test("names are resolved concurrently and retried, and an unresolvable name is kept as it is", async () => {
   const clock = new FakeClock();
   let tries = 0;
   const address = async (host: string) => {

@@ -23,11 +23,11 @@ export interface ResolvingPorts {
 export interface ResolvedUrls {
   /** Resolved URLs, keyed by the URL as written. An unresolvable one maps to itself. */
   readonly byText: ReadonlyMap<string, string>;
-  /** The last look-up that failed for good. */
+  /** The error of the last lookup that failed permanently. */
   readonly failure: string | undefined;
 }
 
-/** Why the lists differ, in etcd's words; `undefined` when they mean the same. */
+/** Returns why the lists differ, in etcd's wording; `undefined` if they are equivalent. */
 export async function compareResolved(
   ports: ResolvingPorts,
   left: readonly string[],

@@ -1,6 +1,6 @@
 /**
- * SHA-1 of short texts, for the ids that etcd derives from addresses; nothing secret hangs on it. Here rather than from
- * `node:crypto` because ids are computed by deterministic code that imports nothing. Source: FIPS 180-4, section 6.1.
+ * SHA-1 of short texts, for the IDs that etcd derives from URLs; it has no security role. It is implemented here
+ * because IDs are computed by deterministic code, which may not import `node:crypto`. Source: FIPS 180-4, section 6.1.
  */
 
 /** The first eight bytes of the digest as an unsigned number, the form in which etcd uses it. */

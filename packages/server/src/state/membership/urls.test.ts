@@ -9,13 +9,13 @@ function accepted(text: string) {
   return parsed.value;
 }
 
-test("an address is cut into its parts", () => {
+test("a URL is split into its parts", () => {
   const url = accepted("http://127.0.0.1:2379?dialect=0.4");
   assert.deepEqual([url.scheme, url.host, url.port, url.path], ["http", "127.0.0.1", "2379", ""]);
   assert.equal(url.query.get("dialect"), "0.4");
 });
 
-test("IPv6 loses its brackets as host and keeps them in its text", () => {
+test("an IPv6 address has brackets in the URL's text, but not in its host", () => {
   const url = accepted("https://[::1]:2379");
   assert.deepEqual([url.host, url.address, url.text], ["::1", "[::1]:2379", "https://[::1]:2379"]);
 });
@@ -56,7 +56,7 @@ test("lists are trimmed, sorted and never empty", () => {
   assert.deepEqual(parseUrls([]), { ok: false, error: "no valid URLs given" });
 });
 
-test("only IP addresses, localhost and sockets can be bound to, only hosts can be advertised", () => {
+test("listen URLs need an IP address, localhost or a socket, and advertised URLs need a host", () => {
   assert.equal(
     checkBindUrls(["http://0.0.0.0:1", "http://localhost:1", "unix://a", "http://[::]:1"].map(accepted)),
     undefined,

@@ -10,15 +10,15 @@ export interface MemberUrl {
   readonly scheme: UrlScheme;
   /** The address as written, with a lower-case scheme: what etcd prints, sorts and hashes. */
   readonly text: string;
-  /** `host:port` as written, brackets of IPv6 included; for unix sockets whatever stood there. */
+  /** `host:port` as written, including IPv6 brackets; for a Unix socket, the text in that position. */
   readonly address: string;
-  /** Without brackets; empty in `http://:2379`. */
+  /** The host without brackets; empty in `http://:2379`. */
   readonly host: string;
   /** The port as written, because etcd also accepts service names. */
   readonly port: string;
   /** The socket file of unix and unixs. */
   readonly path: string;
-  /** Pairs behind the `?`, in their order. */
+  /** The query parameters, in order. */
   readonly query: ReadonlyMap<string, string>;
 }
 
@@ -65,7 +65,7 @@ export function checkBindUrls(urls: readonly MemberUrl[]): string | undefined {
   return bad && `expected IP in URL for binding (${bad.text})`;
 }
 
-/** Refuses advertised addresses without a host: nobody could connect to them. */
+/** Rejects advertised URLs without a host, which no client could connect to. */
 export function checkHostUrls(urls: readonly MemberUrl[]): string | undefined {
   const bad = urls.find((url) => !isUnix(url) && url.host === "");
   return bad && `unexpected empty host (${bad.text})`;
@@ -83,7 +83,7 @@ export function isSecure(url: MemberUrl): boolean {
 
 const portMax = 65_535;
 
-/** False for a port that no socket has; Go's parser lets it pass, and only connecting fails. */
+/** Returns false for an invalid port, which Go's parser accepts and which fails only on connect. */
 export function canConnectTo(url: MemberUrl): boolean {
   return isUnix(url) || Number(url.port) <= portMax;
 }

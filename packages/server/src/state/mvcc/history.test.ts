@@ -7,7 +7,7 @@ import { type LeaseAttachments, MvccStore } from "./index.ts";
 
 const leases: LeaseAttachments = { exists: () => true, attach() {}, detach() {} };
 
-/** A store whose every revision holds so many events of so many bytes. */
+/** Returns a store in which every revision has the given number and size of events. */
 function storeOf(shape: { revisions: number; eventsEach: number; valueBytes: number }): MvccStore {
   const parts = { backend: new MemoryBackend(), clock: new FakeClock(), log: silentLogger };
   const store = MvccStore.open({ ...parts, metrics: new RecordedMetrics() });

@@ -21,7 +21,7 @@ export interface HistoryRange {
 
 /** Bytes of large values that are read at once; below it the number of events decides. */
 const sliceBytesMax = 256 * 1024;
-/** A revision that goes on beyond this is not read at once. */
+/** A revision larger than this is not read at once. */
 const revisionMax = { events: 2048, bytes: 1024 * 1024 } as const;
 
 /**
@@ -44,7 +44,7 @@ export function readHistory({ backend, records }: HistorySource, range: HistoryR
       bytes += value.length;
     }
     if (!isCutSlice(entries, slice)) return found;
-    // The last revision may go on behind the slice: leave it for the next time, unless it is the only one.
+    // The last revision may continue after the slice, so leave it for the next call, unless it is the only one.
     if (found.length > 1) {
       found.pop();
       return found;

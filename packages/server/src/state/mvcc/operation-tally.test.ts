@@ -37,7 +37,7 @@ function counted(call: (store: MvccStore) => unknown): number[] {
   return read().map((value, i) => value - before[i]!);
 }
 
-test("puts count the bytes of key and value, and the reading of what was there before", () => {
+test("a put counts the bytes of its key and value, and a read of the previous version", () => {
   const put = PutRequest.create({ key, value: bytes("12345") });
   assert.deepEqual(
     counted((store) => applyPut(store, put, { leases })),
@@ -49,7 +49,7 @@ test("puts count the bytes of key and value, and the reading of what was there b
   );
 });
 
-test("a delete counts once, whatever it finds", () => {
+test("a delete counts once, however many keys it removes", () => {
   const remove = (request: Partial<DeleteRangeRequest>) =>
     counted((store) => applyDeleteRange(store, DeleteRangeRequest.create(request), { leases }));
   assert.deepEqual(remove(prefix), [0, 0, 1, 0, 0]);
@@ -57,7 +57,7 @@ test("a delete counts once, whatever it finds", () => {
   assert.deepEqual(remove({ ...prefix, prevKv: true }), [1, 0, 1, 1, 0]);
 });
 
-test("compares count as ranges; what reads and what writes is a transaction each, if it does more than one thing", () => {
+test("compares count as ranges, and several reads or several writes each count as one transaction", () => {
   const compare = [Compare.create({ ...prefix, target: CompareTarget.MOD, result: CompareResult.GREATER })];
   const requestRange = RangeRequest.create({ key });
   const requestPut = PutRequest.create({ key, value: key });

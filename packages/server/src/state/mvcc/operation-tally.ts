@@ -1,6 +1,6 @@
 /**
- * Counts the operations of one transaction, or one read, for the metrics. As in etcd a range, a put and a delete count once each, whatever they
- * find, and whatever does more than one of them is a transaction.
+ * Counts the operations of one transaction or read, for the metrics. As in etcd, a range, a put and a delete count once
+ * each, regardless of their result, and a request with several of them counts as a transaction.
  */
 import type { StoreMetrics } from "./metrics.ts";
 
@@ -16,7 +16,7 @@ export class OperationTally {
     this.#metrics = metrics;
   }
 
-  /** Counts a range, or a read that stands for one. */
+  /** Counts a range, or an equivalent internal read. */
   range(): void {
     this.#ranges++;
   }

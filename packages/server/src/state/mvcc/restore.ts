@@ -1,9 +1,9 @@
 /**
- * Rebuilds the key index from the records after a restart or a snapshot. Records come in the order of their revisions, so each is the
- * newest its key has had so far; a version whose forerunners are compacted brings its own create revision and version.
+ * Rebuilds the key index from the records after a restart or a snapshot. Records arrive in revision order, so each is
+ * its key's newest so far. A version whose predecessors are compacted supplies its own create revision and version.
  *
- * They are collected and put into the index in the order of their keys, a batch at a time: in the order of revisions every
- * key would be looked for in another corner of the tree.
+ * They are inserted in batches sorted by key, because in revision order each insertion would touch a different part of
+ * the tree.
  */
 import { KeyValue } from "@etcd-ts/proto";
 import { endOfTurn } from "../../lib/wait.ts";

@@ -1,4 +1,4 @@
-/** Mistakes of etcd with revisions, transactions and compactions, each tried on this store. */
+/** Regression tests for etcd's bugs with revisions, transactions and compactions, run against this store. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest, WatchResponse } from "@etcd-ts/proto";
@@ -23,7 +23,7 @@ const put = (store: MvccStore, key: string) =>
 const remove = (store: MvccStore, key: string) =>
   applyDeleteRange(store, DeleteRangeRequest.create({ key: bytes(key) }), { leases });
 
-test("the applied index and the changes up to it are durable together, wherever the process dies (etcd-io/etcd#13766)", async () => {
+test("the applied index and its changes become durable together, wherever the process crashes (etcd-io/etcd#13766)", async () => {
   const random = new SeededRandom(13_766);
   for (let life = 0, disk = new MemoryDisk(); life < 40; life++) {
     const { backend, store } = openOn(disk);
@@ -63,7 +63,7 @@ test("the revision does not go back when the process dies anywhere in a compacti
   assert.ok(sizes.size >= 3, `the process died before, in and behind the compaction: ${[...sizes]}`);
 });
 
-test("a watch from the compacted revision on is told of a deletion at it, after a restart too (etcd-io/etcd#18089, #19179)", async () => {
+test("a watch from the compacted revision receives a deletion at that revision, also after a restart (etcd-io/etcd#18089, #19179)", async () => {
   const first = openOn();
   put(first.store, "a");
   put(first.store, "b");

@@ -30,7 +30,7 @@ import {
 import { arbitraryDelete, arbitraryPut, arbitraryRange, arbitraryTxn } from "./testing/arbitrary-requests.ts";
 import { type NaiveOutcome, type NaiveRange, NaiveStore } from "./testing/naive-store.ts";
 
-/** Leases 1, 2 and 3, and the keys that hang on them. */
+/** Leases 1, 2 and 3, and the keys attached to them. */
 class FakeLeases implements LeaseAttachments {
   readonly keys = new Map<string, bigint>();
   exists(id: bigint): boolean {
@@ -120,7 +120,7 @@ class Pair {
         type: kv === undefined ? eventTypes.delete : eventTypes.put,
         kv: kv ?? KeyValue.create({ key, modRevision: main }),
       }));
-    // At the compacted revision itself, changes that were undone within it may be gone.
+    // At the compacted revision itself, changes that were superseded within it may be gone.
     const above = <T extends { main: number }>(events: T[]) => events.filter(({ main }) => main > model.compacted);
     assert.deepEqual(above(told), above(expected));
   }
@@ -232,7 +232,7 @@ const rangeCommand = arbitraryRange.map(
     },
 );
 
-/** Opens a range, lets other things happen, and reads it to its end, sometimes after it was measured or begun in vain. */
+/** Opens a range, runs other commands, and reads it to its end, sometimes after measuring or rewinding it. */
 const cursorCommand = fc
   .tuple(
     arbitraryRange,

@@ -1,4 +1,4 @@
-/** Reads that are under way when a leader's snapshot replaces the store. */
+/** Reads that are in progress when a leader's snapshot replaces the store. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdError, KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
@@ -72,7 +72,7 @@ function valuesOf(cursor: RangeCursor): number[] {
   return values;
 }
 
-test("a range read in slices goes on at its revision when a snapshot replaces the store, and mixes nothing", async () => {
+test("a sliced range continues at its revision when a snapshot replaces the store", async () => {
   const { store, install } = await behindLeader({ compacted: false });
   const cursor = openRange(store);
   const first = cursor.next({ bytesMax: 200, keysMax: 10 });
@@ -84,7 +84,7 @@ test("a range read in slices goes on at its revision when a snapshot replaces th
   assert.deepEqual([...new Set(valuesOf(openRange(store)))], [2]);
 });
 
-test("such a range is told that its revision is compacted when the new store has it no more", async () => {
+test("a sliced range fails as compacted if the new store no longer has its revision", async () => {
   const { store, install } = await behindLeader({ compacted: true });
   const cursor = openRange(store);
   cursor.next({ bytesMax: 200, keysMax: 10 });
@@ -97,7 +97,7 @@ test("such a range is told that its revision is compacted when the new store has
   assert.equal(valuesOf(openRange(store)).length, keys);
 });
 
-test("a hash that a snapshot overtakes is that of the new store, not of a mixture", async () => {
+test("a hash interrupted by a snapshot is that of the new store, not of a mixture", async () => {
   for (const compacted of [false, true]) {
     const { store, clock, leader, install } = await behindLeader({ compacted });
     const hashing = store.hashKv(0);

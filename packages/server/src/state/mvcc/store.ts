@@ -81,7 +81,7 @@ export class MvccStore {
   readonly #hashing = new Semaphore(hashLimits);
   readonly #options: StoreOptions;
   readonly #metrics: StoreMetrics;
-  /** Of ranges that are read at once. */
+  /** Times the ranges that are read in a single step. */
   readonly #rangeTimer: SampledTimer;
   readonly #pins = new Pins();
   /** Hashes that compactions have taken. */
@@ -135,7 +135,7 @@ export class MvccStore {
     this.#prepared = await restoreIndexInSlices(view, this.#parts.clock);
   }
 
-  /** Reads everything anew: after a snapshot has replaced the backend's content. Ranges being read in slices go on. */
+  /** Reloads everything after a snapshot has replaced the backend's content. Sliced ranges in progress continue. */
   reload(): void {
     assert(!this.#isWriting, "the store is replaced inside a write transaction");
     this.#compactor.stop();
@@ -318,7 +318,7 @@ export class MvccStore {
     return scanSizes(this.#index, slice, visit);
   }
 
-  /** Returns the key that has `n` others of the interval before it now; undefined when there are not so many. Costs the same for any `n`. */
+  /** Returns the interval's current key at position `n`; undefined if there are too few. The cost is independent of `n`. */
   keyAt({ start, end }: KeyInterval, n: number): Uint8Array | undefined {
     const key = this.#index.keyOfRank(this.#index.rank(start) + n);
     return key !== undefined && (end === undefined || compareBytes(key, end) < 0) ? key : undefined;

@@ -1,6 +1,6 @@
 /**
- * Events: changes as those who watch see them. Made once when the change is applied, or again from the stored
- * record when a watcher catches up.
+ * Events: changes as watchers see them. An event is built when the change is applied, or rebuilt from the stored record
+ * when a watcher catches up.
  */
 
 /** The kinds of events, by mvccpb's numbers. */

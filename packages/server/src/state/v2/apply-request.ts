@@ -42,7 +42,7 @@ const counterOf: Readonly<Record<WriteOperation, CountedOperation>> = {
   compareAndDelete: "compareAndDelete",
 };
 
-/** Applies a write and returns its outcome; `undefined` for a method that is none. */
+/** Applies a write and returns its outcome; `undefined` for an unknown method. */
 export function applyWrite(request: Request, { tree, stats, nowNs, onChange }: ApplyParts): V2Result | undefined {
   const operation = operationOf(request);
   if (operation === undefined) return undefined;
@@ -54,7 +54,7 @@ export function applyWrite(request: Request, { tree, stats, nowNs, onChange }: A
     prevIndex: request.prevIndex,
     recursive: request.recursive,
     expiration: request.expiration,
-    // Go's server takes a renewal only from operations that can keep a value.
+    // Go's server honours a refresh only in operations that can keep a value.
     refresh: request.refresh === true && request.method !== v2Methods.post && request.prevExist !== false,
     nowNs,
     rules: rulesOf(request.dialect),

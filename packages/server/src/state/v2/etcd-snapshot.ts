@@ -22,12 +22,12 @@ export interface DecodedSnapshot {
   readonly stats: V2Stats;
 }
 
-/** Data that is no snapshot of a v2 store. */
+/** Thrown for data that is not a v2 snapshot. */
 export class V2SnapshotError extends Error {
   override readonly name = "V2SnapshotError";
 }
 
-/** Reads a key space; throws `V2SnapshotError` when it is none. */
+/** Decodes a v2 snapshot. Throws `V2SnapshotError` if it is invalid. */
 export function decodeV2Snapshot(data: Uint8Array): DecodedSnapshot {
   const fields = fieldsOf(parse(data)) ?? fail("no JSON object");
   const index = fields["CurrentIndex"];

@@ -1,8 +1,8 @@
 /** Times as Go writes them in JSON: RFC 3339 in UTC, with as many digits of a second as there are. */
 
-/** Go's empty time, which stands for "none" in stored trees: the beginning of the year 1. */
+/** Go's zero time, the start of year 1, which means "none" in stored trees. */
 export const zeroTimeNs = -62_135_596_800_000_000_000n;
-/** How the empty time is written. */
+/** The text of Go's zero time. */
 export const zeroTimeText = "0001-01-01T00:00:00Z";
 
 const nanosPerSecond = 1_000_000_000n;

@@ -48,8 +48,8 @@ interface OpenDirectory {
 }
 
 /**
- * Yields the line that `formatEvent` gives for a read, one slice per step; a step may yield nothing. With `sorted`, it sorts each
- * directory on the way. No tree is too deep for it.
+ * Yields the line that `formatEvent` returns for a read, one slice per step; a step may yield nothing. With `sorted`,
+ * it sorts each directory as it goes. It uses no recursion, so any depth works.
  */
 export function* listingPieces(
   event: V2Event,

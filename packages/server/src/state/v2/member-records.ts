@@ -28,7 +28,7 @@ export function recordUpdatedMember(member: Pick<RecordedMember, "id" | "peerUrl
   return Request.create({ method: "PUT", path: raftAttributes(member.id), val: raftValue(member), prevExist: true });
 }
 
-/** Returns the requests that record a member who left, for good. */
+/** Returns the requests that record a member's permanent removal. */
 export function recordRemovedMember(id: bigint): Request[] {
   return [
     Request.create({ method: "DELETE", path: memberPath(id), dir: true, recursive: true }),
@@ -58,7 +58,7 @@ export function recordClusterVersion(version: string): Request {
   return Request.create({ method: "PUT", path: `${namespaces.members}/version`, val: version });
 }
 
-/** Returns the request by which a machine joins as releases before 2.0 know it, with one URL of each kind; this one goes through the log. */
+/** Returns the request that registers a machine in the pre-2.0 format, with one URL of each kind. This one is proposed through the log. */
 export function recordMachine({
   dialect,
   name,

@@ -1,6 +1,6 @@
 /**
- * One node of the v2 tree, and how it looks to others at a moment. A node is a directory exactly when it has a map of
- * children. Views are values: they do not change when the node does.
+ * One node of the v2 tree, and its views at a given time. A node is a directory exactly when it has a map of children.
+ * Views are values, which do not change when the node does.
  */
 import { assert } from "../../lib/assert.ts";
 import type { Linked } from "../../lib/chain.ts";
@@ -8,7 +8,7 @@ import { isPlain } from "../../lib/go-json.ts";
 import type { HeapItem } from "../../lib/placed-heap.ts";
 import { compareKeys, isHiddenName, nameOf } from "./paths.ts";
 
-/** A node of the tree, which alone changes it; a heap item while it waits to expire, and linked to the nodes with the next ids. */
+/** A node of the tree, which only the tree changes. It is in the expiry heap while it has a TTL, and in a list ordered by ID. */
 export interface TreeNode extends HeapItem, Linked<TreeNode> {
   /** Names the node in the live store; parents have smaller ids than their children. */
   readonly id: number;
@@ -20,7 +20,7 @@ export interface TreeNode extends HeapItem, Linked<TreeNode> {
   expiration: bigint;
   /** The value of a file, set by `setValue`. */
   value: string;
-  /** Whether path and value are ASCII and stand in JSON as they are: computed once, because they are written many times. */
+  /** Whether path and value are ASCII and need no escaping in JSON. It is cached, because they are written many times. */
   isPlain: boolean;
   readonly children: Map<string, TreeNode> | undefined;
   /** Whether the observer has the node on its list. */
@@ -37,7 +37,7 @@ export function setValue(node: TreeNode, value: string): void {
 export interface NodeView {
   /** The full path in the tree, the namespace included. */
   readonly key: string;
-  /** Undefined for directories, and where an event has nothing to say about it. */
+  /** Undefined for directories, and in events that omit the value. */
   readonly value: string | undefined;
   readonly dir: boolean;
   /** Unix nanoseconds; 0 for none. */
@@ -47,7 +47,7 @@ export interface NodeView {
   readonly nodes: readonly NodeView[] | undefined;
   readonly modifiedIndex: number;
   readonly createdIndex: number;
-  /** Whether key and value are known to be ASCII and to stand in JSON as they are. */
+  /** Whether key and value are known to be ASCII and to need no escaping in JSON. */
   readonly isPlain?: boolean;
 }
 
@@ -68,7 +68,7 @@ export function secondsLeft(expiration: bigint, nowNs: bigint): number {
   return left > 0n && left % nanosPerSecond !== 0n ? seconds + 1 : seconds;
 }
 
-/** Returns the node without what it holds: how it appears in listings that do not recurse, and as the previous state. */
+/** Returns the node without its children, as it appears in non-recursive listings and as a previous state. */
 export function viewAlone(node: TreeNode, nowNs: bigint): NodeView {
   return viewUnder(node, { key: node.path, nowNs });
 }

@@ -29,7 +29,7 @@ test("compareKeys() orders as the bytes of UTF-8 do", () => {
   );
 });
 
-test("isHiddenBelow() minds hidden names below the watched path only", () => {
+test("isHiddenBelow() considers only hidden names below the watched path", () => {
   assert.equal(isHiddenBelow("/1", "/1/_a"), true);
   assert.equal(isHiddenBelow("/1/_a", "/1/_a"), false);
   assert.equal(isHiddenBelow("/1/_a", "/1/_a/b"), false);

@@ -3,7 +3,7 @@ import type { Request } from "@etcd-ts/proto";
 
 const loneSurrogate = /[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/;
 
-/** False where encoding would change a field: texts that are no Unicode, numbers out of the range they are kept in. */
+/** Returns false if encoding would change a field: invalid Unicode, or numbers out of range. */
 export function isReadAlike(request: Request): boolean {
   const { method, path, val, prevValue, dialect = "" } = request;
   const { prevIndex, since, expiration, time } = request;

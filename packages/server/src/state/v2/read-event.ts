@@ -13,7 +13,7 @@ export function isIndex(value: unknown): value is number {
   return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
 }
 
-/** Returns the event that JSON holds; undefined when it is none. */
+/** Converts parsed JSON to an event; undefined if it is not one. */
 export function readEvent(json: unknown): V2Event | undefined {
   const fields = fieldsOf(json);
   const action = Object.values(v2Actions).find((one) => one === fields?.["action"]);

@@ -1,10 +1,10 @@
 /**
- * Records of text as bytes, cut from slabs: an allocation for every record costs more than filling it, and the store requests
- * the address of every buffer each time. A slab lives as long as any record in it, so records larger than a part of one stand alone.
+ * Encodes text records into slices of shared slabs, because one allocation per record costs more than filling it, and the store looks
+ * up every buffer's address. A slab lives as long as any of its records, so large records get their own buffer.
  */
 
 const slabSizeBytes = 64 * 1024;
-/** UTF-8 needs no more for a unit of UTF-16. */
+/** The most UTF-8 bytes that one UTF-16 code unit needs. */
 const bytesPerUnitMax = 3;
 const encoder = new TextEncoder();
 

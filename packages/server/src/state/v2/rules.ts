@@ -21,7 +21,7 @@ const byDialect: Readonly<Record<string, TreeRules>> = {
   "0.4": { paddedKeys: false, keepsTtl: false, keepsValue: false },
 };
 
-/** The rules a request in the log names; a name we do not know is that of a release with the current rules. */
+/** Returns the rules for a request's dialect. An unknown dialect gets the current rules. */
 export function rulesOf(dialect: string | undefined): TreeRules {
   if (dialect === undefined || !Object.hasOwn(byDialect, dialect)) return current;
   return byDialect[dialect] ?? current;

@@ -1,6 +1,6 @@
 /**
- * Writes the key space in etcd's own form (see `etcd-snapshot.ts`), piece by piece and without recursion: no tree is too deep
- * for it, and none so large that it has to be one text. The consumer decides how much is done at a time.
+ * Writes the key space in etcd's format (see `etcd-snapshot.ts`), in pieces and without recursion, so that any depth
+ * and size works. The consumer decides how much work is done at a time.
  */
 import { quote } from "../../lib/go-json.ts";
 import { historyEventsMax } from "./event-history.ts";
@@ -18,7 +18,7 @@ export interface SnapshotNode extends NodeTexts {
 
 /** The parts that a snapshot is made from. */
 export interface SnapshotSource {
-  /** Its path is written as `/`, whatever it is. */
+  /** The root node, whose path is always written as `/`. */
   readonly root: SnapshotNode;
   readonly index: number;
   /** Oldest first, without a gap; `firstIndex` and `lastIndex` are 0 when there is none. */
@@ -105,7 +105,7 @@ function* treeParts(root: SnapshotNode): Generator<string> {
   }
 }
 
-/** A whole file, or a directory up to what it holds. */
+/** Returns the JSON of a whole file, or of a directory up to its children. */
 function nodeHead(node: SnapshotNode, pathJson: string): string {
   const { createdIndex, modifiedIndex, expiration, valueJson, children } = node;
   const expires = expiration === 0n ? zeroTimeText : formatTime(expiration);

@@ -26,7 +26,7 @@ function parsed(pieces: Iterable<Uint8Array>): Record<string, unknown> {
   return JSON.parse(new TextDecoder().decode(joined([...pieces]))) as Record<string, unknown>;
 }
 
-test("what is read from the store is what the tree in memory would write", async () => {
+test("the snapshot read from the store equals that of the in-memory tree", async () => {
   const expiration = 2_000_000_000_000_000_000n;
   const requests = [
     { path: "/1/a/b", val: "<&>\u2028" },
@@ -41,7 +41,7 @@ test("what is read from the store is what the tree in memory would write", async
   assert.deepEqual(parsed(storedSnapshotPieces(backend.view(), { stats: store.stats })), wanted);
 });
 
-test("what changes while a view is read is no part of the snapshot", async () => {
+test("changes made while a view is read are not in the snapshot", async () => {
   const { store, backend } = await filled([{ path: "/1/a" }, { path: "/1/b" }]);
   const pieces = storedSnapshotPieces(backend.view());
   store.apply(Request.create({ method: "DELETE", path: "/1/b" }));
@@ -52,7 +52,7 @@ test("what changes while a view is read is no part of the snapshot", async () =>
   assert.equal(index, 2);
 });
 
-test("0.4's form has the keys of clients alone, without the namespace", async () => {
+test("0.4's format has only client keys, without the namespace", async () => {
   const { backend } = await filled([{ path: "/1/a/b" }, { path: "/0/members/1" }]);
   const { Root: root, WatcherHub: hub } = parsed(storedKeysPieces(backend.view()));
   const text = JSON.stringify(root);
@@ -75,7 +75,7 @@ for (const [version, isThere] of [
     assert.ok(text.includes('"/1/version"'));
   });
 
-test("a member of 3.6 or later is given the records of the members alone, with the version of its cluster", async () => {
+test("a member of 3.6 or later gets only the member records and the cluster version", async () => {
   const { backend } = await filled([{ path: "/0/version", val: "3.6.0" }, { path: "/0/members/1" }, { path: "/1/a" }]);
   const text = JSON.stringify(parsed(storedSnapshotPieces(backend.view(), { release: "3.6.5" }))["Root"]);
   assert.match(text, /"\/0\/version"/);
@@ -84,7 +84,7 @@ test("a member of 3.6 or later is given the records of the members alone, with t
   assert.doesNotMatch(text, /"\/1\/a"/);
 });
 
-test("the deepest tree there can be is written and read again without recursion", async () => {
+test("the deepest possible tree is written and read without recursion", async () => {
   const path = `/1${"/x".repeat(998)}`;
   const { store, backend } = await filled([{ path }]);
   const other = V2Store.open({ backend: new MemoryBackend() });

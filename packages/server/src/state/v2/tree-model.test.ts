@@ -38,7 +38,7 @@ const operations = fc.array(fc.oneof({ weight: 9, arbitrary: write }, { weight: 
   maxLength: 40,
 });
 
-/** The outcome in the words of the model. */
+/** Converts a result to the model's format. */
 function inModel(result: V2Result): unknown {
   if (result.failure !== undefined) return { code: result.failure.code, cause: result.failure.cause };
   const { action, node, prevNode } = result.event!;
@@ -55,7 +55,7 @@ function nodeOf(view: NodeView): NaiveNode {
   return { dir, value, created: createdIndex, modified: modifiedIndex, expiration };
 }
 
-/** Everything in the store, hidden nodes included: what its snapshot has, each as a read shows it. */
+/** Returns every node in the store's snapshot, including hidden ones, each as a read returns it. */
 function contents(store: V2Store): Map<string, NaiveNode> {
   const found = new Map<string, NaiveNode>();
   for (const { path } of decodeV2Snapshot(store.encodeSnapshot()).nodes) {
@@ -66,7 +66,7 @@ function contents(store: V2Store): Map<string, NaiveNode> {
   return found;
 }
 
-/** The paths of the last events, which the history tells one by one. */
+/** Returns the paths of the last events, read one by one from the history. */
 async function lastPaths(store: V2Store, count: number): Promise<string[]> {
   const found: string[] = [];
   for (let index = store.index - count + 1; index <= store.index; index++) {
@@ -77,7 +77,7 @@ async function lastPaths(store: V2Store, count: number): Promise<string[]> {
   return found;
 }
 
-test("every sequence of operations has the outcomes and leaves the nodes the naive tree has", async () => {
+test("every sequence of operations has the same outcomes and nodes as in the naive tree", async () => {
   await fc.assert(
     fc.asyncProperty(operations, async (requests) => {
       const store = V2Store.open({ backend: new MemoryBackend() });

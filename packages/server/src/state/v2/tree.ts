@@ -1,11 +1,11 @@
 /**
- * The v2 tree: nodes, one index that every change moves by one, and the operations that change it. Deterministic: an
- * operation depends on the tree and its arguments alone, time included. It neither notifies nor stores; it returns what
- * changed, and `V2Store` does the rest. Source: etcd's v2 API document, and the recorded responses in `test/src/conformance`.
+ * The v2 tree: its nodes, an index that every change increments, and the operations that change it. It is deterministic: an operation
+ * depends only on the tree and its arguments, which include the time. It neither notifies nor stores; it returns what changed, and
+ * `V2Store` does the rest. Source: etcd's v2 API document, and the recorded responses in `test/src/conformance`.
  *
- * Invariants: a change that fails changes nothing; every change has exactly one event, whose index is the tree's after
- * it; a node is in `#expiring` exactly when it has an expiration; a new node's id follows the greatest in the tree, which a member
- * that was started since knows, too: all store the same records.
+ * Invariants: a failed change changes nothing; every change has exactly one event, whose index is the tree's index after it; a node is
+ * in `#expiring` exactly when it has an expiration; a new node's ID is one more than the greatest in the tree, so a restarted member
+ * assigns the same IDs, and all members store the same records.
  */
 import { assert } from "../../lib/assert.ts";
 import { Chain } from "../../lib/chain.ts";
@@ -64,7 +64,7 @@ export interface StoredNode {
 
 type NewNode = Omit<StoredNode, "id" | "modifiedIndex">;
 
-/** How a node is made. */
+/** The options for creating a node. */
 interface Making {
   readonly action: V2Action;
   /** The file or directory that it replaces. */
@@ -135,13 +135,13 @@ export class V2Tree {
     return node;
   }
 
-  /** Returns a node with what it holds, or undefined; remaining times are counted from `nowNs`. The path must be clean. */
+  /** Returns a node with its content, or undefined. Remaining TTLs are counted from `nowNs`. The path must be clean. */
   peek(path: string, nowNs: bigint): NodeView | undefined {
     const node = this.find(path);
     return isV2Failure(node) ? undefined : viewWithChildren(node, { recursive: false, sorted: false, nowNs });
   }
 
-  /** Sets a node whatever was there, but never replaces a directory. */
+  /** Creates or replaces a node, but never replaces a directory. */
   set(write: TreeWrite): TreeOutcome {
     const path = cleanPath(write.path);
     const present = this.find(path);
@@ -152,20 +152,20 @@ export class V2Tree {
     return this.#make(write, { action: v2Actions.set, previous, key: write.path, path, value });
   }
 
-  /** Makes a node that must not be there; fails when it is. */
+  /** Creates a node, and fails if it exists. */
   create(write: TreeWrite): TreeOutcome {
     const path = cleanPath(write.path);
     return this.#make(write, { action: v2Actions.create, previous: undefined, key: path, path, value: write.value });
   }
 
-  /** Makes a node below `path` named by the index. */
+  /** Creates a node below `path` whose name is the new index. */
   createInOrder(write: TreeWrite): TreeOutcome {
     const number = String(this.#index + 1);
     const name = write.rules.paddedKeys ? number.padStart(20, "0") : number;
     return this.create({ ...write, path: `${write.path}/${name}` });
   }
 
-  /** Changes a node that must be there. */
+  /** Updates a node, which must exist. */
   update(write: TreeWrite): TreeOutcome {
     const node = this.#writable(write.path);
     if (isV2Failure(node)) return { failure: node };
@@ -175,7 +175,7 @@ export class V2Tree {
     return this.#rewrite(node, { ...write, action: v2Actions.update, keepsValue });
   }
 
-  /** Changes a file when its value and index are as wanted. */
+  /** Updates a file if its value and index match. */
   compareAndSwap(write: TreeWrite): TreeOutcome {
     const node = this.#writable(write.path);
     if (isV2Failure(node)) return { failure: node };
@@ -195,7 +195,7 @@ export class V2Tree {
     return this.#remove(node, { action: v2Actions.delete, nowNs: write.nowNs });
   }
 
-  /** Removes a file when its value and index are as wanted. */
+  /** Removes a file if its value and index match. */
   compareAndDelete(write: TreeWrite): TreeOutcome {
     const node = this.find(cleanPath(write.path));
     if (isV2Failure(node)) return { failure: node };
@@ -310,7 +310,7 @@ export class V2Tree {
     return { event: this.#event(action, { node: view, prevNode, write: undefined }), removed };
   }
 
-  /** Takes a node and all below it out of the tree, and returns them, children before their directory. */
+  /** Removes a node and its descendants from the tree, and returns them, children before their directory. */
   #discard(node: TreeNode): TreeNode[] {
     detach(node);
     const removed: TreeNode[] = [];
@@ -370,7 +370,7 @@ export function isV2Failure(found: TreeNode | V2Failure): found is V2Failure {
   return "code" in found;
 }
 
-/** Equal times are in the order of paths, so that members that came by the same tree in different ways expire it alike. */
+/** Equal times are ordered by path, so that members expire the same tree in the same order, however they obtained it. */
 function expiresBefore(left: TreeNode, right: TreeNode): boolean {
   if (left.expiration !== right.expiration) return left.expiration < right.expiration;
   return compareKeys(left.path, right.path) < 0;

@@ -59,7 +59,7 @@ for (const [name, record] of broken)
     assert.throws(() => loadV2Bucket(backend), V2CorruptError);
   });
 
-test("many small changes do not wait for the commit for ever, and a node that changes often is written once", async () => {
+test("many small changes are eventually staged without a commit, and a frequently changed node is written once", async () => {
   const backend = new MemoryBackend();
   const store = V2Store.open({ backend });
   const set = (path: string): void => {
@@ -78,7 +78,7 @@ test("many small changes do not wait for the commit for ever, and a node that ch
   assert.equal(stored.size, 20_004);
 });
 
-test("what changes while a commit stages slice by slice is in that commit as it was at its end", async () => {
+test("changes made while a commit is staged in slices are included in their final state", async () => {
   const backend = new MemoryBackend();
   const store = V2Store.open({ backend });
   const apply = (method: "PUT" | "DELETE", path: string): void => {

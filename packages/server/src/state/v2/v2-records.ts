@@ -26,7 +26,7 @@ export class V2CorruptError extends Error {
 /** The first bytes of keys, which identify the kind of record. */
 export const recordTags = { node: 0x6e, event: 0x65 } as const;
 const nodeKeyBytes = 9;
-/** Of the index of a snapshot that was restored. */
+/** The key of the record with a restored snapshot's index. */
 export const indexKey = Uint8Array.of(0x69);
 const decoder = new TextDecoder();
 
@@ -47,7 +47,7 @@ export function eventKey(index: number): Uint8Array {
   return Uint8Array.of(recordTags.event, slot >> 8, slot & 0xff);
 }
 
-/** Returns a node's record. A directory stands there by its id: whole paths would make what one deep key writes grow with the square of its depth. */
+/** Returns a node's record. It refers to its directory by ID, because with full paths the writes for one deep key would grow quadratically. */
 export function nodeRecord(node: TreeNode): string {
   const { path, parent, createdIndex, modifiedIndex, expiration, children, value, isPlain } = node;
   const place = `${parent?.id ?? 0},${quoteKnown(nameOf(path), isPlain)},${createdIndex},${modifiedIndex}`;

@@ -53,7 +53,7 @@ function withGap(): string {
   return events.replace('"modifiedIndex":2,"createdIndex":2', '"modifiedIndex":9,"createdIndex":2');
 }
 
-test("restoreSnapshot() refuses what is no snapshot and changes nothing", () => {
+test("restoreSnapshot() rejects invalid data and changes nothing", () => {
   const store = open();
   put(store, "/1/a");
   const bad = [
@@ -69,11 +69,11 @@ test("restoreSnapshot() refuses what is no snapshot and changes nothing", () => 
   assert.equal(store.read({ path: "/1/a", recursive: false, sorted: false, nowMs: 0 }).event?.node.value, "v");
 });
 
-test("apply() refuses a method nobody knows", () => {
+test("apply() rejects an unknown method", () => {
   assert.throws(() => open().apply(Request.create({ method: "PATCH", path: "/1/a" })), UnknownV2MethodError);
 });
 
-test("a watcher takes one event, a streaming one all, a closed one none", async () => {
+test("a watcher receives one event, a streaming watcher all, and a closed watcher none", async () => {
   const store = open();
   const one = watch(store, "/1/a");
   const all = watch(store, "/1/a", { stream: true });
@@ -98,7 +98,7 @@ test("a streaming watcher that falls 100 events behind is ended after those", as
   assert.equal(store.stats.watchers, 0);
 });
 
-test("a recursive watcher sees what is below, but nothing hidden there", async () => {
+test("a recursive watcher sees descendants, except hidden ones", async () => {
   const store = open();
   const recursive = watch(store, "/1/d", { recursive: true, stream: true });
   const direct = watch(store, "/1/d", { stream: true });
@@ -108,7 +108,7 @@ test("a recursive watcher sees what is below, but nothing hidden there", async (
   assert.deepEqual(await taken(direct), []);
 });
 
-test("removing a directory wakes those who watch what was in it", async () => {
+test("removing a directory notifies the watchers of its descendants", async () => {
   const store = open();
   put(store, "/1/d/a/b");
   const below = [watch(store, "/1/d/a/b"), watch(store, "/1/d/a"), watch(store, "/1/d/unborn")];
@@ -126,7 +126,7 @@ test("a stream at the path that is removed gets the event twice, as etcd sends i
   assert.deepEqual(await taken(above), ["delete /1/a"]);
 });
 
-test("a renewal keeps the value, moves the index and wakes nobody, now or later", async () => {
+test("a refresh keeps the value, advances the index, and notifies no current or later watcher", async () => {
   const store = open();
   put(store, "/1/a", { val: "kept" });
   const waiting = watch(store, "/1/a");
@@ -136,7 +136,7 @@ test("a renewal keeps the value, moves the index and wakes nobody, now or later"
   assert.deepEqual(await taken(watch(store, "/1/a", { sinceIndex: renewed.node.modifiedIndex })), []);
 });
 
-test("expiry happens through SYNC alone, in the order of time, with the remaining times of that moment", async () => {
+test("only SYNC expires keys, in order of expiry, with the TTLs as of that time", async () => {
   const store = open();
   const gone = watch(store, "/1", { recursive: true, stream: true });
   const time = 1_700_000_000n * second;
@@ -153,7 +153,7 @@ test("expiry happens through SYNC alone, in the order of time, with the remainin
   assert.deepEqual((await taken(gone)).slice(2), ["expire /1/b", "expire /1/a"]);
 });
 
-test("a watch in the past gives the first event that fits, and 401 once it is gone from the last 1000", async () => {
+test("a watch from a past index returns the first matching event, or error 401 if it is older than the last 1000", async () => {
   const store = open();
   put(store, "/1/a");
   for (let i = 0; i < 998; i++) put(store, "/1/other");
@@ -164,7 +164,7 @@ test("a watch in the past gives the first event that fits, and 401 once it is go
   assert.deepEqual(failure, { code: 401, cause: "the requested history has been cleared [2/1]", index: 1001 });
 });
 
-test("the history survives a restart, staged or not in one go", async () => {
+test("the history survives a restart, whether it was staged at once or in parts", async () => {
   const backend = new MemoryBackend();
   const store = V2Store.open({ backend });
   for (let i = 0; i < 1500; i++) put(store, `/1/k${i}`);
@@ -231,7 +231,7 @@ test("events are written as Go writes them", () => {
   );
 });
 
-test("one entry with a time far ahead spoils no remaining time that is told after it", () => {
+test("an entry with a timestamp far in the future does not distort later TTLs", () => {
   const store = open();
   const now = 1_700_000_000n * second;
   put(store, "/1/a", { time: now + 86_400n * second });
@@ -239,7 +239,7 @@ test("one entry with a time far ahead spoils no remaining time that is told afte
   assert.equal(node.ttl, 100);
 });
 
-test("endWatches() ends those who wait, at any path", async () => {
+test("endWatches() ends the pending watches of every path", async () => {
   const store = open();
   const watchers = [watch(store, "/1/a"), watch(store, "/", { recursive: true, stream: true })];
   const waiting = watchers.map((watcher) => watcher.next());

@@ -1,7 +1,7 @@
 /**
- * Everybody who waits for a change. A watcher sits at its path; an event goes to the watchers at every path from the
- * root to its key, and when a directory goes, to the watchers below it. A watcher that does not stream leaves with its
- * first event. One that streams and does not keep up is ended after 100 events it has not taken.
+ * The watchers of the v2 tree, each registered at its path. An event goes to the watchers of every path from the root
+ * to its key and, when a directory is removed, to those below it. A non-streaming watcher ends with its first event. A
+ * streaming one is ended when it has 100 unread events.
  */
 import type { V2Event } from "./event.ts";
 import type { WatchRules } from "./event-history.ts";
@@ -27,7 +27,7 @@ export interface V2Watcher {
   readonly startIndex: number;
   /** Returns the next event; undefined when there will be none: the watcher was closed, fell behind, or has had its only one. */
   next(): Promise<V2Event | undefined>;
-  /** Stops waiting; what waits in `next` gets undefined. */
+  /** Ends the watch. A pending `next` resolves with undefined. */
   close(): void;
 }
 
@@ -64,7 +64,7 @@ export class HubWatcher implements V2Watcher {
     this.end();
   }
 
-  /** Lets no further event in; those already there can still be taken. */
+  /** Stops accepting events. Those already queued can still be read. */
   end(): void {
     if (this.#ended) return;
     this.#ended = true;
@@ -107,7 +107,7 @@ export class V2WatchHub {
     this.#count++;
   }
 
-  /** Forgets a watcher; one that never waited is fine. */
+  /** Removes a watcher, which need not be registered. */
   remove(watcher: HubWatcher): void {
     const { path } = watcher.options;
     const present = this.#byPath.get(path);
@@ -127,7 +127,7 @@ export class V2WatchHub {
     this.#notifyAt(key, { event, gone: false });
   }
 
-  /** Ends everybody, as when the tree is replaced. */
+  /** Ends all watchers, for example when the tree is replaced. */
   endAll(): void {
     for (const watchers of [...this.#byPath.values()]) for (const watcher of [...watchers]) watcher.end();
   }

@@ -69,7 +69,7 @@ test("the file of an empty store has all of etcd's buckets", async () => {
   assert.equal((await contentOf(fileOf(await viewOf({}), undefined))).join(" "), etcdsBuckets);
 });
 
-test("the file holds what the store does, but not what is only ours", async () => {
+test("the file has the store's content, except data specific to etcd-ts", async () => {
   const view = await viewOf({
     [buckets.key]: { a: "1", b: "" },
     [buckets.alarm]: { raised: "" },

@@ -1,8 +1,8 @@
 /**
- * The live store as etcd's database file, which is also what a snapshot is: its buckets, each with the very keys and values that the
- * store holds. What only this server keeps is left out: the v2 tree and some notes in bucket "meta".
+ * Writes the live store as etcd's database file, which is also the snapshot format: the same buckets, keys and values.
+ * Data specific to this server is left out: the v2 tree and some keys in bucket "meta".
  *
- * Source: the schema packages of etcd 3.5 to 3.7. Releases before 3.6 know no storage version and refuse none.
+ * Source: the schema packages of etcd 3.5 to 3.7. Releases before 3.6 ignore the storage version.
  */
 import { BulkWriter, type FileLayout, type WriteBytes } from "@etcd-ts/bbolt";
 import { authpb, leasepb } from "@etcd-ts/proto";

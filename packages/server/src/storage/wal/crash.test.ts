@@ -9,11 +9,11 @@ const cuts = 6;
 /** Seed of the first history; `npm run suite -- properties` sets others. */
 const start = fc.readConfigureGlobal()?.seed ?? 1;
 
-test(`${seeds * cuts} power cuts lose nothing acknowledged and leave nothing half`, async () => {
+test(`${seeds * cuts} power cuts lose nothing acknowledged and leave no partial record`, async () => {
   for (let seed = start; seed < start + seeds; seed++) await liveHistory({ seed, cuts: cuts });
 });
 
-/** How many of some histories fail when operations of one kind do nothing and report success. */
+/** Returns how many sample histories fail when operations of one kind report success without doing anything. */
 async function violations(kind: DiskOperation["kind"]): Promise<number> {
   let count = 0;
   for (let seed = 0; seed < 40; seed++) {
@@ -26,7 +26,7 @@ async function violations(kind: DiskOperation["kind"]): Promise<number> {
 }
 
 for (const kind of ["datasync", "syncdir"] as const) {
-  test(`a skipped ${kind} is found out`, async () => {
+  test(`a skipped ${kind} is detected`, async () => {
     assert.ok((await violations(kind)) > 5);
   });
 }

@@ -7,7 +7,7 @@ import { appended, createWal, entryOf, openWal, type WalFakes, walDir, walFakes 
 import { WalCorruptionError } from "./wal-errors.ts";
 
 const path = `${walDir}/0000000000000000-0000000000000000.wal`;
-/** The vote is an id as they are in life: a hard state that is taken for an entry then has an impossible term. */
+/** The vote is a realistic ID, so that a hard state misread as an entry has an impossible term. */
 const state = { term: 1, vote: 0x8e9e_05c5_2164_694dn, commit: 3 };
 const written: readonly raftpb.Entry[] = [entryOf(1), entryOf(2, 1, 700), entryOf(3), entryOf(4)];
 
@@ -48,7 +48,7 @@ test("every flipped bit in a record is detected as corruption (etcd-io/etcd#1410
   assert.ok(harmless.length < 0.05 * bytes.byteLength * 8, `${harmless.length} bits`);
 });
 
-test("a log cut short anywhere lacks the end or is refused, and never invents anything", async () => {
+test("a log truncated at any point loses only its tail or is rejected, and never yields wrong records", async () => {
   const { fakes, bytes } = await closedLog();
   for (let length = 0; length < bytes.byteLength; length++) {
     const found = await outcome(fakes, bytes.slice(0, length));

@@ -71,7 +71,7 @@ test("re-encoding a WAL of etcd 3.4 reproduces its bytes", async () => {
   assert.equal(reader.crc, encoder.crc);
 });
 
-test("writing on behind a log of etcd 3.4 leaves its bytes as they were", async () => {
+test("appending to a log of etcd 3.4 leaves its existing bytes unchanged", async () => {
   const fakes = recordedFakes();
   const original = readFileSync(new URL(`wal/${segment}`, recorded));
   const { wal } = await openWal(fakes, { segmentSizeBytes: 16_384 });

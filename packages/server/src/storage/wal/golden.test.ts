@@ -15,7 +15,7 @@ function assertTrace(name: string, trace: string): void {
   assert.equal(trace, readFileSync(path, "utf8"));
 }
 
-/** The trace of what `act` does. */
+/** Returns the trace of the disk operations that `act` causes. */
 async function traceOf({ disk }: WalFakes, act: () => Promise<unknown>): Promise<string> {
   const before = disk.trace().length;
   await act();
@@ -42,7 +42,7 @@ test("the next segment is durable with its first records before it gets its name
   assertTrace("rotate", await traceOf(fakes, act));
 });
 
-test("a snapshot is saved to its file, then recorded, then old segments go", async () => {
+test("a snapshot is saved to its file, then recorded in the WAL, and then old segments are removed", async () => {
   const fakes = walFakes();
   await fakes.disk.mkdir("member/snap");
   const wal = await createWal(fakes, tuning);
@@ -71,7 +71,7 @@ test("opening an intact segment writes nothing, and syncs data that a crash may 
   assertTrace("open", await traceOf(fakes, act));
 });
 
-test("repair keeps the torn segment before it cuts it", async () => {
+test("repair copies the torn segment before it truncates it", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes, tuning);
   await appended(wal, { entries: [large(1)] });

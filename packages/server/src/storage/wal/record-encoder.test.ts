@@ -38,7 +38,7 @@ const entry = fc.record({
 });
 const state = fc.record({ term: fc.maxSafeNat(), vote: fc.bigInt(0n, 2n ** 64n - 1n), commit: fc.maxSafeNat() });
 
-test("records are encoded as the generated codec does, one behind the other", () => {
+test("consecutive records are encoded as by the generated codec", () => {
   const records = fc.array(fc.oneof(entry, state), { maxLength: 12 });
   fc.assert(
     fc.property(fc.nat(0xffff_ffff), records, (crc, list) => {

@@ -13,7 +13,7 @@ function snapshotOf(index: number, term = 1): raftpb.Snapshot {
   return { data: Uint8Array.of(1, 2, index), metadata: { confState, index, term } };
 }
 
-/** As `loadNewest` gives it: the data stays in the file. */
+/** Returns the snapshot without its data, as `loadNewest` does. */
 function withoutData(snapshot: raftpb.Snapshot): raftpb.Snapshot {
   return { ...snapshot, data: new Uint8Array(0) };
 }
@@ -60,7 +60,7 @@ test("a power cut at any operation of save() leaves the old snapshot or the new 
   }
 });
 
-test("loadNewest() takes the newest that the log knows", async () => {
+test("loadNewest() loads the newest snapshot that the WAL records", async () => {
   const { files } = await setUp();
   for (const snapshot of [snapshotOf(5), snapshotOf(9), snapshotOf(7, 2)]) await files.save(snapshot);
   assert.deepEqual(await files.loadNewest(known(snapshotOf(5), snapshotOf(9))), withoutData(snapshotOf(9)));
@@ -71,7 +71,7 @@ test("loadNewest() takes the newest that the log knows", async () => {
   assert.equal(await files.loadNewest([]), undefined);
 });
 
-test("a damaged file is set aside and the one before it taken", async () => {
+test("a corrupt file is set aside, and the previous one is loaded", async () => {
   const { disk, files } = await setUp();
   await files.save(snapshotOf(5));
   await files.save(snapshotOf(9));
@@ -96,7 +96,7 @@ test("no flipped bit in a file changes what is loaded (etcd-io/etcd#14102)", asy
   }
 });
 
-test("an empty file and leftovers of a crash are no snapshots", async () => {
+test("an empty file and leftovers of a crash are not snapshots", async () => {
   const { disk, files } = await setUp();
   disk.place(`${dir}/0000000000000001-0000000000000009.snap`, new Uint8Array(0));
   disk.place(`${dir}/0000000000000001-000000000000000a.snap.tmp`, Uint8Array.of(1));
@@ -123,20 +123,20 @@ test("prune() keeps the newest files only", async () => {
 
 const tree = [new Uint8Array(300).fill(1), new Uint8Array(0), new Uint8Array(70_000).fill(2)];
 
-test("data that comes in pieces is in the file as if it had been there whole", async () => {
+test("data written in pieces produces the same file as a single write", async () => {
   const { disk, files } = await setUp();
   await files.saveStream(snapshotOf(9).metadata, piecesOf(...tree));
   const snapshot = await files.loadNewest(known(snapshotOf(9)));
   assert.deepEqual(snapshot, withoutData(snapshotOf(9)));
   const data = Uint8Array.from(tree.flatMap((piece) => [...piece]));
   assert.deepEqual(await files.readData(snapshot!), data);
-  // As every other reader of such files sees it.
+  // Decode the file as any other reader of this format would.
   const outer = snappb.Snapshot.decode(disk.contents(`${dir}/0000000000000001-0000000000000009.snap`));
   assert.equal(updateCrc32c(0, outer.data, 0, outer.data.length), outer.crc);
   assert.deepEqual(raftpb.Snapshot.decode(outer.data), { ...snapshotOf(9), data });
 });
 
-test("no flipped bit of a file written in pieces goes unseen", async () => {
+test("every flipped bit in a file written in pieces is detected", async () => {
   const { disk, files } = await setUp();
   const path = `${dir}/0000000000000001-0000000000000009.snap`;
   await files.saveStream(snapshotOf(9).metadata, piecesOf(Uint8Array.of(1, 2, 3)));
@@ -150,7 +150,7 @@ test("no flipped bit of a file written in pieces goes unseen", async () => {
   }
 });
 
-test("data that fails on the way leaves nothing", async () => {
+test("a data stream that fails leaves no file", async () => {
   const { disk, files } = await setUp();
   async function* failing(): AsyncGenerator<Uint8Array> {
     yield new Uint8Array(10);

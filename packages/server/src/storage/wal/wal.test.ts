@@ -20,7 +20,7 @@ const state = (commit: number, term = 1) => ({ term, vote: 7n, commit });
 const indexesOf = (entries: readonly { index: number }[]) => entries.map(({ index }) => index);
 const isDatasync = ({ kind }: DiskOperation) => kind === "datasync";
 
-test("what was appended is read back", async () => {
+test("appended entries are read back", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   await appended(wal, { hardState: state(0), entries: [entryOf(1), entryOf(2)] });
@@ -40,7 +40,7 @@ test("create() refuses a directory that has a log", async () => {
   assert.equal(await Wal.exists(fakes.disk, "member/other"), false);
 });
 
-test("create() starts over what an interrupted create() left", async () => {
+test("create() discards the leftovers of an interrupted create()", async () => {
   const fakes = walFakes();
   fakes.disk.place(`${walDir}.tmp/0000000000000000-0000000000000000.wal`, Uint8Array.of(1, 2, 3));
   await (await createWal(fakes)).close();
@@ -55,7 +55,7 @@ test("open() refuses a log that is open already", async () => {
   await (await openWal(fakes)).wal.close();
 });
 
-test("entries of a later term replace those of the same index and drop all behind", async () => {
+test("entries of a later term replace those of the same index, and drop all later ones", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   await appended(wal, { entries: [entryOf(1), entryOf(2), entryOf(3)] });
@@ -64,7 +64,7 @@ test("entries of a later term replace those of the same index and drop all behin
   assert.deepEqual((await openWal(fakes)).entries, [entryOf(1), entryOf(2, 2)]);
 });
 
-test("entries that were overwritten below a snapshot do not come back behind it", async () => {
+test("entries overwritten before a snapshot do not reappear after it", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   await appended(wal, { entries: [1, 2, 3, 4, 5].map((index) => entryOf(index)) });
@@ -74,7 +74,7 @@ test("entries that were overwritten below a snapshot do not come back behind it"
   assert.deepEqual((await openWal(fakes, { snapshot: { index: 4, term: 2 } })).entries, []);
 });
 
-test("a leader's snapshot replaces the entries behind it", async () => {
+test("a leader's snapshot replaces the entries after its index", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   await appended(wal, { entries: [1, 2, 3, 4].map((index) => entryOf(index)) });
@@ -84,7 +84,7 @@ test("a leader's snapshot replaces the entries behind it", async () => {
   assert.deepEqual((await openWal(fakes, { snapshot: { index: 3, term: 2 } })).entries, [entryOf(4, 2)]);
 });
 
-test("a log that begins behind its snapshot and names it last, as a backup of etcdctl, is read whole", async () => {
+test("a log that starts after its snapshot and records it last, as etcdctl backup writes, is read completely", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   await appended(wal, { entries: [entryOf(4, 2), entryOf(5, 2)], hardState: state(5, 2) });
@@ -104,7 +104,7 @@ test("validSnapshots() leaves out a snapshot whose index was never committed", a
   assert.deepEqual(indexesOf(await Wal.validSnapshots(fakes, { dir: walDir })), [0, 1]);
 });
 
-test("open() refuses a snapshot that the log does not know, or knows with another term", async () => {
+test("open() rejects a snapshot that the log does not record, or records with another term", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   await appended(wal, { entries: [entryOf(1), entryOf(2)], hardState: state(2) });
@@ -123,7 +123,7 @@ test("open() refuses a log that lacks committed entries, as after syncs that wer
   await assert.rejects(openWal(fakes), { name: "WalCorruptionError", expected: /committed index 2/ });
 });
 
-test("batches handed over during a sync go out together behind it", async () => {
+test("batches submitted during a sync are written together after it", async () => {
   const fakes = walFakes((clock) => ({ clock, delayMs: (operation) => (isDatasync(operation) ? 5 : 0) }));
   const wal = await createWal(fakes, { syncMode: "pool", segmentSizeBytes: 4096 });
   const before = fakes.disk.trace().length;
@@ -166,7 +166,7 @@ test("a batch that must be written survives the end of the process, without a sy
   assert.deepEqual(hardState, state(1));
 });
 
-test("a new log has little room at first, and grows until its next segment is there, so that nobody waits for that", async () => {
+test("a new log starts small and grows until its next segment is ready, so that no write waits for it", async () => {
   const segmentSizeBytes = 4 * 1024 * 1024;
   const isSpare = ({ kind, path }: DiskOperation) => kind === "preallocate" && sparePattern.test(path);
   const fakes = walFakes((clock) => ({ clock, delayMs: (operation) => (isSpare(operation) ? 50 : 0) }));
@@ -184,7 +184,7 @@ test("a new log has little room at first, and grows until its next segment is th
   assert.deepEqual(indexesOf((await openWal(fakes, { segmentSizeBytes })).entries), [1, 2, 3, 4, 5]);
 });
 
-test("a log that fills sooner than its next segment is made goes on with what there is of it", async () => {
+test("a log that fills before its next segment is preallocated continues in the partial segment", async () => {
   const mebibyte = 1024 * 1024;
   const segmentSizeBytes = 12 * mebibyte;
   const isSpare = ({ kind, path }: DiskOperation) => kind === "preallocate" && sparePattern.test(path);
@@ -206,7 +206,7 @@ test("a log that fills sooner than its next segment is made goes on with what th
   assert.deepEqual(indexesOf((await openWal(fakes, { segmentSizeBytes })).entries), [1, 2, 3, 4]);
 });
 
-test("a small segment that is opened again gets room for little more", async () => {
+test("a small segment that is reopened is extended only a little", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   await appended(wal, { entries: [entryOf(1, 1, 600_000)] });
@@ -217,7 +217,7 @@ test("a small segment that is opened again gets room for little more", async () 
   assert.ok(length > 1_600_000 && length < 1_700_000, `${length}`);
 });
 
-test("close() writes what needed no sync", async () => {
+test("close() writes pending records that needed no sync", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   await appended(wal, { entries: [entryOf(1)], hardState: state(0) });
@@ -305,7 +305,7 @@ test("open() refuses a log with a missing segment, and one whose segments do not
   await assert.rejects(openWal(fakes), { name: "WalCorruptionError", expected: /checksum/ });
 });
 
-test("release() removes the segments before a snapshot, but leaves as many as it is told to keep", async () => {
+test("release() removes the segments before a snapshot, but keeps the requested number", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes, { segmentSizeBytes: 4096, segmentsKept: 2 });
   for (let index = 1; index <= 14; index++) await appended(wal, { entries: [large(index)], hardState: state(index) });
@@ -366,7 +366,7 @@ test("a batch appended by an acknowledgement is not lost and not nested", async 
   assert.equal(ended.length, 5000);
 });
 
-test("open() refuses a segment without its head: what is written behind it could never be read without the segments before", async () => {
+test("open() rejects a segment without its initial records, because later writes would depend on earlier segments", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes, { segmentSizeBytes: 4096 });
   for (let index = 1; index <= 10; index++) await appended(wal, { entries: [large(index)] });
@@ -377,7 +377,7 @@ test("open() refuses a segment without its head: what is written behind it could
   await assert.rejects(openWal(fakes), WalCorruptionError);
 });
 
-test("what is appended to a held log is acknowledged after the release, and close() waits for it", async () => {
+test("appends to a held log are acknowledged after the release, and close() waits for them", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   const release = wal.hold()!;
@@ -393,7 +393,7 @@ test("what is appended to a held log is acknowledged after the release, and clos
   assert.deepEqual(indexesOf((await openWal(fakes)).entries), [1, 2]);
 });
 
-test("create() leaves alone what a directory holds that exists already, such as a mount point", async () => {
+test("create() keeps the contents of an existing directory, such as a mount point", async () => {
   const fakes = walFakes();
   fakes.disk.place(`${walDir}/lost+found/inode`, Uint8Array.of(1));
   await (await createWal(fakes)).close();

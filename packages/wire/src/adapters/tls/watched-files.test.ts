@@ -28,7 +28,7 @@ test("a file that changes while it is read is used once it is stable", (t) => {
   assert.equal(files.refresh(), false);
 });
 
-test("files that change hands by a link, as Kubernetes does it, are seen", (t) => {
+test("files replaced through a symlink, as in Kubernetes, are reloaded", (t) => {
   const dir = directory(t);
   for (const version of ["1", "2"]) {
     mkdirSync(join(dir, version));

@@ -8,7 +8,7 @@ import { deliverTo } from "./deliver-messages.ts";
 import { type PerNode, processReadyOf, underHeading } from "./process-ready.ts";
 import { processAppendOf, processApplyOf } from "./process-storage.ts";
 
-/** One kind of thing that can happen in a round, and on which nodes it can. */
+/** One kind of work in a round, and the nodes that have it pending. */
 interface Phase extends PerNode {
   pending: (environment: TraceEnvironment, node: TraceNode) => boolean;
 }
@@ -39,7 +39,7 @@ const phases: readonly Phase[] = [
   },
 ];
 
-/** No trace comes near; a core that never settles would otherwise print for ever. */
+/** Far more than any trace needs. A core that never settles would otherwise print forever. */
 const maxRounds = 10_000;
 
 /** Runs rounds until nothing moves, optionally at another log level. */

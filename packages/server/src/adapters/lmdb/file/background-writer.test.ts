@@ -6,7 +6,7 @@ import { BackgroundWriter } from "./background-writer.ts";
 
 const failure = new DiskError(diskErrorCodes.io, { operation: "datasync", path: "data.mdb" });
 
-/** A file whose syncs are ended by hand. */
+/** A file whose syncs the test completes explicitly. */
 function slowFile() {
   const syncs: DiskDone[] = [];
   const written: number[] = [];

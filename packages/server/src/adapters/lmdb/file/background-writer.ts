@@ -1,6 +1,6 @@
 /**
- * Writes chunks one after another to a file while the next ones are made, and syncs as it goes. Writing waits for a slow disk: an fsync of
- * gigabytes would delay every fsync of the WAL.
+ * Writes chunks to a file in order while the next ones are produced, and syncs periodically. Writing waits for a slow
+ * disk, because an fsync of gigabytes would delay every fsync of the WAL.
  */
 import { ended } from "../../../lib/ended.ts";
 import type { DiskFile } from "../../../ports/index.ts";
@@ -24,7 +24,7 @@ export class BackgroundWriter {
     this.#assertSpace = at.assertSpace;
   }
 
-  /** Waits until the chunks before are written, then begins with these; each is given to `onWritten` when its memory is free again. */
+  /** Waits for the previous chunks, then starts writing these. Each is passed to `onWritten` when its memory can be reused. */
   async write(chunks: readonly Uint8Array[], onWritten: (chunk: Uint8Array) => void): Promise<void> {
     await this.#written;
     this.#written = this.#writeAll(chunks, onWritten);

@@ -24,7 +24,7 @@ export const pageHeadBytes = 24;
 export const nodeHeadBytes = 8;
 /** Bytes of the place of a node. */
 export const placeBytes = 2;
-/** Bytes that stand for a value which is elsewhere. */
+/** The size of a reference to a value in overflow pages. */
 export const elsewhereBytes = 24;
 /** Bytes of a database in its parent. */
 export const databaseBytes = 48;
@@ -40,7 +40,7 @@ export const version = 2;
 /** Flags of the free list's database, whose keys are integers. */
 export const freeListFlags = 8;
 
-/** The longest node of a leaf, above which its value stands elsewhere: two of them fit into a page. */
+/** Returns the largest leaf node whose value is stored inline. Two of them fit into a page. */
 export function nodeBytesMax(pageBytes: number): number {
   return (((pageBytes - pageHeadBytes) >> 1) & -2) - placeBytes;
 }
@@ -66,7 +66,7 @@ export const emptyDatabase: DatabaseRecord = {
   rootPage: undefined,
 };
 
-/** Encodes a database as its parent says it. */
+/** Encodes the record that describes a database in its parent. */
 export function encodeDatabase(record: DatabaseRecord, { pageBytes = 0, flags = 0 } = {}): Uint8Array {
   const bytes = new Uint8Array(databaseBytes);
   const view = new DataView(bytes.buffer);
@@ -108,7 +108,7 @@ export function decodeDatabase(view: DataView, at: number): DatabaseRecord & { r
   };
 }
 
-/** Encodes both meta pages of a file whose names are in this tree. */
+/** Encodes both meta pages of a file; `names` is the tree of its named databases. */
 export function encodeMetaPages(names: DatabaseRecord, { pageBytes, pageCount }: Sizes): Uint8Array {
   const bytes = new Uint8Array(metaPages * pageBytes);
   for (let page = 0; page < metaPages; page++) {

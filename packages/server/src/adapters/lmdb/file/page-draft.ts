@@ -22,7 +22,7 @@ export class PageDraft {
   }
 
   /**
-   * Adds a node behind the others; false when it has no room, and nothing is changed. `head` is the first six bytes of the node as a
+   * Appends a node. Returns false, and changes nothing, if it does not fit. `head` is the node's first six bytes as a
    * number: a value's size plus 2^32 times its flags, or a child's page.
    */
   add(key: Uint8Array, value: Uint8Array, head: number): boolean {

@@ -1,4 +1,4 @@
-/** The pages of a new file, one after another: numbers them, and gathers them in chunks whose memory is used again. */
+/** Collects the pages of a new file in order: numbers them, and batches them into reusable chunks. */
 import { elsewhereBytes, firstTransaction, metaPages, pageHeadBytes, pageKinds } from "./format.ts";
 import type { PageDraft } from "./page-draft.ts";
 
@@ -36,7 +36,7 @@ export class PageOutput {
     return page;
   }
 
-  /** Writes a value into pages of its own; returns its reference for a leaf, valid until the next call, and how many pages it takes. */
+  /** Writes a value into overflow pages. Returns their count and the reference for the leaf, which is valid until the next call. */
   elsewhere(value: Uint8Array): { readonly reference: Uint8Array; readonly pages: number } {
     const page = this.#pageCount;
     const pages = Math.ceil((pageHeadBytes + value.length) / this.pageBytes);
@@ -56,12 +56,12 @@ export class PageOutput {
     return { reference: referenceBytes, pages };
   }
 
-  /** Takes the memory of a chunk back. */
+  /** Returns a chunk's memory for reuse. */
   reuse(chunk: Uint8Array): void {
     this.#free.push(chunk);
   }
 
-  /** Hands on what is left. */
+  /** Passes on the remaining buffered pages. */
   finish(): void {
     this.full.push(this.#chunk.subarray(0, this.#used));
   }

@@ -1,6 +1,6 @@
 /**
- * Writes one tree of LMDB's from entries in the order of their keys: leaves as they fill up, and a branch above them whenever it is full.
- * What is held is one page for each level.
+ * Writes one LMDB tree from entries in key order: each leaf and each branch as soon as it is full. Only one page per
+ * level is in memory.
  */
 import { BranchLevels, type Child } from "@etcd-ts/bbolt";
 import { assert } from "../../../lib/assert.ts";
@@ -70,7 +70,7 @@ export class TreeWriter {
     this.#entries++;
   }
 
-  /** Writes what is left; returns where the tree is. */
+  /** Writes the remaining pages, and returns the tree's record. */
   finish(): DatabaseRecord {
     if (this.#leaf.count > 0) this.#finishLeaf();
     const root = this.#branches.finish();
@@ -98,7 +98,7 @@ export class TreeWriter {
   }
 }
 
-/** Bytes that a child of this key takes in its branch, its place included. */
+/** Returns the bytes that a child with this key needs in its branch, including its offset slot. */
 function nodeBytes(key: Uint8Array): number {
   return ((nodeHeadBytes + key.length + 1) & -2) + placeBytes;
 }

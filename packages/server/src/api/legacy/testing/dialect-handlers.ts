@@ -1,4 +1,4 @@
-/** The whole of what a generation serves on its client and its peer port, put together as a server would. */
+/** Assembles all client and peer handlers of one release, as a server would. */
 import type { Clock, HttpHandler, HttpRoute, Passwords } from "../../../ports/index.ts";
 import { silentLogger } from "../../../ports/index.ts";
 import { RecordedMetrics } from "../../../ports/testing/index.ts";
@@ -58,7 +58,7 @@ export function dialectHandlers(options: DialectOptions): { client: HttpHandler;
   return { client: withDecodablePaths(withAccessControl(clean, access)), peer };
 }
 
-/** Users and roles, with passwords that are not worth protecting. */
+/** Returns users and roles with insecure passwords, for tests. */
 function authOf(member: V2Member): V2Auth {
   const passwords: Passwords = {
     hash: (password) => Promise.resolve(`plain:${password}`),
@@ -75,7 +75,7 @@ function modulesOf({ member, clock, dialect, guard }: DialectOptions & { guard: 
 /** The gateway came with 3.0. */
 const beforeGateway: HttpRoute = (request) => (request.path === "/v3" ? pageNotFound() : undefined);
 
-/** Members talk to each other elsewhere. */
+/** The route for Raft traffic, which these handlers do not serve. */
 const peerTraffic: HttpRoute = (request) =>
   request.path === "/raft" ? refuseMethod(request.method, ["POST"]) : undefined;
 

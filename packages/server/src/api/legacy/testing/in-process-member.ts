@@ -1,7 +1,7 @@
 /**
- * A member that applies what is proposed at once, to a tree of its own: enough for the APIs before v3 to run without a
- * cluster. Expiry comes from `sync`, as a leader would propose it. A member that was added never comes, so that the
- * quorum is lost and proposals fail, as in the recordings.
+ * A member that applies proposals immediately to its own tree, so that the APIs before v3 can run without a cluster.
+ * `sync` expires keys, as a leader would. An added member never starts, so the quorum is lost and proposals fail, as in
+ * the recordings.
  */
 import { etcdError, Request } from "@etcd-ts/proto";
 import type { Clock, FollowerStats } from "../../../ports/index.ts";
@@ -51,7 +51,7 @@ export class InProcessMember implements V2Member {
   readonly #clock: Clock;
   readonly #startTimeMs: number;
   #members: ClusterMember[];
-  /** Id of the leader, as far as this member knows; tests set it. */
+  /** The ID of the known leader, which tests set. */
   leader: bigint | undefined = ownId;
   #hasQuorum = true;
   #raftIndex = 3;
@@ -63,7 +63,7 @@ export class InProcessMember implements V2Member {
     for (const request of bootstrapRequests({ dialect, name, peerUrl, clientUrl })) this.store.apply(request);
   }
 
-  /** Removes the keys whose time has come. */
+  /** Removes the keys that have expired. */
   sync(): void {
     if (!this.store.hasTtlKeys) return;
     this.#raftIndex++;
@@ -86,7 +86,7 @@ export class InProcessMember implements V2Member {
     return this.#clock.wallMs();
   }
 
-  /** The request takes the way through the log's bytes, as in a real member. */
+  /** Encodes and decodes the request, as the log of a real member does. */
   propose(request: Request): Promise<V2Result> {
     if (!this.#hasQuorum) return Promise.reject(etcdError("timeout"));
     this.#raftIndex++;

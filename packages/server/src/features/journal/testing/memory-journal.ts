@@ -23,7 +23,7 @@ const readBatchesMax = 8;
 
 type Hint = Parameters<Parameters<JournalDatabase["onHint"]>[0]>[0];
 
-/** One server's way to the database. */
+/** One server's connection to the database. */
 export interface JournalLink {
   /** Runs the operation at most once, at any time, and resolves with its result or rejects with `JournalUnavailableError`. */
   carry<T>(operation: () => T): Promise<T>;

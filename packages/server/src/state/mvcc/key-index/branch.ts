@@ -1,12 +1,12 @@
 /**
- * An inner node of the key index: children in key order, the smallest key each may hold, and how many live keys are
- * below each, which makes counting an interval a walk down instead of a walk along.
+ * An inner node of the key index: its children in key order, the smallest key that each may hold, and the number of
+ * live keys below each. Counting an interval thus needs a descent instead of a scan.
  */
 import { compareBytes } from "../../../lib/bytes.ts";
 import type { Leaf } from "./leaf.ts";
 import { headOf, type SharedPrefix } from "./shared-prefix.ts";
 
-/** Most children of a branch; one more splits it. */
+/** Maximum number of children of a branch. One more splits it. */
 export const branchChildrenMax = 128;
 
 /** A node of the tree at any level. */
@@ -19,7 +19,7 @@ export class Branch {
   readonly bounds: Uint8Array[];
   /** Number of live keys below each child. */
   readonly live: number[];
-  /** Of `bounds` but the first, see `headOf`; empty when they have to be read again. */
+  /** The heads (see `headOf`) of all `bounds` except the first; empty if they must be recomputed. */
   #heads: number[] = [];
   /** Bytes that all bounds but the first begin with. */
   #prefix = 0;

@@ -1,8 +1,8 @@
 /**
- * The older revisions of keys that have been written more than once, in slabs of numbers outside the JavaScript heap:
- * 16 bytes a revision and no object per key. A block holds the revisions of one key in ascending order, as pairs
- * (main, mark), with room for a power of two of them: a queue that grows at its end and loses its beginning to
- * compaction. It moves to another size when it is full or mostly empty, so each change costs O(1) on the whole.
+ * The older revisions of keys that have been written more than once, in slabs of numbers outside the JavaScript heap: 16 bytes a
+ * revision and no object per key. A block holds the revisions of one key in ascending order, as pairs (main, mark), with room for a
+ * power of two of them: a queue that grows at its end and is truncated at its start by compaction. It moves to another size when it is
+ * full or mostly empty, so each change costs O(1) amortized.
  *
  * The mark takes 31 bits of its number, and the size of the version the 22 above: in bytes below 2 MiB, and from there on in KiB.
  *
@@ -162,7 +162,7 @@ export class HistoryPool {
     return target;
   }
 
-  /** Forgets the `dropped` oldest revisions and returns the handle to use from now on. */
+  /** Drops the `dropped` oldest revisions, and returns the handle to use from now on. */
   dropFirst(handle: number, dropped: number): number {
     if (dropped === 0) return handle;
     const blocks = this.#class(handle);

@@ -12,7 +12,7 @@ interface Change {
   tombstone: boolean;
 }
 
-/** The index as a list of changes per key, every question answered by looking at all of it. */
+/** A naive index: a list of changes per key, which every query scans completely. */
 class NaiveIndex {
   changes = new Map<string, { key: Uint8Array; list: Change[] }>();
 
@@ -205,7 +205,7 @@ test("KeyIndex remembers a thousand changes of one key and finds each by revisio
   assert.deepEqual(index.get(hot, 9999), { main: 9998, sub: 3 });
 });
 
-test("KeyIndex restored from stored changes, in batches, is the index that made them", () => {
+test("KeyIndex restored in batches from stored changes equals the original index", () => {
   const change = fc.record({ key, put: fc.boolean() });
   fc.assert(
     fc.property(

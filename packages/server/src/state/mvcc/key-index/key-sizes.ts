@@ -17,7 +17,7 @@ export interface SizedKey {
   end: number;
   /** 0 for a deleted key. */
   liveBytes: number;
-  /** Of its older versions and its tombstones. */
+  /** The size of its older versions and its tombstones. */
   historyBytes: number;
 }
 

@@ -53,7 +53,7 @@ export class Leaf {
   readonly words: Uint32Array;
   readonly heads: Uint32Array;
   readonly sizes: Uint32Array;
-  /** Bytes that all keys of the leaf begin with; any number that is true will do. */
+  /** The length of a prefix that all keys of the leaf share. It need not be the longest one. */
   prefix = 0;
   arena: Uint8Array = noBytes;
   arenaUsed = 0;
@@ -105,7 +105,7 @@ export class Leaf {
     return ~low;
   }
 
-  /** Returns how many of the leaf's common bytes the key begins with, of which `known` need not be looked at. */
+  /** Returns how many of the leaf's common prefix bytes the key shares, of which the first `known` are not compared again. */
   #sharedWith(key: Uint8Array, known: number): number {
     const { arena, prefix } = this;
     const start = this.words[this.order[0]! * 4]!;
@@ -249,13 +249,13 @@ export class Leaf {
     }
   }
 
-  /** Moves the positions from `from` on to the end of another leaf, which sorts behind this one. */
+  /** Moves the positions from `from` on to the end of another leaf, which sorts after this one. */
   moveTail(from: number, target: Leaf): void {
     target.#append(this, from, this.count);
     this.#keepPositions(from);
   }
 
-  /** Removes the positions for which `gone` says so. */
+  /** Removes the positions for which `gone` returns true. */
   removeWhere(gone: (slot: number) => boolean): void {
     let kept = 0;
     for (let position = 0; position < this.count; position++) {
@@ -297,7 +297,7 @@ export class Leaf {
     return alike;
   }
 
-  /** Copies the positions from `from` to before `end` of a leaf whose keys sort behind these. */
+  /** Appends the positions `from` to `end` (exclusive) of a leaf whose keys sort after this one's. */
   #append(source: Leaf, from: number, end: number): void {
     if (from === end) return;
     let bytes = 0;
@@ -334,5 +334,5 @@ export class Leaf {
   }
 }
 
-/** Where a leaf is rebuilt. */
+/** Scratch space for rebuilding a leaf. */
 const scratch = new Leaf();

@@ -43,7 +43,7 @@ test("RestoreBatch emits changes sorted by key and then revision, for any shared
   );
 });
 
-test("RestoreBatch is full by its changes or by the bytes of their keys", () => {
+test("RestoreBatch is limited by its number of changes and by the size of their keys", () => {
   const batch = new RestoreBatch();
   const key = new Uint8Array(1024 * 1024);
   for (let n = 0; n < 15; n++) batch.add(key, stateAt(n));

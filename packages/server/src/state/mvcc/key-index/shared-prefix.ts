@@ -1,7 +1,7 @@
 /**
- * Searching without reading again what keys share: with keys like `/registry/pods/…` that is most of their bytes. On the way down
- * the index a `SharedPrefix` keeps how much of the searched key is settled; within a node, whose keys have still more in common,
- * heads distinguish what follows.
+ * Speeds up searches by skipping shared key prefixes, which are most of the bytes in keys like `/registry/pods/…`.
+ * During the descent, a `SharedPrefix` tracks how much of the searched key has already matched. Within a node, whose
+ * keys share even more, heads distinguish the bytes that follow.
  */
 
 /**
@@ -29,11 +29,11 @@ export class SharedPrefix {
 }
 
 /**
- * Returns the head of a key that ends at `end`: the four bytes from `start` on as a number, `start` being behind what all keys of the
- * node have in common. Nodes search their heads, which stand side by side in memory, and look at whole keys only where heads are
- * equal: a node costs a few cache lines instead of one or two per comparison.
+ * Returns the head of a key that ends at `end`: the four bytes from `start` as a number, where `start` is after the
+ * node's common prefix. Nodes search their heads, which are contiguous in memory, and compare whole keys only where
+ * heads are equal. A node thus costs a few cache lines, instead of one or two per comparison.
  *
- * A key that ends early is padded with zeros, so different heads are in the order of their keys, and equal ones say nothing.
+ * A shorter key is padded with zeros, so different heads are ordered like their keys, and equal heads decide nothing.
  */
 export function headOf(bytes: Uint8Array, start: number, end: number): number {
   if (start + 4 <= end) {

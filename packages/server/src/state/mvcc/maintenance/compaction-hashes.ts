@@ -1,11 +1,11 @@
 /**
- * Hashes of the key space taken when it is compacted. All members compact at the same revisions, so these are what they can compare
- * without stopping for each other. Kept in memory, as etcd keeps them: the newest ten.
+ * Hashes of the key space, taken at each compaction. All members compact at the same revisions, so they can compare
+ * these hashes without coordination. As in etcd, the newest ten are kept in memory.
  */
 import type { Logger } from "../../../ports/index.ts";
 import type { HashKv } from "./hash-kv.ts";
 
-/** Most hashes kept at a time. */
+/** Maximum number of hashes to keep. */
 const hashesMax = 10;
 
 /** The hashes of the last compactions. */

@@ -29,7 +29,7 @@ const put = (store: MvccStore, key: string, value = "") =>
 const entries = (backend: MemoryBackend) =>
   backend.slice(buckets.key, { start: new Uint8Array(0), limit: 100_000 }).length;
 
-/** Lets time pass, and the commits end that a compaction waits for. */
+/** Advances the clock, and completes the commits that a compaction waits for. */
 async function pass(clock: FakeClock, ms: number): Promise<void> {
   for (let step = 0; step < 10; step++) {
     clock.advance(ms / 10);
@@ -37,7 +37,7 @@ async function pass(clock: FakeClock, ms: number): Promise<void> {
   }
 }
 
-test("compact() takes effect at once, and `done` resolves when what was dropped is durably gone", async () => {
+test("compact() takes effect at once, and `done` resolves when the records are durably deleted", async () => {
   const disk = new MemoryDisk();
   const { clock, backend, metrics, store } = openOn(disk);
   for (let n = 0; n < 10; n++) put(store, "a", `${n}`);
@@ -54,7 +54,7 @@ test("compact() takes effect at once, and `done` resolves when what was dropped 
   assert.equal(clock.pendingTimers, 0);
 });
 
-test("a compaction that a crash cuts short goes on after the restart, and the revision does not go back", async () => {
+test("a compaction interrupted by a crash resumes after the restart, and the revision does not decrease", async () => {
   const disk = new MemoryDisk();
   const before = openOn(disk);
   for (let n = 0; n < 5000; n++) put(before.store, `k${n}`, "1");
@@ -77,7 +77,7 @@ test("a compaction that a crash cuts short goes on after the restart, and the re
   await pass(after.clock, 1000);
   assert.equal(entries(after.backend), 1);
   assert.equal(after.store.keyCount, 1);
-  // Some of what the hash is of was gone when the compaction went on.
+  // There is no hash, because some of its records were already deleted when the compaction resumed.
   assert.deepEqual(after.store.compactionHashes, []);
 });
 
@@ -124,7 +124,7 @@ test("a tombstone at exactly the compacted revision stays for its watchers, an o
   assert.equal(store.history(1, revision, 10).length, 0);
 });
 
-test("who waits for the space of a compaction that is stopped, by a leader's snapshot for example, does not wait for ever", async () => {
+test("waiting for a compaction ends when it is stopped, for example by a leader's snapshot", async () => {
   const { store } = openOn(new MemoryDisk());
   for (let n = 0; n < 10; n++) put(store, "a", `${n}`);
   const compactions = [store.compact(5), store.compact(8)];

@@ -61,7 +61,7 @@ interface Job {
   /** The key from which the index is still to be compacted; undefined once only the records are left to delete. */
   from: Uint8Array | undefined;
   readonly dropped: DroppedRevisions;
-  /** Of all records up to `revision` as they were before; undefined until it is made. */
+  /** The hash of all records up to `revision` before the compaction; undefined until it is computed. */
   hash: HashKv | undefined;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
@@ -99,7 +99,7 @@ export class Compactor {
     return this.#jobs.length + this.#committingCount > 0;
   }
 
-  /** Goes on with a compaction that a restart cut short. */
+  /** Resumes a compaction that a restart interrupted. */
   resume(): void {
     const { meta, log } = this.#parts;
     if (meta.scheduledCompaction <= meta.finishedCompaction || this.#throttle.isDeferred === true) return;
@@ -114,7 +114,7 @@ export class Compactor {
     return scheduledCompaction > finishedCompaction ? this.#enqueue(scheduledCompaction, undefined) : Promise.resolve();
   }
 
-  /** Begins a compaction; resolves when everything dropped is durably gone, rejects when it is stopped before. */
+  /** Starts a compaction. Resolves when the dropped records are durably deleted, and rejects if it is stopped earlier. */
   compact(revision: number): Promise<void> {
     assert(revision > this.#compactRevision, "a compaction does not go forward");
     const previous = this.#compactRevision;
@@ -123,7 +123,7 @@ export class Compactor {
     return this.#throttle.isDeferred === true ? Promise.resolve() : this.#enqueue(revision, previous);
   }
 
-  /** Stops where it is; the next start of the store goes on. Rejects every compaction that is not done. */
+  /** Stops at once, and rejects every unfinished compaction. The next start of the store resumes it. */
   stop(): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
@@ -158,7 +158,7 @@ export class Compactor {
     this.#timer = this.#parts.clock.setTimer(0, () => this.#hash());
   }
 
-  /** Does one slice of the hash, at the first chance: it changes nothing, and the space to be had waits for it. */
+  /** Computes one slice of the hash as soon as possible, because it changes nothing and reclaiming space waits for it. */
   #hash(): void {
     const { done, value } = this.#hashing!.next();
     if (done !== true) {

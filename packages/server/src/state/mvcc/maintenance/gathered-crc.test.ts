@@ -4,7 +4,7 @@ import { crc32c } from "@node-rs/crc32";
 import fc from "fast-check";
 import { GatheredCrc } from "./gathered-crc.ts";
 
-test("GatheredCrc is the checksum of its pieces in a row, however long each is, and whenever it is asked for", () => {
+test("GatheredCrc equals the checksum of its concatenated pieces, for any sizes and at any point", () => {
   const length = fc.oneof(fc.nat(300), fc.integer({ min: 30_000, max: 70_000 }));
   fc.assert(
     fc.property(

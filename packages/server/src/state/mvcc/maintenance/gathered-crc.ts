@@ -5,7 +5,7 @@ import { crc32c } from "@node-rs/crc32";
 
 const gatheredBytes = 64 * 1024;
 
-/** The checksum of everything that was added, one behind the other. */
+/** The checksum of the concatenation of everything added. */
 export class GatheredCrc {
   readonly #gathered = new Uint8Array(gatheredBytes);
   #length = 0;
@@ -15,7 +15,7 @@ export class GatheredCrc {
     this.#crc = crc32c(begin);
   }
 
-  /** Takes a copy of the piece, which may be lent. */
+  /** Copies the piece, so the caller may reuse its buffer. */
   add(piece: Uint8Array): void {
     if (this.#length + piece.length > gatheredBytes) this.#flush();
     if (piece.length > gatheredBytes) {

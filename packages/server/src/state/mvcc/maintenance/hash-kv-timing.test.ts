@@ -1,6 +1,6 @@
 /**
- * HashKV says whether members hold the same. So members that applied the same log have to give the same hash, whatever happened
- * to each besides: restarts, snapshots of another, compactions that have come this far or that.
+ * HashKV is used to compare members, so members that applied the same log must return the same hash, regardless of
+ * restarts, received snapshots and the progress of their compactions.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -15,12 +15,12 @@ import { encodeRevisionKey, type HashKv, isFailure, type LeaseAttachments, MvccS
 const leases: LeaseAttachments = { exists: () => true, attach() {}, detach() {} };
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-/** A put of a key, or with a dash a deletion. */
+/** A key to put or, with a leading dash, to delete. */
 type Change = string;
-/** One entry of the log: the changes of one revision, or a compaction so far behind the newest revision. */
+/** One log entry: the changes of one revision, or a compaction at this distance before the newest revision. */
 type Entry = readonly Change[] | { readonly compactBack: number };
 
-/** A member; what happens to it besides the log is up to the test. */
+/** A fake member, whose restarts, snapshots and compaction progress the test controls. */
 class FakeMember {
   readonly clock = new FakeClock();
   #disk = new MemoryDisk();
@@ -53,7 +53,7 @@ class FakeMember {
     this.store = this.#open();
   }
 
-  /** Takes another member's durable content for its own. */
+  /** Replaces this member's content with another member's durable content, as a snapshot does. */
   async install(from: FakeMember): Promise<void> {
     await from.#backend.commit();
     await this.#backend.replace(contentOf(from.#backend), () => this.store.reload());
@@ -148,11 +148,11 @@ const entry: fc.Arbitrary<Entry> = fc.oneof(
   { weight: 5, arbitrary: fc.array(change, { minLength: 1, maxLength: 4 }) },
   { weight: 1, arbitrary: fc.record({ compactBack: fc.nat(3) }) },
 );
-/** Things that happen to one member behind an entry. */
+/** The events that can happen to a member after an entry. */
 const fate = fc.constantFrom("nothing", "nothing", "time", "much time", "restart", "snapshot");
 const step = fc.record({ entry, fates: fc.tuple(fate, fate) });
 
-test("members that applied the same entries give the same HashKV, and it is etcd's, whatever happened to each", async () => {
+test("members that applied the same entries return etcd's HashKV, regardless of their local history", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 25, size: "max" }), async (steps) => {
       const model = new NaiveHash();
@@ -185,13 +185,13 @@ async function assertSameHash(model: NaiveHash, members: readonly FakeMember[]):
   }
 }
 
-test("a compaction that begins while a hash is made does not take records out of it", async () => {
+test("a compaction that starts during a hash does not remove records from it", async () => {
   const member = new FakeMember();
   for (let n = 0; n < 700; n++) member.apply(["a", "b"]);
   const before = await member.hashKv(0);
   const hashing = member.store.hashKv(0);
   member.apply({ compactBack: 100 });
-  // The first slice is read; now the compaction has all the time it wants before the second.
+  // The first slice has been read. Give the compaction plenty of time before the second.
   for (let n = 0; n < 700; n++) member.clock.advance(10);
   assert.deepEqual(await member.settled(hashing), before);
 });

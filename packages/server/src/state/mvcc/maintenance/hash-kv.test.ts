@@ -53,7 +53,7 @@ test("hashKv() equals etcd's where a compaction leaves nothing, or nothing that 
   const { clock, store } = openStore();
   const put = (key: string) => applyPut(store, PutRequest.create({ key: bytes(key), value: bytes("1") }), { leases });
   const remove = (key: string) => applyDeleteRange(store, DeleteRangeRequest.create({ key: bytes(key) }), { leases });
-  // What etcd 3.4.23 answered behind each step, its compactions being complete.
+  // The hashes that etcd 3.4.23 returned after each step, with its compactions complete.
   const steps: [() => unknown, number][] = [
     [() => put("a"), 2587454935],
     [() => store.compact(2), 2587454935],
@@ -75,7 +75,7 @@ test("hashKv() equals etcd's where a compaction leaves nothing, or nothing that 
 });
 
 test("hashKv() equals what etcd 3.7.1 gives at the compacted revision itself, and refuses earlier and future ones", async () => {
-  // As etcd gives it from its next start on; until then it repeats the hash from before the compaction.
+  // etcd returns these after its next restart. Until then it repeats the hash from before the compaction.
   for (const [compacted, hash] of [
     [5, 2788028894],
     [6, 30387960],
@@ -109,7 +109,7 @@ test("a compaction leaves the hash from before it, which hashKv() repeats; the n
   assert.deepEqual(await store.hashKv(taken[10]!.hashRevision), { error: "compacted" });
 });
 
-test("hashKv() does not depend on how far a compaction has come at a revision that deletes and puts one key", async () => {
+test("hashKv() is independent of compaction progress at a revision that deletes and puts one key", async () => {
   const { clock, store } = openStore();
   fill(store);
   store.write(leases, (txn) => {

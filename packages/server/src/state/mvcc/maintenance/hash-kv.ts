@@ -1,8 +1,8 @@
 /**
- * HashKV: a CRC32C over the name of bucket "key" and every record up to a revision, by which members compare their stores.
- * Equal to etcd's for the same changes and the same compacted revision, however far the background compaction has come:
- * of the records up to the compacted revision those count that a reader at the hashed revision sees, tombstones never. When such
- * a reader sees no key at all, etcd hashes what the compaction leaves, which is what a reader at the compacted revision sees.
+ * HashKV: a CRC32C over the name of bucket "key" and every record up to a revision, by which members compare their stores. It equals
+ * etcd's for the same changes and compacted revision, regardless of the background compaction's progress. Of the records up to the
+ * compacted revision, it includes only those visible at the hashed revision, and never tombstones. If no key is visible there, etcd
+ * hashes what the compaction leaves: the records visible at the compacted revision.
  */
 import { KeyValue } from "@etcd-ts/proto";
 import { endOfTurn } from "../../../lib/wait.ts";
@@ -29,7 +29,7 @@ export interface HashKv {
   readonly hashRevision: number;
   /** The store's revision when the hash was begun. */
   readonly currentRevision: number;
-  /** The revision of the last compaction, -1 before the first: so etcd sends it. */
+  /** The revision of the last compaction; -1 before the first, as in etcd. */
   readonly compactRevision: number;
 }
 
@@ -44,7 +44,7 @@ export interface HashedRevisions {
   readonly compacted: number;
 }
 
-/** Hashes the records up to a revision, 0 for the current one, and lets requests go first between two slices. */
+/** Hashes the records up to a revision (0 for the current one), and yields to requests between slices. */
 export async function hashKv(parts: HashParts, revisions: HashedRevisions): Promise<HashKv | Failure> {
   const { clock, metrics } = parts;
   const { revision, current, compacted } = revisions;
@@ -62,12 +62,12 @@ export async function hashKv(parts: HashParts, revisions: HashedRevisions): Prom
   }
 }
 
-/** Hashes the records up to a revision; yields after every slice, and returns the hash. No compaction goes on until it has ended. */
+/** Hashes the records up to a revision, yields after every slice, and returns the hash. Compactions wait until it has finished. */
 export function* hashInSlices(
   { backend, index, pins }: HashParts,
   { revision, current, compacted }: HashedRevisions,
 ): Generator<void, HashKv> {
-  // Any later compaction waits, of an earlier revision than the hashed one too: it would take records out of the hash.
+  // Block every later compaction, even one below the hashed revision, because it would remove records from the hash.
   const unpin = pins.pin(compacted);
   const view = backend.view();
   try {

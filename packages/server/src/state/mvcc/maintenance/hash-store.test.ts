@@ -7,7 +7,7 @@ import { hashStore } from "./hash-store.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-/** The hash of a store with one entry in each bucket, and what `change` does to it. */
+/** Returns the hash of a store with one entry in each bucket, after `change` has modified it. */
 async function hashOf(change: (backend: MemoryBackend) => void = () => {}, clock = new FakeClock()): Promise<number> {
   const backend = new MemoryBackend();
   for (const bucket of Object.values(buckets)) backend.put(bucket, bytes("k"), bytes("v"));
@@ -38,7 +38,7 @@ test("hashStore() differs when any bucket differs: a lease, a user, the v2 tree 
   assert.equal(hashes.size, 1 + 3 * Object.keys(buckets).length);
 });
 
-test("hashStore() is the same wherever in the log the store is, and whatever of it was committed before", async () => {
+test("hashStore() is independent of the applied index and of earlier backend commits", async () => {
   const moved = (backend: MemoryBackend) => {
     backend.put(buckets.meta, bytes("consistent_index"), bytes("87654321"));
     backend.put(buckets.meta, bytes("term"), bytes("00000007"));
@@ -47,7 +47,7 @@ test("hashStore() is the same wherever in the log the store is, and whatever of 
   assert.equal(await hashOf((backend) => void backend.commit()), await hashOf());
 });
 
-test("hashStore() is of one moment, although it gives way between its slices", async () => {
+test("hashStore() hashes a consistent view, although it yields between slices", async () => {
   const clock = new FakeClock();
   const large = (backend: MemoryBackend) => {
     for (let n = 0; n < 20; n++) backend.put(buckets.key, bytes(`key${n}`), new Uint8Array(100_000).fill(n));

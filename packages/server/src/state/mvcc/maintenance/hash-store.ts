@@ -1,7 +1,7 @@
 /**
- * Hash: a CRC32C over the whole live store as of one commit: the name of every bucket in the order of the names, and behind it
- * its keys and values in order, but for the place in the log, which moves with every entry. As in etcd it depends on how far
- * compaction has come, and what the store keeps besides keys is part of it: leases, users and roles, members, alarms, the v2 tree.
+ * Hash: a CRC32C over the whole live store as of one commit. It covers each bucket's name, in name order, followed by
+ * its keys and values, except the log position, which changes with every entry. As in etcd, it depends on the
+ * compaction's progress, and includes leases, users and roles, members, alarms and the v2 tree.
  */
 
 import { equalBytes } from "../../../lib/bytes.ts";
@@ -14,7 +14,7 @@ import { GatheredCrc } from "./gathered-crc.ts";
 const encoder = new TextEncoder();
 /** Records of bucket "meta" that differ between members with equal data. */
 const unhashed = [...placeInLog, importedSizeKey];
-/** Together below a millisecond of work. */
+/** These limits keep a slice below a millisecond of work. */
 const sliceEntries = 500;
 const sliceBytes = 256 * 1024;
 

@@ -1,6 +1,6 @@
 /**
- * The revisions that are being read in slices. Compaction waits for those below its own; none are added below it, since
- * such reads are refused.
+ * The revisions that sliced reads are using. A compaction waits for those below its revision. No new ones are added
+ * there, because such reads are rejected.
  */
 
 /** Counts open reads by revision. */
@@ -20,7 +20,7 @@ export class Pins {
     return false;
   }
 
-  /** Begins a read at a revision and returns how to end it; ending it twice is a bug. */
+  /** Pins a revision for a read, and returns the function that unpins it. Calling that twice is a bug. */
   pin(revision: number): () => void {
     this.#counts.set(revision, (this.#counts.get(revision) ?? 0) + 1);
     return () => {

@@ -17,13 +17,13 @@ export class KeyScan {
   #count: number | undefined;
   #from: Uint8Array | undefined;
   #seen = 0;
-  /** Versions that are still requested, of those not seen yet. */
+  /** The number of versions that are still needed. */
   #wanted = 0;
 
   constructor(index: KeyIndex, plan: RangePlan) {
     this.#index = index;
     this.#plan = plan;
-    // At the current revision the index counts without looking; it must be read now, before the store moves on.
+    // At the current revision the index has the count without a scan. Read it now, before the store changes.
     if (plan.isIndexed) this.#count = index.count(plan.interval);
     const page = this.#startOfPage();
     this.skipsKeys = page !== undefined;
@@ -50,7 +50,7 @@ export class KeyScan {
     if (this.#plan.countOnly) this.stop();
   }
 
-  /** Reads no further versions: what is left of the walk only counts, where that is needed. */
+  /** Stops reading versions. The rest of the walk only counts keys, if a count is needed. */
   stop(): void {
     this.#wanted = 0;
     if (this.#count !== undefined) this.#from = undefined;
@@ -67,7 +67,7 @@ export class KeyScan {
     return found;
   }
 
-  /** Returns the first key of a descending page at the current revision, which need not see those before. */
+  /** Returns the first key of a descending page at the current revision, so that earlier keys need not be scanned. */
   #startOfPage(): Uint8Array | undefined {
     const { descending, countOnly, keep, limit, interval } = this.#plan;
     if (!descending || countOnly || keep !== undefined || this.#count === undefined || this.#count <= limit)

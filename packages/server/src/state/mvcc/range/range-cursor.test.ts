@@ -29,7 +29,7 @@ function open(store: MvccStore, request: Partial<RangeRequest>): RangeCursor {
   return cursor;
 }
 
-test("counting alone answers no `more`, in whatever order", () => {
+test("a count-only range never sets `more`, in any sort order", () => {
   const store = storeOf(3, 1);
   for (const sortOrder of Object.values(SortOrder)) {
     const { done, more, count } = open(store, { countOnly: true, limit: 1, sortOrder });
@@ -37,7 +37,7 @@ test("counting alone answers no `more`, in whatever order", () => {
   }
 });
 
-test("a slice reads no more than its bytes and a record, also when it filters, sorts or answers keys alone", () => {
+test("a slice exceeds its byte limit by at most one record, also when it filters, sorts or returns only keys", () => {
   const store = storeOf(300, 1000);
   const kinds: Partial<RangeRequest>[] = [
     {},
@@ -54,7 +54,7 @@ test("a slice reads no more than its bytes and a record, also when it filters, s
   }
 });
 
-test("key-values that are visited are those that would have been kept", () => {
+test("visited key-values equal those that would have been returned", () => {
   const store = storeOf(20, 50);
   for (const keysOnly of [false, true]) {
     const kept = open(store, { keysOnly }).next({ bytesMax: 10_000, keysMax: 100 });

@@ -1,8 +1,8 @@
 /**
- * A range read in slices at one revision: `next` does a bounded amount of work and returns the key-values it has by then;
- * `visit` does the same without copies. While a cursor is open, compaction keeps what its revision needs, so read it to its end
- * or close it. The order of the key-values is the business of `version-sources.ts`; here versions become records, as far as filter
- * and limit let them.
+ * A range read in slices at one revision. `next` does a bounded amount of work and returns the key-values found so far;
+ * `visit` does the same without copies. An open cursor keeps compaction from its revision, so read it to the end or
+ * close it. `version-sources.ts` orders the versions; this file loads their records, and applies the filter and the
+ * limit.
  */
 import { KeyValue, withoutValue } from "@etcd-ts/proto";
 import type { Clock, LocatedRecord, SharedStore } from "../../../ports/index.ts";
@@ -40,10 +40,10 @@ export class RangeCursor {
   readonly #scan: KeyScan;
   readonly #work: SliceWork;
   #source: VersionSource;
-  /** Versions the source gave last; those from `#at` on are still to be read. */
+  /** The source's latest batch of versions. Those from `#at` on are unread. */
   #versions: Versions = [];
   #at = 0;
-  /** Whether the source has nothing behind `#versions`. */
+  /** Whether the source has nothing after `#versions`. */
   #isLast: boolean;
   #answered = 0;
   #isClosed = false;
@@ -116,7 +116,7 @@ export class RangeCursor {
     return this.#records.sharing!.open();
   }
 
-  /** Goes back to the beginning: the same key-values follow again. What was put in order stays so. */
+  /** Restarts from the beginning, to return the same key-values again. An earlier sort is reused. */
   rewind(): void {
     this.#at = 0;
     this.#answered = 0;
@@ -161,7 +161,7 @@ export class RangeCursor {
       this.#isLast = done === true;
     }
     const { limit, order } = this.#plan;
-    // What is sorted was filtered before.
+    // Sorted versions have been filtered already.
     const keep = order === undefined ? this.#plan.keep : undefined;
     while (this.#at < this.#versions.length && !work.isSpent) {
       if (this.#answered === limit && keep === undefined) return this.#cutOff();
@@ -174,7 +174,7 @@ export class RangeCursor {
     }
   }
 
-  /** There is more than the limit allows: what is left only counts, if that. */
+  /** Stops at the limit. The remaining keys are at most counted. */
   #cutOff(): void {
     this.more = true;
     this.#at = this.#versions.length;

@@ -5,8 +5,8 @@
  * - a revision of 0 or below is the current one; above it is a future one, below the compacted one a compacted one;
  * - filters and sorting come before the limit, but a target other than KEY without an order is sorted ascending *after*
  *   the limit has been applied in key order;
- * - an order that is none of the known ones, which 3.4 lets through, is that of the keys, whatever the target;
- * - the count is that of the interval, whatever filters and limit say; with `count_only` nothing else is looked at.
+ * - an unknown order, which 3.4 accepts, means key order for every target;
+ * - the count is that of the interval, ignoring filters and limit; with `count_only` nothing else is looked at.
  */
 import { type KeyValue, type RangeRequest, SortOrder, SortTarget } from "@etcd-ts/proto";
 import { type Failure, failure } from "../failure.ts";
@@ -35,9 +35,9 @@ export interface RangePlan {
   readonly isIndexed: boolean;
   readonly countOnly: boolean;
   readonly keysOnly: boolean;
-  /** Most key-values that the range may give. */
+  /** Maximum number of key-values that the range returns. */
   readonly limit: number;
-  /** Most keys to take from the interval, in key order. */
+  /** Maximum number of keys to take from the interval, in key order. */
   readonly takeMax: number;
   /** Whether the keys are requested in descending order, which the index supports directly. */
   readonly descending: boolean;

@@ -1,12 +1,12 @@
 /**
- * The orders a range can be returned in besides that of its keys. A candidate keeps what it is ordered by, not its
- * record: a number, or the head of its value; only values that begin alike are read again to be compared.
+ * The sort orders of a range other than by key. A candidate keeps only its sort key, not its record: a number, or the
+ * first bytes of its value. Only values with the same first bytes are read again for comparison.
  */
 import { KeyValue, SortTarget } from "@etcd-ts/proto";
 import { compareBytes } from "../../../lib/bytes.ts";
 import type { Revision } from "../key-index/key-index.ts";
 
-/** Values that differ behind this many bytes cost a reading for each comparison. */
+/** Values that differ only after this many bytes cost a read for each comparison. */
 const headBytes = 128;
 
 /** A version waiting to be sorted. */

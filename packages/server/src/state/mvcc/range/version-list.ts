@@ -24,7 +24,7 @@ export class VersionList {
     this.#length++;
   }
 
-  /** Turns the order of this list around and returns it; nothing may be added afterwards. */
+  /** Reverses this list in place and returns it. Nothing may be added afterwards. */
   reversed(): this {
     this.#isReversed = !this.#isReversed;
     return this;

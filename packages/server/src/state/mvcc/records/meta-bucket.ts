@@ -48,7 +48,7 @@ export function appliedPairs({ index, term }: { readonly index: number; readonly
   ];
 }
 
-/** Stages a compaction for code that fills a store: it is carried out when the store is opened, and writes go on behind its revision. */
+/** Stages a compaction for code that fills a store. It runs when the store is opened, and later writes get revisions after it. */
 export function writeScheduledCompaction(backend: Backend, revision: number): void {
   new MetaBucket(backend).scheduledCompaction = revision;
 }

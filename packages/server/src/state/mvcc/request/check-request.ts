@@ -1,4 +1,4 @@
-/** The checks of single requests, made before anything is proposed; what they let through cannot fail for its form. */
+/** Validates single requests before they are proposed. A request that passes cannot fail later for being malformed. */
 import { type DeleteRangeRequest, type PutRequest, type RangeRequest, SortOrder, SortTarget } from "@etcd-ts/proto";
 import { type Failure, failure } from "../failure.ts";
 
@@ -9,11 +9,11 @@ const sortTargets = new Set<number>(Object.values(SortTarget));
 export interface CheckOptions {
   /** Most compares, and most operations of either branch, of one transaction. etcd's `--max-txn-ops`, default 128. */
   readonly maxTxnOps?: number;
-  /** Take unknown sort orders and targets for none, as releases before 3.6 do. */
+  /** Treats unknown sort orders and targets as no sorting, as releases before 3.6 do. */
   readonly lenientSort?: boolean;
   /**
-   * Let a delete from a key on overlap puts, as etcd 3.4 does by mistake: operations are then done in their order. Applying
-   * such a transaction is safe here in any case.
+   * Lets an open-ended delete overlap puts, as etcd 3.4 does by mistake. The operations then run in order, which is
+   * safe in this server.
    */
   readonly lenientFromKey?: boolean;
 }

@@ -87,7 +87,7 @@ test("checkTxn() counts compares, and refuses one without a key", () => {
   );
 });
 
-test("checkTxn() overlooks deletes from a key on when it checks as etcd does", () => {
+test("checkTxn() ignores open-ended deletes when it checks as etcd does", () => {
   const request = TxnRequest.create({ success: [del("a", "\0"), put("zz")] });
   assert.equal(checkTxn(request, { lenientFromKey: true }), undefined);
 });

@@ -1,6 +1,6 @@
 /**
- * The checks of a transaction before it is proposed: sizes, then every operation of both branches, then that no key is
- * written twice. The allowance of a nested transaction is what the largest list of the level above left of its own.
+ * Validates a transaction before it is proposed: its sizes, then every operation of both branches, then that no key is
+ * written twice. A nested transaction's operation limit is its parent's, minus the parent's largest list.
  */
 import type { TxnRequest } from "@etcd-ts/proto";
 import { type Failure, failure } from "../failure.ts";
@@ -9,8 +9,8 @@ import { type CheckOptions, checkDeleteRange, checkPut, checkRange } from "./che
 
 const maxTxnOps = 128;
 /**
- * Nesting multiplies: a small request can hold very many operations, each of which is looked at once per level. More
- * than this many looks are refused. Enough for 10,000 operations six levels deep.
+ * Nesting multiplies the work: each operation is examined once per level, so a small request can be costly. More than
+ * this many examinations are rejected. It allows 10,000 operations six levels deep.
  */
 const costMax = 65_536;
 

@@ -1,4 +1,4 @@
-/** A set of keys as disjoint intervals in order: adding merges what touches, looking up is a binary search. */
+/** A set of keys as sorted, disjoint intervals. Adding merges adjacent intervals, and a lookup is a binary search. */
 import { compareBytes } from "../../../lib/bytes.ts";
 import type { KeyInterval } from "../key-interval.ts";
 
@@ -40,7 +40,7 @@ export class IntervalSet {
   #holding(key: Uint8Array): KeyInterval | undefined {
     const interval = this.#intervals[this.#firstEndingFrom(key)];
     if (interval === undefined || compareBytes(interval.start, key) > 0) return undefined;
-    // An interval that ends exactly at the key does not hold it; the next one may begin there, but then they were merged.
+    // An interval that ends at the key does not contain it. No other interval starts there, because the two would have been merged.
     return interval.end === undefined || compareBytes(key, interval.end) < 0 ? interval : undefined;
   }
 

@@ -23,7 +23,7 @@ function filledStore(keys: number): MvccStore {
 const put = (store: MvccStore, name: string) =>
   applyPut(store, PutRequest.create({ key: bytes(name), value: bytes("value") }), { leases });
 
-test("all ranges of a transaction that only reads see one revision, whatever is written between its slices", () => {
+test("all ranges of a read-only transaction see one revision, despite writes between its slices", () => {
   const store = filledStore(300);
   const nested = RequestOp.create({ requestTxn: TxnRequest.create({ success: [everything] }) });
   const request = TxnRequest.create({ success: [everything, nested, everything] });
@@ -39,7 +39,7 @@ test("all ranges of a transaction that only reads see one revision, whatever is 
   assert.deepEqual(reading.response(), expected.response);
 });
 
-test("a transaction that only reads is given up when its answer grows too large", () => {
+test("a read-only transaction is aborted when its response grows too large", () => {
   const store = filledStore(100);
   const reading = TxnReading.open(store, TxnRequest.create({ success: [everything, everything] }), 3000);
   assert.ok(!isFailure(reading));
@@ -49,7 +49,7 @@ test("a transaction that only reads is given up when its answer grows too large"
   assert.deepEqual(refusal, { error: "answerTooLarge" });
 });
 
-test("a transaction that writes does so even when its answer would be too large, and says so", () => {
+test("a transaction whose response would be too large still writes, and reports the overflow", () => {
   const store = filledStore(100);
   const write = (name: string) =>
     RequestOp.create({ requestPut: PutRequest.create({ key: bytes(name), value: bytes("new") }) });

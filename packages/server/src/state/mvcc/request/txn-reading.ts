@@ -13,7 +13,7 @@ import { revisionHeader } from "./applied.ts";
 import { rangeResponse } from "./range-response.ts";
 import { findOnPath, refusedRange, type TxnPath, takePath } from "./txn-path.ts";
 
-/** Most bytes of key-values in the response of one transaction, all its ranges together. */
+/** Maximum total size of the key-values in one transaction's response. */
 export const responseBytesMax: number = 512 * 1024 * 1024;
 
 /** One range of the transaction, and its results so far. */
@@ -41,7 +41,7 @@ export class TxnReading {
       for (const range of rangesOf(path)) {
         tally.range();
         const cursor = store.openRangeUncounted(range);
-        // It was checked, in this very turn.
+        // The range was validated in this same turn, so it cannot fail.
         if (!isFailure(cursor)) reads.push({ cursor, kvs: [] });
       }
     }
@@ -61,7 +61,7 @@ export class TxnReading {
     return this.#at === this.#reads.length;
   }
 
-  /** Reads on, about as much as the budget says; returns a failure when the response is too large. */
+  /** Continues reading within the budget. Returns a failure if the response is too large. */
   step({ bytesMax, keysMax }: SliceBudget): Failure | undefined {
     const untilBytes = this.#bytes + bytesMax;
     for (let keysLeft = keysMax; !this.done && keysLeft > 0 && this.#bytes < untilBytes; ) {

@@ -1,6 +1,6 @@
 /**
- * The store as a list: every change ever made, and every read served by replaying them. Slow, obvious, and the
- * measure of the real one in the tests. It knows nothing of slices, indexes or caches, and never forgets.
+ * A naive store: a list of every change, which each read replays. It is slow and obviously correct, and the tests
+ * compare the real store with it. It has no slices, indexes or caches, and never discards history.
  */
 import {
   type Compare,
@@ -17,7 +17,7 @@ import {
 } from "@etcd-ts/proto";
 import { compareBytes } from "../../../lib/bytes.ts";
 
-/** One change: the key-value it left, `undefined` for a deletion. */
+/** One change: the resulting key-value, or `undefined` for a deletion. */
 export interface NaiveChange {
   readonly main: number;
   readonly key: Uint8Array;

@@ -1,15 +1,15 @@
 /**
- * Brings watchers that are behind up to date from the history, in bounded slices between other work.
+ * Brings lagging watchers up to date from the history, in bounded slices between other work.
  *
- * A slice is read where one watcher stands and serves every watcher that stands inside it, so that a thousand watchers
- * that resume together cost one reading. Turns go round the streams, and round the watchers of each; a stream that was sent
- * more than its share in slices of others waits for its turn to come again (deficit round robin), so that no stream and
- * no watcher starves another (etcd-io/etcd#15402, #17529). A watcher whose place was compacted is ended, never skipped.
+ * A slice is read from one watcher's position and serves every watcher whose position is inside it, so a thousand watchers that resume
+ * together cost one read. Streams, and the watchers of each, are served round-robin. A stream that received more than its share from
+ * others' slices waits for its next turn (deficit round robin), so none can starve another (etcd-io/etcd#15402, #17529). A watcher
+ * whose position was compacted is cancelled, never skipped ahead.
  *
- * A replay of revisions from before a watch was created is a long read, and gives way to writes as those do. Watchers that fell behind
- * later never give way, so that they catch up.
+ * A replay of revisions from before a watch was created is a long read, and yields to writes. Watchers that fell behind later never
+ * yield, so that they catch up.
  *
- * A large revision takes many turns: one scan measures it for all watchers that stand at it, then each is sent its share.
+ * A large revision takes many turns: one scan measures it for all watchers at that revision, then each is sent its share.
  */
 import { keyString } from "../../../lib/key-string.ts";
 import type { Clock, Timer } from "../../../ports/index.ts";
@@ -40,9 +40,9 @@ export interface CatchUpParts {
   readonly fragmentBytes: number;
   /** Size of a revision's events above which they are streamed. */
   readonly largeBytes: number;
-  /** Last revision whose events were announced. */
+  /** The last revision whose events were passed to `notify`. */
   revision(): number;
-  /** Takes a watcher that has caught up. */
+  /** Receives a watcher that has caught up. */
   synced(watcher: Watcher): void;
 }
 
@@ -50,7 +50,7 @@ export interface CatchUpParts {
 export class CatchUp {
   readonly #parts: CatchUpParts;
   readonly #index = new WatcherIndex();
-  /** Streams with watchers that are behind and a sink that takes events, in the order of their turns. */
+  /** Streams that have lagging watchers and a sink that accepts events, in round-robin order. */
   readonly #turns = new Set<WatcherStream>();
   /** Streams that wait for a turn among the long reads instead. */
   readonly #replays = new Set<WatcherStream>();
@@ -75,7 +75,7 @@ export class CatchUp {
     this.wake(watcher.stream);
   }
 
-  /** Forgets a watcher that is cancelled. */
+  /** Removes a watcher that was cancelled. */
   remove(watcher: Watcher): void {
     this.#index.remove(watcher);
     watcher.stream.lagging.delete(watcher);
@@ -89,7 +89,7 @@ export class CatchUp {
     this.#pins.add(watcher);
   }
 
-  /** Says that a snapshot has replaced the store. */
+  /** Reports that a snapshot has replaced the store. */
   restored(): void {
     this.#pins.dropCompacted();
   }
@@ -156,7 +156,7 @@ export class CatchUp {
   #deliver(first: Watcher, batches: readonly RevisionEvents[]): number {
     const from = first.position;
     const floor = this.#pins.floorOf(first);
-    // Whether an event has its previous value must not depend on whose turn it is.
+    // Whether an event has its previous value must not depend on which watcher's slice is read.
     const joins = (watcher: Watcher) =>
       watcher.large === undefined &&
       (watcher.position > from ||
@@ -219,7 +219,7 @@ export class CatchUp {
     }
     for (const watcher of served) {
       if (watcher.state !== watcherStates.lagging) continue;
-      // It got as far as the slice, or to the first event that was not sent.
+      // The watcher advances to the end of the slice, or to the first event that was not sent.
       this.#advance(watcher, watcher.stream.dropPending(watcher) ?? through + 1);
     }
     for (const watcher of served) watcher.stream.sendRequestedProgress();

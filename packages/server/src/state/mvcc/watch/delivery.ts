@@ -1,9 +1,9 @@
 /**
- * Turns the events that wait for a watcher into responses.
+ * Builds responses from a watcher's queued events.
  *
- * Events of several revisions share a response up to a size, so that who is behind catches up in few of them. A revision is
- * never cut, except into fragments for a watcher that requested them. The header carries the revision of the last event in
- * the response: a client that resumes behind a header misses nothing.
+ * Events of several revisions share a response up to a size limit, so that a lagging watcher catches up in few
+ * responses. A revision is never split, except into fragments for a watcher that requested them. The header has the
+ * revision of the response's last event, so a client that resumes after it misses nothing.
  */
 import type { HeaderCache } from "./header-cache.ts";
 import type { Outbox } from "./outbox.ts";

@@ -41,7 +41,7 @@ export class HeaderCache {
     const { raftTerm, leaderId } = header;
     if (slot?.revision === revision && slot.raftTerm === raftTerm && slot.leaderId === leaderId) return slot.field;
     const message = ResponseHeader.encode(header);
-    // A header has at most 55 bytes, so that its length takes one.
+    // A header has at most 55 bytes, so its length fits in one byte.
     const field = Uint8Array.of(tagHeader, message.length, ...message);
     this.#slots[revision % slotCount] = { revision, raftTerm, leaderId, field };
     return field;

@@ -1,10 +1,10 @@
 /**
- * One watch stream of a client: its watchers by id, the responses to its requests, and the queue of watchers that have
+ * One watch stream of a client: its watchers by ID, the responses to its requests, and the queue of watchers with
  * events to send.
  *
- * Responses leave in an order that keeps every promise: created before the first event, events of a watcher by revision,
- * progress only when every event up to its revision has left (etcd-io/etcd#15220). While the sink pauses, events wait with
- * their watchers, each for at most so many; a watcher that would need more falls behind and reads the history later.
+ * Responses are ordered: "created" precedes the first event, a watcher's events are in revision order, and progress
+ * follows every event up to its revision (etcd-io/etcd#15220). While the sink is paused, each watcher queues a limited
+ * number of events. One that would need more falls behind, and reads the history later.
  */
 import { assert } from "../../../lib/assert.ts";
 import type { SampledTimer } from "../../../lib/sampled-timer.ts";
@@ -32,9 +32,9 @@ export interface StreamParts {
   readonly writer: ResponseWriter;
   readonly chunks: EventChunks;
   readonly metrics: WatchMetrics;
-  /** Of sending events, for all streams. */
+  /** Times the sending of events, for all streams. */
   readonly sendTimer: SampledTimer;
-  /** Of sending responses to requests. */
+  /** Times the sending of responses to requests. */
   readonly controlTimer: SampledTimer;
   /** Number of events that wait, over all streams. */
   readonly pending: { count: number };
@@ -44,17 +44,17 @@ export interface StreamParts {
   readonly watchersPerStreamMax: number;
   readonly pendingPerWatcherMax: number;
   readonly pendingPerStreamMax: number;
-  /** Last revision whose events were announced. */
+  /** The last revision whose events were passed to `notify`. */
   revision(): number;
-  /** Takes a new watcher in, as its position demands. */
+  /** Registers a new watcher as synced or lagging, depending on its position. */
   admit(watcher: Watcher): void;
-  /** Forgets a watcher that is not ended. */
+  /** Removes a watcher that has not ended. */
   remove(watcher: Watcher): void;
-  /** Moves a watcher to the history: the events that waited for it are gone. */
+  /** Marks a watcher as lagging, because its queued events were dropped. */
   fallBehind(watcher: Watcher): void;
   /** Reports that the stream accepts events again. */
   wake(stream: WatcherStream): void;
-  /** Says that the stream is closed. */
+  /** Reports that the stream has been closed. */
   closed(stream: HubStream): void;
 }
 
@@ -201,7 +201,7 @@ export class HubStream implements WatchStream, WatcherStream {
   }
 
   enqueue(watcher: Watcher, event: SharedEvent): void {
-    // A push onto an empty array makes room for seventeen, and unless the client is slow no second one comes.
+    // A push onto an empty array allocates room for 17 items, and only a slow client gets a second event.
     if (watcher.pending.length === 0) watcher.pending = [event];
     else watcher.pending.push(event);
     this.pendingEvents++;
@@ -251,7 +251,7 @@ export class HubStream implements WatchStream, WatcherStream {
     this.#endShare(watcher);
   }
 
-  /** Sends what has waited for a large revision. */
+  /** Sends the messages that were queued behind a large revision. */
   #endShare(watcher: Watcher): void {
     this.#sender = undefined;
     this.#outbox.release();
@@ -295,14 +295,14 @@ export class HubStream implements WatchStream, WatcherStream {
     this.#control({ header: this.#header(), watchId: noWatch });
   }
 
-  /** Forgets a watcher that is cancelled, with the events that wait for it. */
+  /** Removes a cancelled watcher and its queued events. */
   #drop(watcher: Watcher): void {
     this.dropPending(watcher);
     if (watcher.state !== watcherStates.ended) this.#parts.remove(watcher);
     watcher.state = watcherStates.ended;
   }
 
-  /** Takes events off the counts of those that wait. */
+  /** Subtracts events from the pending counts. */
   #settle(count: number): void {
     this.pendingEvents -= count;
     this.#parts.pending.count -= count;

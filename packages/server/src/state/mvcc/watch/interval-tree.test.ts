@@ -50,7 +50,7 @@ test("an interval tree matches a linear search after any additions and removals"
   );
 });
 
-test("taking a member out of an interval it is not in is refused", () => {
+test("removing a member from an interval that it is not in fails", () => {
   const tree = new IntervalTree<number>();
   tree.add({ start: "a", end: "c" }, 1);
   assert.throws(() => tree.remove({ start: "a", end: "d" }, 1), /not in this interval/);

@@ -1,9 +1,9 @@
 /**
- * Intervals of keys and who is interested in each: given a key, finds the intervals that hold it in O(log n + found).
+ * Maps key intervals to their members, and finds the intervals that contain a key in O(log n + found).
  *
- * A treap ordered by (start, end) in which every node knows the highest end below it. Priorities come from a fixed
- * pseudo-random sequence, not from the keys, so that no order of insertion makes the tree deep. Members of equal intervals
- * share one node. Invariants: no node has a higher priority than its parent; `highestEnd` is right; no node is empty.
+ * It is a treap ordered by (start, end), in which every node stores the highest end in its subtree. Priorities come from a fixed
+ * pseudo-random sequence, not from the keys, so that no insertion order makes the tree deep. Members of equal intervals share one
+ * node. Invariants: no node has a higher priority than its parent; `highestEnd` is correct; no node is empty.
  */
 import { assert } from "../../../lib/assert.ts";
 

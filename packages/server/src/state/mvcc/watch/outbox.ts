@@ -1,21 +1,21 @@
 /**
- * The way out of one stream: events go by way of the shared writer, all other responses whole. It knows whether the sink asked
- * for a pause, and writes no events then; the few responses to requests go out all the same, in order,
- * except that they wait for the end of a large revision.
+ * The output of one stream: events go through the shared writer, and all other responses are sent whole. While the sink
+ * is paused it writes no events. The few responses to requests are still sent, in order, except that they wait for the
+ * end of a large revision.
  */
 import { WatchResponse } from "@etcd-ts/proto";
 import { joined } from "../../../lib/bytes.ts";
 import { messagesOf, type ResponseParts, type ResponseWriter, sizeOfResponse } from "./response-writer.ts";
 
 /**
- * Takes the responses of a stream. `false`: taken, but pause until `writable()` of the stream is called, which must not happen inside the
- * call. After it come only responses that were encoded already, and those to further requests. Bytes handed over
- * are the sink's and never change. A sink may close any stream inside the call, to free memory.
+ * Receives the responses of a stream. Returning `false` accepts the response but pauses the stream until its `writable()` is called,
+ * which must not happen inside the call. While paused, only already encoded responses and those to new requests are sent. The sink
+ * owns the bytes, which never change. It may close any stream inside the call, to free memory.
  */
 export interface WatchSink {
   /** Takes one encoded WatchResponse, without a frame. */
   send(message: Uint8Array): boolean;
-  /** Takes several at once, each behind gRPC's 5-byte prefix. A sink without it gets them one by one. */
+  /** Sends several messages at once, each with gRPC's 5-byte prefix. A sink without this method gets them one by one. */
   sendFramed?(frames: Uint8Array, count: number): boolean;
   /** Takes the responses of large revisions. A sink without it gets each response whole. */
   readonly pieces?: PieceSink;

@@ -1,5 +1,5 @@
 /**
- * Puts responses with events together from encoded pieces, one behind the other in one buffer, each with the 5 bytes that gRPC
+ * Assembles responses with events from encoded pieces, consecutively in one buffer, each with the 5 bytes that gRPC
  * puts in front of a message (0, then the length in 4 bytes, big endian):
  *
  *   00 len len len len { header | watch_id | 38 01 (only of a fragment) | events … }
@@ -56,7 +56,7 @@ export class ResponseWriter {
     return this.#at - this.#start;
   }
 
-  /** Returns whether a message of this size can be written without taking what is there first. */
+  /** Returns whether a message of this size fits without flushing the buffer first. */
   fits(size: number): boolean {
     return this.#count === 0 || this.#at + framePrefixBytes + size <= this.#slab.length;
   }
@@ -89,7 +89,7 @@ export class ResponseWriter {
     this.#count++;
   }
 
-  /** Returns everything written since the last call, one frame behind the other; the caller owns it. */
+  /** Returns the frames written since the last call, concatenated. The caller owns the result. */
   take(): Uint8Array {
     const frames = this.#slab.subarray(this.#start, this.#at);
     this.#start = this.#at;

@@ -2,7 +2,7 @@
 
 /** Events read in one slice, about. */
 export const sliceEvents = 512;
-/** An event counts once more for each so many bytes, which bounds a run of large ones to about a mebibyte. */
+/** An event counts once more for every this many bytes, which limits a run of large events to about 1 MiB. */
 export const eventBytes = 256;
 /** Looking up a previous value in a large revision, where it is rarely cached. */
 export const prevCost = 3;

@@ -81,7 +81,7 @@ describe("slow watchers", () => {
 });
 
 describe("catching up", () => {
-  test("watchers that resume together share the reading of the past", () => {
+  test("watchers that resume together share one read of the history", () => {
     const store = new WatchFixture({ sliceEvents: 100 });
     for (let i = 0; i < 1000; i++) store.write(`a=${i}`);
     const client = store.client();
@@ -95,7 +95,7 @@ describe("catching up", () => {
     }
   });
 
-  test("a watcher far behind does not keep others from the little they miss", () => {
+  test("a watcher far behind does not delay those that are only slightly behind", () => {
     const store = new WatchFixture({ sliceEvents: 1 });
     for (let i = 0; i < 1000; i++) store.write(`a=${i}`);
     const far = store.client();

@@ -1,4 +1,4 @@
-/** Mistakes of etcd's watches, each told once more to this hub. */
+/** Regression tests for bugs in etcd's watches, run against this hub. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type WatchClient, WatchFixture } from "./testing/watch-fixture.ts";
@@ -107,7 +107,7 @@ test("a watch from revision -1 is rejected, and other watches lose no events (et
 test("a watch from revision 0 gets all events after its creation, and one from 1 the whole history (etcd-io/etcd#11456, #11496)", () => {
   const store = new WatchFixture();
   store.write("a=1");
-  // The store is a revision ahead of what was announced when the watches are made.
+  // When the watches are created, the store is one revision ahead of the last notification.
   const applied = store.history.write([{ type: 0, key: "a", value: "2" }])!;
   const client = store.client();
   client.create("a", { startRevision: 0 });

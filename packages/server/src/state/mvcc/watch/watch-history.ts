@@ -7,16 +7,16 @@
 
 import type { PlacedEvent, RevisionEvents } from "../stored-event.ts";
 
-/** The past, as the store still has it. */
+/** The history that the store still has. */
 export interface WatchHistory {
   readonly currentRevision: number;
   /** Revisions below it are gone; 0 or below before the first compaction. */
   readonly compactRevision: number;
   /**
-   * Returns whole revisions from `fromRevision` to `toRevision`, both included, oldest first and without a gap. Roughly `limit`
-   * events, and fewer at will, but at least one revision if there is one; an empty list means there is none.
-   * A revision that is too large to read at once comes alone and without events: read it with `eventsFrom`.
-   * `fromRevision` is not below the compacted revision or a pinned one, `toRevision` not above the current one.
+   * Returns whole revisions from `fromRevision` to `toRevision` inclusive, oldest first and without a gap. It returns
+   * about `limit` events or fewer, but at least one revision if any exists. A revision too large to read at once is
+   * returned alone and without events: read it with `eventsFrom`. `fromRevision` must not be below the compacted
+   * revision or a pinned one, and `toRevision` not above the current one.
    */
   history(fromRevision: number, toRevision: number, limit: number): readonly RevisionEvents[];
   /** Returns the events of one revision from position `sub` on. They are read lazily: iterate at once, and stop at will. */

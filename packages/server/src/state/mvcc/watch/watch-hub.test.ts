@@ -73,7 +73,7 @@ describe("watch requests", () => {
     ]);
   });
 
-  test("an empty key is the key of one zero byte, an end of one zero byte no end, an inverted interval refused", () => {
+  test("an empty key means a zero byte, a zero-byte end means no end, and an inverted interval is rejected", () => {
     const store = new WatchFixture();
     const client = store.client();
     client.create("");
@@ -111,7 +111,7 @@ describe("watch requests", () => {
     assert.deepEqual(watched(1), ["a-c 1", 3]);
   });
 
-  test("a negative start revision is refused, as is one watch too many", () => {
+  test("a negative start revision is rejected, as is a watch over the limit", () => {
     const store = new WatchFixture({ watchersPerStreamMax: 1 });
     const client = store.client();
     client.create("a", { startRevision: -1 });
@@ -205,7 +205,7 @@ describe("events", () => {
     ]);
   });
 
-  test("the previous value is missing of a created key, and where it was compacted", () => {
+  test("the previous value is absent for a created key, and if it was compacted", () => {
     const store = new WatchFixture();
     for (const change of ["a=1", "a=2", "a=3", "-a", "a=5"]) store.write(change);
     store.history.compact(3);
@@ -215,7 +215,7 @@ describe("events", () => {
     assert.deepEqual(client.seen().slice(1), [{ rev: 6, events: ["3:a=2", "4:a=3<2", "5:-a<3", "6:a=5"] }]);
   });
 
-  test("the previous value is looked up when the event happens, not when it leaves", () => {
+  test("the previous value is looked up when the event happens, not when it is sent", () => {
     const store = new WatchFixture();
     store.write("a=1");
     const client = store.client();

@@ -56,9 +56,9 @@ interface Expected {
   /** Events received so far, in short. */
   got: string[];
   lastRevision: number;
-  /** The last answer was a fragment, and not the last one. */
+  /** Whether the last response was a fragment with more to follow. */
   inFragments: boolean;
-  /** First revision that may be missing, once it was told of a compaction. */
+  /** The first revision that may be missing, once the watch was notified of a compaction. */
   compacted: number | undefined;
   cancelled: boolean;
 }
@@ -100,7 +100,7 @@ class Run {
     }
   }
 
-  /** Lets every client take everything, then demands that each watch got all it was promised. */
+  /** Lets every client read everything, then checks that each watch got all of its events. */
   finish(): void {
     this.store.hub.flush();
     for (let i = 0; i < 3; i++) {
@@ -159,7 +159,7 @@ class Run {
     this.store.hub.restored();
   }
 
-  /** Every message on its own: allowed now, in order, and true. */
+  /** Checks that one message is allowed now, in order, and correct. */
   #check(message: WatchResponse, watches: Map<number, Expected>): void {
     if (message.watchId === -1) {
       for (const watch of watches.values()) this.#checkProgress(watch, message.header!.revision);

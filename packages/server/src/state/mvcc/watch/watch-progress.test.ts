@@ -31,7 +31,7 @@ describe("progress on request", () => {
     ]);
   });
 
-  test("waits while a watch of the stream reads the past, even when there is nothing in it", () => {
+  test("waits while a watch of the stream reads the history, even if that has no events", () => {
     const store = new WatchFixture();
     store.write("b=1");
     const client = store.client();
@@ -59,7 +59,7 @@ describe("progress on request", () => {
     ]);
   });
 
-  test("is set free by the cancel of the watch it waits for", () => {
+  test("is sent once the watch that it waits for is cancelled", () => {
     const store = new WatchFixture();
     store.write("a=1");
     const client = store.client();

@@ -32,13 +32,13 @@ export const watchRefusals = {
 export interface WatchStream {
   /** Starts a watch, or sends why it is refused. */
   create(request: WatchRequest): void;
-  /** Sends why a watch is refused that its caller rejects, for instance for want of permission. No id is used up. */
+  /** Sends the reason why the caller rejects a watch, such as a missing permission. It uses no watch ID. */
   refuse(cancelReason: string): void;
-  /** Ends a watch, says so and drops the events that wait for it; ignores an unknown id. */
+  /** Cancels a watch, confirms that to the client, and drops its queued events. An unknown ID is ignored. */
   cancel(watchId: number): void;
   /**
-   * Sends how far the whole stream is, as soon as all that happened until then has left; once for all requests that wait.
-   * A watch that waits for a revision still to come does not hold them back, as recorded: it has missed nothing.
+   * Sends the progress of the whole stream, once all earlier events have been sent, and once for all pending requests.
+   * As in etcd, a watch on a future revision does not delay it, because that watch has missed nothing.
    */
   progress(): void;
   /** Reports that the sink accepts more data. */

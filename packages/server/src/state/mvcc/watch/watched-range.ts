@@ -6,7 +6,7 @@ import { keyString } from "../../../lib/key-string.ts";
 /** The keys from `start` to before `end`. */
 export interface WatchedRange {
   readonly start: string;
-  /** First key behind the interval; `undefined` for none, equal to `start` for a single key. */
+  /** The first key after the interval: `undefined` for no end, and equal to `start` for a single key. */
   readonly end: string | undefined;
 }
 

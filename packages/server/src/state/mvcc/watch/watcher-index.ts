@@ -1,6 +1,6 @@
 /**
- * Watchers by what they watch. Single keys are looked up in a map, intervals in a tree, so that an event costs as much as
- * it has watchers.
+ * Indexes watchers by what they watch: single keys in a map, and intervals in a tree. The cost of an event is thus
+ * proportional to its watchers.
  */
 import { assert } from "../../../lib/assert.ts";
 import { IntervalTree } from "./interval-tree.ts";

@@ -1,11 +1,11 @@
 /**
- * One watch of one stream. Plain state; the stream, the hub and the catch-up change it.
+ * One watch of one stream. It is plain state, which the stream, the hub and the catch-up change.
  *
- * A watcher is in one of three states. Synced: the hub hands it every new event. Lagging: it has missed events, and reads
- * them from the history. Ended: its past was compacted; only the id is still taken.
+ * A watcher is in one of three states. Synced: the hub passes it every new event. Lagging: it has missed events, and
+ * reads them from the history. Ended: its position was compacted, and only its ID is still in use.
  *
- * Invariant: everything of its range before `position` was delivered or is older than its start; everything from
- * `position` on was not delivered, except that a synced watcher's position may stand behind what it got.
+ * Invariant: every event of its range before `position` was delivered or precedes its start, and none from `position`
+ * on was delivered, except that a synced watcher's position may lag behind its deliveries.
  */
 import { sizeOfVarint, writeVarint } from "@etcd-ts/proto";
 import { type EventType, eventTypes } from "../stored-event.ts";
@@ -35,9 +35,9 @@ export interface WatcherStream {
   hasRoomFor(watcher: Watcher): boolean;
   /** Lets an event wait for a watcher of this stream; `drain` sends it. */
   enqueue(watcher: Watcher, event: SharedEvent): void;
-  /** Forgets the events that wait for a watcher; returns the oldest revision among them. */
+  /** Discards a watcher's queued events, and returns the oldest revision among them. */
   dropPending(watcher: Watcher): number | undefined;
-  /** Forgets the events of the newest revision that wait for a watcher. */
+  /** Discards a watcher's queued events of the newest revision. */
   withdraw(watcher: Watcher, revision: number): void;
   /** Sends the events that wait, one response a watcher in turn, until all have left or the sink pauses. */
   drain(): void;
@@ -90,7 +90,7 @@ export class Watcher {
   pending: SharedEvent[] = [];
   /** Set while it is behind at a large revision: first the scan that measures it, then the result. */
   large: PendingScan | RevisionShare | undefined = undefined;
-  /** Whether it stands in its stream's queue. */
+  /** Whether it is in its stream's queue. */
   queued = false;
   /** Whether it got an event since the last periodic progress. */
   busy = false;

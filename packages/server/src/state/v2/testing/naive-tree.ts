@@ -1,6 +1,6 @@
 /**
- * The v2 tree without any cleverness: a list of nodes by path, searched from the front, and one function an operation.
- * It knows what the API promises and nothing of how the tree keeps it.
+ * A naive v2 tree: a list of nodes by path, searched linearly, with one function per operation. It follows the API's
+ * contract, and shares nothing with the real tree.
  */
 import type { Request } from "@etcd-ts/proto";
 import { cleanPath, parentPath } from "../paths.ts";
@@ -42,7 +42,7 @@ export class NaiveTree {
     return request.prevExist === true ? this.#update(request, path) : this.#set(request, path);
   }
 
-  /** Removes what is due; the paths in the order they go. */
+  /** Removes the expired nodes, and returns their paths in order of removal. */
   expire(nowNs: bigint): string[] {
     const gone: string[] = [];
     for (;;) {

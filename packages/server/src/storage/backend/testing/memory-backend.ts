@@ -20,7 +20,7 @@ import type {
 import { BackendOverlay, CommitQueue, type Layer, stageLast } from "../index.ts";
 import { RamContent } from "../ram-content.ts";
 
-/** Called when a commit has been cut and before it is durable; may wait, and may throw to fail it. */
+/** Called after a commit's content is fixed and before it is durable. It may wait, or throw to fail the commit. */
 export type BeforeCommit = () => Promise<void>;
 
 /** The durable part of a memory backend. */

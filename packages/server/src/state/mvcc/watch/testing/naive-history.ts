@@ -1,6 +1,6 @@
 /**
- * A history for tests: every change in one list, everything found by search. It writes events itself, compacts, and can
- * stand in for the store behind a hub. `sliceEvents` below the requested limit shows that callers take short lists.
+ * A naive history for tests: every change in one list, searched linearly. It writes events, compacts, and can replace
+ * the store behind a hub. Setting `sliceEvents` below the requested limit tests that callers accept short lists.
  */
 import { KeyValue } from "@etcd-ts/proto";
 import {

@@ -1,6 +1,6 @@
 /**
- * A hub over a naive history, and clients that keep what they were sent, decoded and in short: the header as its revision,
- * defaults left out.
+ * A hub over a naive history, and clients that record their responses in a short decoded form: the header as its
+ * revision, without defaults.
  */
 import assert from "node:assert/strict";
 import { WatchResponse } from "@etcd-ts/proto";
@@ -73,7 +73,7 @@ export class WatchClient implements WatchSink {
     return this.room > 0;
   }
 
-  /** Says that the sink takes messages again. */
+  /** Reports that the sink accepts messages again. */
   resume(room: number): void {
     this.room = room;
     this.stream.writable();
