@@ -4,7 +4,9 @@
  *
  * Entries are copied into blocks of bytes. As objects they would take twice the memory, and outlive the young generation.
  */
+
 import type { Entry } from "@etcd-ts/raft";
+import { required } from "../../lib/assert.ts";
 import { type EntryBuffer, entryHeaderBytes, readEntries, type Stamp, writeEntry } from "./archive/index.ts";
 
 /** Limits of `RecentEntries`; simulations use small ones. */
@@ -62,10 +64,12 @@ export class RecentEntries {
       while (this.#blocks.length > 0) this.#dropBlock();
       this.#isComplete = false;
     }
+
     for (const entry of entries) {
       const block = this.#blockFor(entry);
       block.usedBytes = writeEntry(block, block.usedBytes, entry);
     }
+
     this.#lastIndex = stamp.index;
     const previous = this.#stamps.at(-1);
     if (previous?.timeMs === stamp.timeMs && previous.isLate === stamp.isLate) this.#stamps.pop();
@@ -87,13 +91,15 @@ export class RecentEntries {
     const found: Entry[] = [];
     let foundBytes = 0;
     for (const { bytes, usedBytes, firstIndex } of first < 0 ? [] : this.#blocks.slice(first)) {
-      for (const entry of readEntries(bytes.subarray(0, usedBytes), firstIndex)!) {
+      const entries = required(readEntries(bytes.subarray(0, usedBytes), firstIndex), "a block holds whole entries");
+      for (const entry of entries) {
         if (entry.index < index) continue;
         found.push(entry);
         foundBytes += entryHeaderBytes + entry.data.length;
         if (foundBytes >= bytesMax) return found;
       }
     }
+
     return found;
   }
 
@@ -126,6 +132,7 @@ export class RecentEntries {
     const entryBytes = entryHeaderBytes + data.length;
     const last = this.#blocks[this.#blocks.length - 1];
     if (last !== undefined && last.usedBytes + entryBytes <= last.bytes.length) return last;
+
     const blockBytes = Math.floor(this.#limits.bytesMax / blocksMax);
     // A block for several large entries would often stay half empty.
     const bytes = new Uint8Array(entryBytes > blockBytes / 4 ? entryBytes : blockBytes);

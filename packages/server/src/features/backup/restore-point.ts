@@ -1,6 +1,7 @@
 /** Restores one point of an archive into a store, and prepares that store for a new cluster. */
 
 import { Request } from "@etcd-ts/proto";
+import { required } from "../../lib/assert.ts";
 import { prefixRange } from "../../lib/prefix.ts";
 import { forgetRefused } from "../../member/index.ts";
 import { buckets, ObjectStoreError } from "../../ports/index.ts";
@@ -8,6 +9,7 @@ import { indexMarkerPath, namespaces, v2Methods } from "../../state/v2/index.ts"
 import {
   ArchiveError,
   type ArchiveTarget,
+  type CheckpointInfo,
   describePoint,
   isArchiveDamage,
   isPruned,
@@ -35,7 +37,7 @@ export async function restorePoint(parts: RestoreParts, first: RestorePlan, targ
     try {
       return await follow({ ...parts, timeline }, plan, target);
     } catch (error) {
-      if (!isArchiveDamage(error) || !(await isPruned(timeline, plan.checkpoints[0]!))) throw error;
+      if (!isArchiveDamage(error) || !(await isPruned(timeline, firstCheckpointOf(plan)))) throw error;
       if (attempt === attemptsMax) {
         throw new ArchiveError("retention deletes snapshots faster than they are restored: raise --backup-retention");
       }
@@ -55,6 +57,7 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
   } catch (error) {
     replay.close();
     if (!isArchiveDamage(error)) throw error;
+
     // Another attempt replaces the store's content, which needs the commits to have ended.
     await replay.commit();
     const problems = [...new Set([damage ?? error, error])].map(({ message }) => message).join(", and ");
@@ -78,16 +81,19 @@ async function advance(replay: Replay, plan: RestorePlan, target: ArchiveTarget)
     }
   } catch (error) {
     const isAtRevision = replay.point.revision === toRevision && replay.state.store.currentRevision === toRevision;
-    if (!isArchiveDamage(error) || !isAtRevision || (await isPruned(timeline, plan.checkpoints[0]!))) throw error;
+    if (!isArchiveDamage(error) || !isAtRevision || (await isPruned(timeline, firstCheckpointOf(plan)))) throw error;
     return `${error.message}. Later changes to users, leases and v2 keys at revision ${toRevision}, if any, are left out`;
   }
+
   const { point } = replay;
   if (point.revision < toRevision || point.index < toIndex) {
     const wanted = toIndex > 0 ? `index ${toIndex}` : `revision ${toRevision}`;
     throw new ArchiveError(`timeline ${timeline.path} does not reach ${wanted}`);
   }
+
   const knownUntilMs = Math.max(completeAtMs, point.timeMs);
   if (toTimeMs <= knownUntilMs) return undefined;
+
   const [wanted, known] = [toTimeMs, knownUntilMs].map((timeMs) => new Date(timeMs).toISOString());
   return `timeline ${timeline.path} is known to be complete only up to ${known}. Changes between then and ${wanted}, if any, are not restored`;
 }
@@ -105,6 +111,7 @@ async function loadIntact(
       damage ??= error;
     }
   }
+
   const isKey = damage instanceof ObjectStoreError && damage.failure === "wrongKey";
   throw new ArchiveError(
     `${damage!.message}. No point ${isKey ? "can be restored this way" : "up to the target can be restored"}`,
@@ -120,18 +127,25 @@ export function detachFromCluster({ state: { backend, v2, extensions }, point }:
     for (const { key } of backend.slice(bucket, { start: new Uint8Array(0), limit: Number.POSITIVE_INFINITY }))
       backend.delete(bucket, key);
   }
+
   forgetRefused(backend);
   for (const { scope, survivesRestore, keyPrefix } of extensions.list) {
     if (scope === "data" || survivesRestore === true) continue;
     const range = { ...prefixRange(new TextEncoder().encode(keyPrefix)), limit: Number.POSITIVE_INFINITY };
     for (const { key } of backend.slice(buckets.meta, range)) backend.delete(buckets.meta, key);
   }
+
   // Keep the members' directory, because its presence shows that the tree records members.
   const members = v2.peek(`${namespaces.members}/members`)?.nodes?.map(({ key }) => key) ?? [];
   for (const path of [...members, `${namespaces.members}/removed_members`, indexMarkerPath, backupFoldersPath]) {
     if (v2.peek(path) !== undefined)
       v2.apply(Request.create({ method: v2Methods.delete, path, dir: true, recursive: true }));
   }
+
   v2.apply(recordBranch({ timeline, index: point.index, revision: point.revision }));
   v2.stage();
+}
+
+function firstCheckpointOf(plan: RestorePlan): CheckpointInfo {
+  return required(plan.checkpoints[0], "a restore plan has a checkpoint");
 }

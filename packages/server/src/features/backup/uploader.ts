@@ -1,6 +1,6 @@
 /** The work of the member that uploads: segments, heartbeats, snapshots, retention, and the checks behind the backup's status. */
 
-import { assert } from "../../lib/assert.ts";
+import { assert, required } from "../../lib/assert.ts";
 import {
   type ArchivePoint,
   alertTimelines,
@@ -91,6 +91,10 @@ export class Uploader {
     return this.#restoreProblem ?? this.#upkeep.error;
   }
 
+  get #newestHeartbeat(): Heartbeat {
+    return required(this.#target.heartbeats.newest, "an uploader has written a heartbeat before its first step");
+  }
+
   get #restoreProblem(): string | undefined {
     return this.#lineage.problem ?? this.#chain.problem ?? this.#target.progress.problem;
   }
@@ -105,27 +109,33 @@ export class Uploader {
     const { progress, writer, heartbeats, record } = this.#target;
     const previous = heartbeats.newest;
     await progress.readAll();
+
     const continuity = await writer.check();
     if (typeof continuity === "object")
       return this.keyId === "" && continuity.reason === "key change" ? this.#missingKey() : continuity;
+
     // A first heartbeat without a second may not have been announced.
     const all = previous === undefined || previous.beat <= 1 ? await findTimelines(options.store) : [];
     const others = currentTimelines(all).filter(({ timeline }) => timeline.path !== record.timeline);
     const wouldExpose = this.keyId === "" && options.allowsPlaintext !== true && previous === undefined;
     if (wouldExpose && progress.archivedIndex === undefined && others.some(({ isEncrypted }) => isEncrypted))
       return this.#missingKey();
+
     if (this.keyId !== "" && readTimelineRecord(state.v2).isEncrypted !== true && this.#target.isCurrent())
       await proposeRecord(member, recordTimeline({ ...record, isEncrypted: true }));
     if (!this.#target.isCurrent()) return undefined;
+
     await this.#beat({ activity: "writing" }, previous === undefined ? this.#firstHeader(all) : {});
     if (record.reason !== undefined && others.length > 0) {
       await announceTimeline(progress.timeline.path, others);
       this.#notified = { paths: others.map(({ timeline }) => timeline.path), atMs: ports.clock.nowMs() };
     }
+
     if (progress.archivedIndex === undefined && record.parent === undefined && emptyAtMs !== undefined) {
       await this.#upkeep.writeEmptyCheckpoint(emptyAtMs);
       await progress.readAll();
     }
+
     const isRotated = previous?.keyId !== undefined && previous.keyId !== this.keyId;
     if (continuity === "damaged" || isRotated) this.#upkeep.requestCheckpoint();
     return undefined;
@@ -142,27 +152,32 @@ export class Uploader {
   async step({ isLast }: { readonly isLast: boolean }): Promise<Obstacle | undefined> {
     const { member, options } = this.#context;
     const { ports, state } = member;
+
     const { progress, heartbeats, writer } = this.#target;
     // A listing has found that objects were deleted, or added by a release that writes no heartbeats.
     const continuity = writer.isAtTail ? "continues" : await writer.check();
     if (typeof continuity === "object") return continuity;
+
     if (continuity === "damaged") this.#upkeep.requestCheckpoint();
     if (!isLast) await this.#upkeep.startDue();
     await this.#uploadSegments();
+
     if (isLast) {
       // Only a sole member knows that nothing is committed after its last entry.
       const isSole = state.membership.voters.length === 1;
       await this.#beat({ activity: "stopped", ...(isSole && { complete: this.#position() }) });
       return undefined;
     }
-    const isNoticed = heartbeats.newest!.notice !== undefined || heartbeats.witnessed.size > 0;
+
+    const isNoticed = this.#newestHeartbeat.notice !== undefined || heartbeats.witnessed.size > 0;
     if (isNoticed || ports.clock.nowMs() - this.#provenMs >= heartbeatPeriodMs(options.intervalMs))
       await this.#proveComplete();
     if (ports.clock.nowMs() >= this.#lineage.dueMs) await this.#compareTimelines();
     if (this.#upkeep.takeChange()) await progress.readCheckpoints();
+
     const obstacle = await this.#chain.step();
     if (this.#chain.problem !== undefined && !this.#upkeep.isUploading) this.#upkeep.requestCheckpoint();
-    const { problem, checkpoints } = heartbeats.newest!;
+    const { problem, checkpoints } = this.#newestHeartbeat;
     if (problem !== (this.#restoreProblem ?? "") || checkpoints !== progress.checkpointsSummary) await this.#beat({});
     return obstacle;
   }
@@ -197,10 +212,13 @@ export class Uploader {
     const { ports } = member;
     const { progress, writer, isCurrent } = this.#target;
     if (recent.lastIndex <= (progress.archivedIndex ?? 0)) return;
+
     if (ports.clock.nowMs() - this.#wroteMs >= quietIntervals * options.intervalMs)
       await this.#beat({ activity: "writing" });
+
     // Entries after a change of timeline may have to be encrypted.
     if (!isCurrent()) return;
+
     await writer.upload();
     this.#wroteMs = ports.clock.nowMs();
   }
@@ -216,14 +234,17 @@ export class Uploader {
     const { ports } = member;
     const { heartbeats, progress } = this.#target;
     const startedMs = ports.clock.nowMs();
+
+    // The time is read before catching up and the index after, so that every change up to that time is at or below the index.
     const { timeMs } = this.#position();
     await caughtUp(member);
     const { index } = this.#position();
     await this.#uploadSegments();
+
     const isKept = (path: string) => !this.#lineage.deleted?.includes(path);
-    const outlived = [
-      ...new Set([...heartbeats.newest!.header.outlived.filter(isKept), ...heartbeats.witnessed]),
-    ].slice(-outlivedMax);
+    const recorded = this.#newestHeartbeat.header.outlived.filter(isKept);
+    const outlived = [...new Set([...recorded, ...heartbeats.witnessed])].slice(-outlivedMax);
+
     const isArchived = (progress.archivedIndex ?? 0) >= index;
     await this.#beat(isArchived ? { complete: { index, timeMs } } : {}, { outlived });
     if (isArchived) this.#provenMs = startedMs;
@@ -236,10 +257,12 @@ export class Uploader {
     const all = await findTimelines(options.store);
     const own = all.find(({ timeline }) => timeline.path === progress.timeline.path);
     if (own?.heartbeat === undefined) return await this.#beat({});
+
     const problem = whyNotDefault(own, all);
     if (problem !== undefined && problem !== this.#lineage.problem)
       ports.log.warn("the backup is not the archive's default", { problem });
     const deleted = own.heartbeat.header.outlived.filter((path) => !all.some(({ timeline }) => timeline.path === path));
+
     // Other clusters respond to the notice of a new timeline within a few intervals, so the pause grows only gradually.
     const pause =
       all.length === 1
@@ -248,6 +271,7 @@ export class Uploader {
     this.#lineage = { problem, pause, dueMs: ports.clock.nowMs() + pause * options.intervalMs, deleted };
     await this.#repeatNotices(all);
     if (standingOf(own, all) !== "undecided") return;
+
     const rivals = currentTimelines(all).filter((one) => one !== own);
     // A superseded cluster that resumes writing ends its successor's status as the default timeline. The successor would not notice that by itself.
     await alertTimelines(rivals.filter(({ heartbeat }) => heartbeat?.problem === "" && heartbeat.notice === undefined));
@@ -259,6 +283,7 @@ export class Uploader {
     const { ports } = member;
     const notified = this.#notified;
     if (notified === undefined || ports.clock.nowMs() < notified.atMs + options.intervalMs) return;
+
     const { path } = this.#target.progress.timeline;
     const silent = all.filter(
       ({ timeline, heartbeat }) =>
@@ -275,9 +300,11 @@ export class Uploader {
     const { heartbeats, writer, progress, isCurrent } = this.#target;
     if (!(await this.keepsTimeline())) throw new DisplacedError("another member has begun to upload");
     if (!isCurrent()) return;
+
     const previous = heartbeats.newest;
     const header = { supersedes: [], outlived: [], ...previous?.header, ...headerChanges };
     assert(!previous?.keyId || this.keyId !== "", "an encrypted timeline never gets plain objects");
+
     await heartbeats.write({
       header,
       beat: (previous?.beat ?? 0) + 1,

@@ -4,7 +4,9 @@
  *
  * Commands are small, because Raft bounds the log in memory by its number of entries.
  */
+
 import { replicapb } from "@etcd-ts/proto";
+import { required } from "../../lib/assert.ts";
 import { decodeContent } from "../../member/index.ts";
 import type { Clock, Logger, ObjectStore } from "../../ports/index.ts";
 import {
@@ -107,18 +109,22 @@ export class ArchiveFollower {
     if (machine.record?.isInstallDue === true) await propose([{}]);
     if (source === undefined)
       throw new Error("the leader was started without --replica-of: set that flag on every member");
+
     this.#store ??= await source.open();
     await this.#store.reloadKeys?.();
+
     if (machine.record?.source === undefined) {
       const { timeline, checkpoints } = chooseTimeline(await listTimelines(this.#store), source.timeline);
       await this.#load(timeline, checkpoints);
     }
+
     const path = machine.record!.source!.timeline;
     if (this.#primary?.timeline.path !== path)
       this.#primary = new PrimaryWatch(new Timeline(this.#store, path), {
         clock: this.#parts.clock,
         isChosen: source.timeline !== undefined,
       });
+
     await this.#follow(this.#primary);
   }
 
@@ -131,17 +137,21 @@ export class ArchiveFollower {
     const { clock, propose, machine } = this.#parts;
     if (machine.refreshCount !== this.#refreshCount) primary.refresh();
     this.#refreshCount = machine.refreshCount;
+
     const work = await primary.poll();
     if (work !== "none" || this.#stuckSinceMs !== undefined) {
       const obstacle = await this.#copyEntries(primary);
       const isThorough = obstacle !== undefined || work === "all" || this.#stuckSinceMs !== undefined;
       if (isThorough && !(await this.#checkEnd(primary, obstacle))) return;
     }
+
     primary.listed();
     const successor = primary.successor();
     if (successor !== undefined) return await this.#load(successor.timeline, this.#usable(successor.checkpoints));
+
     const check = primary.check(this.#index);
     if (clock.nowMs() - this.#checkedMs < checkMs - pollMsMin && machine.record?.idleAtMs === check.idleAtMs) return;
+
     this.#checkedMs = clock.nowMs();
     await propose([{ check }]);
   }
@@ -156,6 +166,7 @@ export class ArchiveFollower {
   async #checkEnd(primary: PrimaryWatch, found: Error | undefined): Promise<boolean> {
     const { clock } = this.#parts;
     const { timeline } = primary;
+
     const checkpoints = await timeline.checkpoints();
     const newer = this.#usable(checkpoints).filter(({ index }) => index > this.#index);
     const obstacle = found ?? primary.shortfall(this.#index);
@@ -164,8 +175,10 @@ export class ArchiveFollower {
       if (checkpoints.length > 0) return true;
       throw new ArchiveError(`timeline ${timeline.path} is no longer in ${timeline.store.url}`);
     }
+
     this.#stuckSinceMs ??= clock.nowMs();
     if (clock.nowMs() - this.#stuckSinceMs < gapTimeoutMs) return false;
+
     const successor = primary.successor();
     if (successor !== undefined) await this.#load(successor.timeline, this.#usable(successor.checkpoints));
     else if (newer.length > 0) await this.#load(timeline, newer);
@@ -191,6 +204,7 @@ export class ArchiveFollower {
       if (isArchiveDamage(error)) return error;
       throw error;
     }
+
     if (!hasDiverged()) return undefined;
     return new ArchiveError(
       `the revision differs from the primary's at entry ${this.#index}; waiting for its next checkpoint`,
@@ -219,6 +233,7 @@ export class ArchiveFollower {
     await propose([
       { load: { timeline: timeline.path, position: { index, revision, timeMs, fingerprint: "" }, maxLearners } },
     ]);
+
     let number = 0;
     async function* proposed(): AsyncGenerator<Uint8Array> {
       for await (const chunk of timeline.content(checkpoint)) {
@@ -232,10 +247,12 @@ export class ArchiveFollower {
         }
       }
     }
+
     // Content that cannot be decoded must be found here: during the install it would stop every member.
     for await (const _ of decodeContent(proposed()).slices);
     if (machine.record?.partCount !== number)
       throw new Error(`a part of checkpoint ${name} was lost on its way to the log`);
+
     await propose([{ install: true }, {}]);
     this.#stuckSinceMs = undefined;
   }
@@ -247,12 +264,15 @@ function commandsOf({ entries, stamps }: EntryRun): Command[] {
   let run: replicapb.ReplicaEntry[] = [];
   let bytes = 0;
   let stampAt = 0;
+  const stamp = () => required(stamps[stampAt], "the stamps of a run cover all its entries");
+
   for (const entry of entries) {
     run.push(entry);
     bytes += entry.data.length + 1;
     if (bytes < commandBytes && entry !== entries.at(-1)) continue;
-    while (stamps[stampAt]!.index < entry.index) stampAt++;
-    const { index, revision, timeMs } = stamps[stampAt]!;
+
+    while (stamp().index < entry.index) stampAt++;
+    const { index, revision, timeMs } = stamp();
     const end = {
       index: entry.index,
       revision: index === entry.index ? revision : 0,
@@ -260,7 +280,8 @@ function commandsOf({ entries, stamps }: EntryRun): Command[] {
       fingerprint: fingerprintOf(entry),
     };
     commands.push({ run: replicapb.ReplicaRun.create({ entries: run, reached: end }) });
-    [run, bytes] = [[], 0];
+    run = [];
+    bytes = 0;
   }
   return commands;
 }

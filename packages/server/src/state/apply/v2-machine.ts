@@ -2,7 +2,9 @@
  * Applies v2 requests to the v2 tree, and records cluster metadata in it: the members, their attributes and the cluster version.
  * etcd makes the same writes at the same entries, so v2 indexes match in a mixed cluster.
  */
+
 import { type EtcdError, etcdError, Request } from "@etcd-ts/proto";
+import { required } from "../../lib/assert.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
 import type { MemberAttributes, Membership, MembershipChange } from "../membership/index.ts";
 import {
@@ -54,6 +56,7 @@ export class V2Machine {
       const readOnly = this.#readOnlyRefusal();
       if (readOnly !== undefined && request.method !== v2Methods.quorumGet)
         return { failure: { code: readOnlyCode, cause: readOnly.message, index: this.#v2.index } };
+
       if (!this.#v2.hasKeys) this.#renumberIfMarked(request, entryIndex);
       try {
         return this.#v2.apply(request);
@@ -62,6 +65,7 @@ export class V2Machine {
         throw error;
       }
     }
+
     // etcd 3.5 and earlier propose cluster metadata as v2 writes. No client waits for the response.
     if (record.type === "version") this.setVersion(record.version);
     else this.setAttributes(record.id, record.attributes);
@@ -118,7 +122,7 @@ function requestsOf(change: MembershipChange, membership: Membership): Request[]
       return recordRemovedMember(change.id);
     case "promote":
     case "update":
-      return [recordUpdatedMember(membership.member(change.id)!)];
+      return [recordUpdatedMember(required(membership.member(change.id), "a promoted or updated member exists"))];
     default:
       return change satisfies never;
   }

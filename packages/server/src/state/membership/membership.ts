@@ -5,7 +5,7 @@
  * member skips it.
  */
 import type { EtcdErrorCode } from "@etcd-ts/proto";
-import { assert } from "../../lib/assert.ts";
+import { assert, required } from "../../lib/assert.ts";
 import { type Backend, type Bucket, buckets } from "../../ports/index.ts";
 import { formatGeneration, type Generation, parseGeneration } from "./generation.ts";
 import { compareIds, formatId, parseId } from "./ids.ts";
@@ -110,12 +110,14 @@ export class Membership {
     for (const { id } of this.#generations) this.#removed.delete(id);
     this.#hadWitness =
       this.#witness !== undefined || removed.some(({ value }) => decodeText(value) === removedWitnessMark);
+
     const members = this.#entries(buckets.members).map(({ id, key, value }) => {
       const member = decodeMember(value, id);
       if (!member.ok) throw new MembershipCorruptionError({ bucket: buckets.members, key, reason: member.error });
       return member.value;
     });
     this.#members = members.sort((left, right) => compareIds(left.id, right.id));
+
     const version = this.#backend.get(buckets.cluster, clusterVersionKey);
     this.#clusterVersion = version && decodeText(version);
     this.#downgrade = this.#readDowngrade();
@@ -184,6 +186,7 @@ export class Membership {
   validate(change: MembershipChange): MembershipRefusal | undefined {
     const id = change.type === "add" ? change.member.id : change.id;
     if (this.#removed.has(id)) return "membershipIdRemoved";
+
     const member = this.member(id);
     switch (change.type) {
       case "add":
@@ -205,15 +208,18 @@ export class Membership {
     }
   }
 
-  /** Applies a change that `validate` has let pass, at the same place of the log. */
+  /** Applies a change that `validate` has accepted at the same log position. */
   apply(change: MembershipChange): void {
     assert(this.validate(change) === undefined, () => `membership change ${change.type} does not hold`);
+
     if (this.#witness !== undefined && this.#changesVoters(change)) this.#saveWitness({ ...this.#witness, epoch: 0 });
     if (change.type === "add") return this.#save(change.member);
+
     const { id } = change;
-    const member = this.member(id)!;
+    const member = this.#changedMember(id);
     if (change.type === "promote") return this.#save({ ...member, isLearner: false });
     if (change.type === "update") return this.#save({ ...member, peerUrls: [...change.peerUrls] });
+
     this.#members = this.#members.filter((other) => other !== member);
     this.#removed.set(id, change.cause);
     this.#backend.delete(buckets.members, encodeText(formatId(id)));
@@ -253,9 +259,13 @@ export class Membership {
     this.#backend.put(buckets.cluster, downgradeKey.slice(), encodeText(value));
   }
 
+  #changedMember(id: bigint): ReadonlyMember {
+    return required(this.member(id), "a validated change names an existing member");
+  }
+
   #changesVoters(change: MembershipChange): boolean {
     if (change.type === "add") return !change.member.isLearner;
-    return change.type === "promote" || (change.type === "remove" && !this.member(change.id)!.isLearner);
+    return change.type === "promote" || (change.type === "remove" && !this.#changedMember(change.id).isLearner);
   }
 
   #saveWitness(witness: StoredWitness): void {
@@ -315,6 +325,7 @@ export class Membership {
         if (id === undefined) throw new MembershipCorruptionError({ bucket, key, reason: "not a member id" });
         found.push({ id, key, value });
       }
+
       if (page.length < pageEntries) return found;
       start = Uint8Array.of(...page.at(-1)!.key, 0);
     }

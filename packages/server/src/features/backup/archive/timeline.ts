@@ -2,7 +2,9 @@
  * A timeline: the checkpoints and segments of one uninterrupted history, in the folder `<cluster ID>/<timeline ID>`. Segments may
  * overlap, because two members can upload at the same time during a leader change. Their common entries are equal.
  */
+
 import type { Entry } from "@etcd-ts/raft";
+import { required } from "../../../lib/assert.ts";
 import type { ObjectStore } from "../../../ports/index.ts";
 import { ArchiveError, ArchiveGapError, isArchiveDamage } from "./archive-error.ts";
 import { type CheckpointManifest, readContent, readManifest } from "./checkpoint.ts";
@@ -96,7 +98,7 @@ export class Timeline {
 
   /** Uploads a segment. `revision` is the newest revision that its entries are known to reach. */
   async append(segment: Segment, revision: number): Promise<SegmentInfo> {
-    const { index, timeMs } = segment.stamps.at(-1)!;
+    const { index, timeMs } = required(segment.stamps.at(-1), "a segment has a stamp");
     const covered = { index, firstIndex: segment.entries[0]!.index, revision, timeMs };
     const name = segmentName(this.path, covered);
     await this.store.put(name, encodeSegment(segment));
@@ -114,6 +116,7 @@ export class Timeline {
     const reading = { read: (segment: SegmentInfo) => this.read(segment), count: segmentsAhead };
     for await (const { item: segment, result } of readAhead(this.segments(at.index + 1), reading)) {
       if (segment.index <= at.index) continue;
+
       let run: EntryRun;
       try {
         run = runAfter(at, { segment, content: await result });
@@ -123,10 +126,12 @@ export class Timeline {
         if (++tried > substitutesMax) break;
         continue;
       }
+
       [obstacle, tried] = [undefined, 0];
-      at = { index: segment.index, fingerprint: fingerprintOf(run.entries.at(-1)!) };
+      at = { index: segment.index, fingerprint: fingerprintOf(required(run.entries.at(-1), "a run has entries")) };
       yield run;
     }
+
     if (obstacle !== undefined) throw obstacle;
   }
 }
@@ -140,11 +145,13 @@ function runAfter(at: ReadPosition, { segment, content }: { segment: SegmentInfo
     if (previous !== undefined) throw new ArchiveError(`object ${previous.name} is missing: no object holds ${absent}`);
     throw new ArchiveGapError(`the archive has a gap before object ${segment.name}: ${absent} were not uploaded`);
   }
+
   const fingerprint = known > 0 ? fingerprintOf(entries[known - 1]!) : previous?.fingerprint;
   if (fingerprint !== undefined && at.fingerprint !== undefined && fingerprint !== at.fingerprint) {
     throw new ArchiveError(
       `object ${segment.name} belongs to a history that has diverged at or before entry ${at.index}`,
     );
   }
+
   return { segment, entries: entries.slice(known), stamps: stamps.filter(({ index }) => index > at.index) };
 }
