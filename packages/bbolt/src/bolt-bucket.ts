@@ -69,9 +69,11 @@ export class BoltBucket {
     { walk, depth, bounds }: { walk: Walk; depth: number; bounds: KeyBounds },
   ): AsyncGenerator<BoltEntry[]> {
     if (page.isLeaf) return yield page.entries(bounds);
+
     const children = page.children(bounds);
     walk.pagesLeft -= children.length;
     if (walk.pagesLeft < 0 || depth === depthMax) throw endless(page);
+
     let i = 0;
     for await (const child of this.#source.pages(children.map((one) => one.page))) {
       const within = { from: children[i]!.key, below: children[i + 1]?.key ?? bounds.below };

@@ -56,6 +56,7 @@ export class BoltFile {
       for (let n = 0; n < list.byteLength / this.pageSizeBytes; n++) used.use(freeListPage + n);
       for (const id of freeIds(list, freeListPage * this.pageSizeBytes)) used.use(id);
     }
+
     await readAll(new BoltBucket(used, rootPage));
     if (freeListPage !== undefined) used.checkAll();
   }
@@ -81,12 +82,14 @@ async function readAll(bucket: BoltBucket): Promise<void> {
 function freeIds(page: DataView, offset: number): number[] {
   const count = page.getUint16(10, true);
   const isLong = count === 0xffff;
+
   const first = pageHeadBytes + (isLong ? 8 : 0);
   const size = (isLong ? readNumber(page, pageHeadBytes) : count) * 8;
   if (first + size > page.byteLength) {
     const found = `a list of ${size} bytes`;
     throw new BoltCorruptionError({ offset: offset + 10, expected: `at most ${page.byteLength} bytes`, found });
   }
+
   return Array.from({ length: size / 8 }, (_, i) => readNumber(page, first + i * 8));
 }
 
@@ -100,6 +103,7 @@ async function newestMeta(source: BoltSource): Promise<Meta> {
     if (second instanceof BoltCorruptionError || second.pageSizeBytes !== place) continue;
     if (newest instanceof BoltCorruptionError || second.transaction > newest.transaction) newest = second;
   }
+
   if (newest instanceof BoltCorruptionError) throw newest;
   return newest;
 }

@@ -66,6 +66,7 @@ export class BranchLevels {
     branch.sizeBytes += childBytes(child.key, branch.children.length === 0);
     branch.children.push(child);
     if (branch.sizeBytes <= pageSizeBytes || branch.children.length < 2 * childrenMin) return;
+
     const written = branch.children.slice(0, -childrenMin);
     branch.children = branch.children.slice(-childrenMin);
     branch.sizeBytes = branch.children.reduce((size, { key }, at) => size + childBytes(key, at === 0), headBytes);

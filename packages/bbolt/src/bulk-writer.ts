@@ -69,25 +69,30 @@ export class BulkWriter {
     const { pageCount } = this.#output;
     const layout = { pageCount, rootPage, sizeBytes: pageCount * this.#pageSizeBytes };
     if (this.#write === undefined) return layout;
+
     this.#output.flush();
     if (this.#layout === undefined) this.#writeFirstPages(layout);
     else if (this.#layout.pageCount !== pageCount || this.#layout.rootPage !== rootPage) {
       throw new Error("the keys are not those that were measured");
     }
+
     return layout;
   }
 
   #finishBucket(): void {
     if (this.#bucket === undefined) return;
+
     const { name, tree } = this.#bucket;
     const inline = tree.finishInline();
     const value = new Uint8Array(bucketHeadBytes + (inline ?? []).reduce((size, part) => size + part.length, 0));
     if (inline === undefined) writeNumber(new DataView(value.buffer), 0, tree.finish());
+
     let at = bucketHeadBytes;
     for (const part of inline ?? []) {
       value.set(part, at);
       at += part.length;
     }
+
     this.#buckets.add({ key: name, value, flags: bucketFlag });
     this.#bucket = undefined;
   }
@@ -100,6 +105,7 @@ export class BulkWriter {
       const meta = encodeMeta({ pageSizeBytes, rootPage, freeListPage, pageCount, transaction });
       pages.set(meta, transaction * pageSizeBytes);
     }
+
     const freeList = new DataView(pages.buffer, freeListPage * pageSizeBytes, pageHeadBytes);
     writePageHead(freeList, { id: freeListPage, kind: pageKinds.freeList, count: 0, overflow: 0 });
     this.#write?.(pages, 0);

@@ -28,11 +28,13 @@ export async function* encodeFile(
   const pieces: FilePiece[] = [];
   const write = (bytes: Uint8Array, position: number) => void pieces.push({ position, bytes: bytes.slice() });
   const writer = new BulkWriter({ ...options, write });
+
   const take = takerOf(writer);
   for await (const slice of content) {
     take(slice);
     yield* pieces.splice(0);
   }
+
   writer.finish();
   yield* pieces;
 }

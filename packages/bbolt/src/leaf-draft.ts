@@ -46,15 +46,18 @@ export class LeafDraft {
     const keySize = key.length;
     const valueSize = value.length;
     if (!this.#takes(elementBytes + keySize + valueSize)) return false;
+
     const at = pageHeadBytes + this.#count * elementBytes;
     this.#head.setUint32(at, flags, true);
     this.#head.setUint32(at + 4, this.#dataBytes, true);
     this.#head.setUint32(at + 8, keySize, true);
     this.#head.setUint32(at + 12, valueSize, true);
+
     if (this.#keepsData) {
       this.#data.set(key, this.#dataBytes);
       this.#data.set(value, this.#dataBytes + keySize);
     }
+
     this.#dataBytes += keySize + valueSize;
     this.#count++;
     return true;
@@ -80,6 +83,7 @@ export class LeafDraft {
     for (let at = pageHeadBytes; at < end; at += elementBytes) {
       this.#head.setUint32(at + 4, end - at + this.#head.getUint32(at + 4, true), true);
     }
+
     const overflow = Math.ceil(this.sizeBytes / this.#pageSizeBytes) - 1;
     writePageHead(this.#head, { id, kind: pageKinds.leaf, count: this.#count, overflow });
     const parts = [this.#headBytes.subarray(0, end), this.#data.subarray(0, this.#dataBytes)];

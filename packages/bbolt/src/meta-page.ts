@@ -58,14 +58,18 @@ export function decodeMeta(page: Uint8Array, offset: number): Meta | BoltCorrupt
   const wrong = (place: number, expected: string, found: string) =>
     new BoltCorruptionError({ offset: offset + place, expected, found });
   if (page.length < metaPageBytes) return wrong(page.length, "a meta page", "the end of the file");
+
   const view = new DataView(page.buffer, page.byteOffset, page.length);
   const mark = view.getUint32(at.magic, true);
   if (mark !== magic) return wrong(at.magic, `the magic number ${magic.toString(16)}`, mark.toString(16));
+
   const format = view.getUint32(at.version, true);
   if (format !== version) return wrong(at.version, `format ${version}`, `format ${format}`);
+
   const checksum = view.getBigUint64(at.checksum, true);
   const computed = checksumOf(page);
   if (checksum !== computed) return wrong(at.checksum, `checksum ${computed.toString(16)}`, checksum.toString(16));
+
   const hasFreeList = view.getBigUint64(at.freeListPage, true) !== noFreeList;
   return {
     pageSizeBytes: view.getUint32(at.pageSize, true),

@@ -46,9 +46,11 @@ export class PageOutput {
     const id = this.#pageCount;
     let sizeBytes = 0;
     for (const part of parts) sizeBytes += part.length;
+
     const pages = 1 + this.overflowOf(sizeBytes);
     this.#pageCount += pages;
     if (this.isMeasuring) return id;
+
     for (const part of parts) this.#append(part);
     this.#appendZeros(pages * this.#pageSizeBytes - sizeBytes);
     return id;

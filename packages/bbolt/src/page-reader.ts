@@ -49,6 +49,7 @@ export class PageReader implements PageSource {
       const { first, start, end } = run;
       const all = await run.bytes;
       run = this.#run(ids, end);
+
       for (const id of ids.slice(start, end)) {
         const rest = all.subarray((id - first) * this.pageSizeBytes);
         const count = this.#pageCountOf(rest, id);
@@ -65,13 +66,16 @@ export class PageReader implements PageSource {
   #run(ids: readonly number[], start: number): Run | undefined {
     const first = ids[start];
     if (first === undefined) return undefined;
+
     const isNeighbour = (id: number, last: number) =>
       id > last &&
       id < this.pageCount &&
       (id - last) * this.pageSizeBytes <= gapBytesMax &&
       (id - first) * this.pageSizeBytes < runBytesMax;
+
     let end = start + 1;
     while (end < ids.length && isNeighbour(ids[end]!, ids[end - 1]!)) end++;
+
     const bytes = this.read(first, ids[end - 1]! - first + 1);
     // A reader that awaits it gets its failure, but there may be no further read.
     bytes.catch(() => {});
@@ -86,6 +90,7 @@ export class PageReader implements PageSource {
       const found = count === 1 ? `page ${first}` : `pages ${first} to ${first + count - 1}`;
       throw new BoltCorruptionError({ offset, expected, found });
     }
+
     const bytes = new Uint8Array(count * this.pageSizeBytes);
     const size = await this.#source.read(bytes, offset);
     if (size === bytes.length) return bytes;

@@ -38,8 +38,10 @@ export class Page {
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.offset = offset;
     if (bytes.length < pageHeadBytes) throw this.#wrong(0, "a page", `${bytes.length} bytes`);
+
     const end = pageHeadBytes + this.count * elementBytes;
     if (end > bytes.length) throw this.#wrong(10, `at most ${bytes.length} bytes`, `${this.count} elements`);
+
     const { kind } = this;
     if (kind !== pageKinds.branch && kind !== pageKinds.leaf)
       throw this.#wrong(8, "a branch or leaf page", `kind ${kind}`);
@@ -78,12 +80,14 @@ export class Page {
       entries.push({ key, value, isBucket: (flags & bucketFlag) !== 0, offset: this.offset + valueAt });
       last = key;
     }
+
     return entries;
   }
 
   /** Returns the children of a branch in order. There is at least one. */
   children(bounds: KeyBounds): Child[] {
     if (this.count === 0) throw this.#wrong(10, "a branch with children", "none");
+
     const children: Child[] = [];
     for (let at = pageHeadBytes, i = this.count; i > 0; i--, at += elementBytes) {
       const start = at + this.#view.getUint32(at, true);
@@ -93,6 +97,7 @@ export class Page {
       if (last === undefined || i === 1) this.#checkBounds(at, key, bounds);
       children.push({ key, page: readNumber(this.#view, at + 8) });
     }
+
     return children;
   }
 

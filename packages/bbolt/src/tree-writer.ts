@@ -51,11 +51,13 @@ export class TreeWriter {
   #check({ key, value }: LeafItem): void {
     if (key.length === 0 || key.length > keyBytesMax) throw new RangeError(`a key of ${key.length} bytes`);
     if (value.length > valueBytesMax) throw new RangeError(`a value of ${value.length} bytes`);
+
     const last = this.#lastKey;
     let same = 0;
     while (same < this.#lastKeyBytes && key[same] === last[same]) same++;
     const isBehind = same === this.#lastKeyBytes ? key.length > same : same < key.length && key[same]! > last[same]!;
     if (!isBehind) throw new RangeError("keys are not in order");
+
     for (let i = same; i < key.length; i++) last[i] = key[i]!;
     this.#lastKeyBytes = key.length;
   }
@@ -83,6 +85,7 @@ export class TreeWriter {
     const view = new DataView(bytes.buffer);
     const overflow = this.#output.overflowOf(bytes.length);
     writePageHead(view, { id: this.#output.pageCount, kind: pageKinds.branch, count: children.length, overflow });
+
     let at = pageHeadBytes;
     let keyAt = at + children.length * elementBytes;
     for (const { key, page } of children) {
@@ -93,6 +96,7 @@ export class TreeWriter {
       at += elementBytes;
       keyAt += key.length;
     }
+
     return this.#output.page([bytes]);
   }
 }

@@ -95,11 +95,14 @@ const checkPorts = optionsCheck({
 /** Checks credentials and copies them. An object without values, as from unset environment variables, means none. */
 export const checkIdentity: Check<Identity | undefined> = (value, name) => {
   if (value === undefined || value === null) return undefined;
+
   const given = checkRecord(value, name);
   const { username, password, token } = given;
   if ([username, password, token, ...Object.values(given)].every((item) => item === undefined)) return undefined;
+
   const fixed = token === undefined ? undefined : { token: checkString(token, `${name}.token`) };
   if (fixed !== undefined && password === undefined) return fixed;
+
   return {
     ...fixed,
     username: checkString(username, `${name}.username`),

@@ -12,9 +12,11 @@ const raftTimeouts = { "heartbeat-interval": 10, "election-timeout": 100 };
 export function embeddedCluster(size: number, options: EtcdServerOptions): EtcdServerOptions[] {
   if (!Number.isInteger(size) || size < 1 || size > sizeMax)
     throw new RangeError(`a cluster has 1 to ${sizeMax} members, not ${size}`);
+
   const { dataDir, listen, flags } = options;
   if (size > 1 && listen !== undefined && typeof listen !== "boolean" && !/(^|:)0$/.test(String(listen)))
     throw new RangeError(`${size} members cannot share the port of ${listen}: let them listen on free ones`);
+
   const names = Array.from({ length: size }, (_, at) => `m${at + 1}`);
   const initialCluster = names.map((name) => `${name}=http://${name}.embedded:2380`).join(",");
   return names.map((name) => ({

@@ -23,11 +23,13 @@ export function serveAudit({
     const options = optionsOf(call, clock);
     const first = await client.call(Audit.FindChanges, request, options);
     if (first.coversCluster) return first;
+
     const { members } = await client.call(Cluster.MemberList, {}, options);
     const ask = async (endpoint: string) => {
       await client.call(Maintenance.Status, {}, { ...options, endpoint, timeoutMs: probeTimeoutMs });
       return client.call(Audit.FindChanges, request, { ...options, endpoint });
     };
+
     const found: inspectpb.AuditedChange[][] = [];
     const warnings: string[] = [];
     const searches = members.map(async ({ id, name, clientUrls: [endpoint] }) => {

@@ -39,6 +39,7 @@ class Broadcast {
   ) {
     this.#counts = counts;
     this.#onAdvance = onAdvance;
+
     const { key, rangeEnd } = request;
     // The shared watch requests everything; each client's filters are applied when its events are sent.
     const whole = WatchCreate.create({
@@ -108,6 +109,7 @@ export class Broadcasts {
       this.#counts.coalescedWatchers++;
       return this.#place(listener, common);
     }
+
     const broadcast: Broadcast = new Broadcast(listener, {
       counts: this.#counts,
       onAdvance: () => this.#join(name, broadcast),

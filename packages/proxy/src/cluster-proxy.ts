@@ -23,6 +23,7 @@ export function serveCluster(parts: ForwardParts & { readonly client: EtcdClient
   const { server, client } = parts;
   const { advertisedUrl, resolverPrefix, hostName } = registration;
   if (advertisedUrl === "") return forwardUnary(parts, Cluster.MemberList);
+
   serveUnary(server, Cluster.MemberList, async () => {
     const self = Member.create({ name: hostName, clientUrls: [advertisedUrl] });
     const registered = resolverPrefix === "" ? [] : await registeredProxies(client, resolverPrefix).catch(() => []);
@@ -58,6 +59,7 @@ export async function register(
       // No member can be reached, or none has a leader: tried again below.
       lease?.release();
     }
+
     if (client.isClosed) return;
     await pause(retryMs);
   }

@@ -50,9 +50,11 @@ export function createProxy({ server, client, clock, namespace, registration, or
   serveQuotas(parts);
   serveAudit(parts);
   serveCluster({ ...parts, client }, registration);
+
   for (const method of allMethods.filter(({ path }) => methodRulesOf(path).isForwarded)) {
     if (method.kind === "unary") forwardUnary(parts, method);
     else forwardStream(parts, method);
   }
+
   return { cache, counts, close: () => identities.close() };
 }

@@ -121,6 +121,7 @@ export function translateStream<Request, Response>(
     let isAsked = false;
     call.onMessage((message) => {
       if (isAsked) return;
+
       isAsked = true;
       const options = optionsOf(call, clock);
       async function* responses(): AsyncGenerator<Uint8Array> {
@@ -142,6 +143,7 @@ async function copy(
   let goOn = (): void => {};
   call.onWritable(() => goOn());
   signal.addEventListener("abort", () => goOn());
+
   try {
     for await (const message of stream) {
       const hasRoom = call.send(message);

@@ -53,6 +53,7 @@ export class KvProxy {
       inward: (response) => this.#ownDelete(response),
     });
     this.#serveWrite(KV.Txn, { outward: (request) => this.#txn(request), inward: (txn) => this.#ownTxn(txn) });
+
     if (namespace.isRoot && parts.order === undefined) forwardStream(parts, KV.RangeStream);
     else {
       translateStream(parts, {

@@ -41,16 +41,19 @@ export class LeaseProxy {
     this.#renewers.set(identity, renewer);
     let pendingCount = 0;
     let isHalfClosed = false;
+
     const end = (error?: unknown): void => {
       renewer.leave(listener);
       call.end(error === undefined ? undefined : statusOf(error));
     };
+
     const listener: Listener = (result) => {
       if (result instanceof EtcdError) return end(result);
       call.send(Lease.LeaseKeepAlive.response.encode(result));
       if (--pendingCount === 0 && isHalfClosed) end();
       else if (pendingCount === pendingCountMax - 1) call.resumeReading();
     };
+
     renewer.join(listener);
     call.limitStalls();
     call.onMessage((message) => {
@@ -62,6 +65,7 @@ export class LeaseProxy {
       }
     });
     call.onCancel(() => renewer.leave(listener));
+
     // Some clients send one request and half-close at once, and still expect the response.
     call.onHalfClose(() => {
       isHalfClosed = true;
@@ -130,12 +134,15 @@ class Renewer {
     } catch (cause) {
       if (cause instanceof EtcdError) error = cause;
     }
+
     if (this.#stream !== stream) return;
     this.#stream = undefined;
+
     if (error.grpc !== grpcCodes.unavailable) {
       this.#settleOldest(error);
       return this.#open();
     }
+
     if (++this.#failureCount < attemptCountMax) this.#timer = this.#clock.setTimer(retryMs, () => this.#open());
     else {
       this.#failureCount = 0;

@@ -14,18 +14,22 @@ export function serveLocks(parts: ForwardParts & { readonly namespace: Namespace
     ...request,
     name: namespace.nameOf(request.name),
   });
+
   const keyed = <Request extends { readonly key: Uint8Array }>(request: Request): Request => ({
     ...request,
     key: namespace.keyOf(request.key),
   });
+
   const led = <Request extends v3electionpb.ResignRequest>(request: Request): Request => ({
     ...request,
     leader: request.leader && named(keyed(request.leader)),
   });
+
   const ownLeader = ({ header, kv }: v3electionpb.LeaderResponse): v3electionpb.LeaderResponse => ({
     header,
     kv: kv && namespace.ownPairOf(kv),
   });
+
   translateUnary(parts, {
     method: Lock.Lock,
     outward: named,

@@ -112,6 +112,7 @@ export function parseProxyFlags(words: readonly string[], warn?: (line: string) 
   });
   if (!asked.ok) return { error: asked.error };
   if (asked.value !== "start") return { help: proxyUsage() };
+
   const flags: ProxyFlags = { ...defaults, ...given };
   const problem = problemOf(flags);
   return problem === undefined ? { flags } : { error: problem };
@@ -138,8 +139,10 @@ function tlsProblemOf(flags: ProxyFlags): string | undefined {
   if (most !== "" && least > most) return `min version (${least}) is greater than max version (${most})`;
   if (least === "TLS1.3" && flags["listen-cipher-suites"].length > 0)
     return "cipher suites cannot be configured when only TLS1.3 is enabled";
+
   const years = flags["self-signed-cert-validity"];
   if (flags["auto-tls"] && years === 0) return "selfSignedCertValidity is invalid,it should be greater than 0";
+
   // A CA file implies client certificate authentication, which is impossible without TLS.
   const isWanted = cert !== "" || key !== "" || flags["trusted-ca-file"] !== "";
   if (isWanted && (cert === "" || key === ""))

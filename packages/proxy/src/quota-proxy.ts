@@ -12,14 +12,17 @@ export function serveQuotas(parts: ForwardParts & { readonly namespace: Namespac
     ...message,
     prefix: namespace.nameOf(message.prefix),
   });
+
   const own = <Message extends { readonly prefix: Uint8Array }>(message: Message): Message => ({
     ...message,
     prefix: namespace.ownKeyOf(message.prefix),
   });
+
   const ownQuotas = ({ header, quotas }: quotapb.QuotaListResponse): quotapb.QuotaListResponse => ({
     header,
     quotas: quotas.filter(({ prefix }) => namespace.contains(prefix)).map(own),
   });
+
   translateUnary(parts, {
     method: Quota.Usage,
     outward,

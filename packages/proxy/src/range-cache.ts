@@ -40,6 +40,7 @@ export class RangeCache {
         return response;
       }
     }
+
     this.missCount++;
     return undefined;
   }
@@ -48,10 +49,12 @@ export class RangeCache {
   set(request: Uint8Array, { header, response }: { header: ResponseHeader | undefined; response: Uint8Array }): void {
     this.observe(header);
     if (header === undefined || request.length > requestBytesMax || response.length > totalBytesMax) return;
+
     const name = bytesName(request);
     this.#delete(name);
     this.#responses.set(name, new Uint8Array(response));
     this.#totalBytes += response.length;
+
     for (const oldest of this.#responses.keys()) {
       if (this.#responses.size <= entryCountMax && this.#totalBytes <= totalBytesMax) return;
       this.#delete(oldest);

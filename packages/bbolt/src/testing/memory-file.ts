@@ -26,6 +26,7 @@ export async function collect(pieces: AsyncIterable<FilePiece>, { isStream = fal
     all.push(piece);
     end = Math.max(end, piece.position + piece.bytes.length);
   }
+
   const file = new Uint8Array(end);
   for (const { position, bytes } of all) file.set(bytes, position);
   return file;

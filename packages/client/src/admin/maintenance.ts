@@ -42,6 +42,7 @@ export class Maintenance {
       const stream = this.#caller.stream(Methods.Snapshot, options);
       await stream.send({});
       stream.finish();
+
       try {
         for await (const { blob, remainingBytes } of stream) {
           leftBytes = remainingBytes;

@@ -48,6 +48,7 @@ export function checkMessage<Message>(type: MessageType<Message>, { value, name,
     }
     const item = given[localName];
     if (item === undefined || item === null) continue;
+
     const check = (each: unknown): unknown =>
       checkField(field, { value: each, name: `${name}.${localName}`, warnings });
     if (repeated && !Array.isArray(item)) throw wrongType(`${name}.${localName}`, { wanted: "an array", value: item });

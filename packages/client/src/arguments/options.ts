@@ -26,14 +26,17 @@ export function optionsCheck<Table extends Checks>(
   const checkOptions = (options: unknown): Checked<Table> => {
     const checked: Record<string, unknown> = {};
     if (options === undefined || options === null) return checked as Checked<Table>;
+
     const given = checkRecord(options, "options");
     for (const [name, hint] of hints) {
       if (given[name] !== undefined) throw new TypeError(`${name} is not an option of this call: ${hint}`);
     }
+
     for (const [name, check] of checks) {
       const value = given[name];
       if (value !== undefined && value !== null) checked[name] = check(value, name);
     }
+
     return checked as Checked<Table>;
   };
 

@@ -70,17 +70,20 @@ export function comparesOf(condition: Condition, keys: KeySpace): Compare[] {
   const given = checkRecord(condition, "condition");
   const unknown = Object.keys(given).find((name) => !properties.has(name) && given[name] !== undefined);
   if (unknown !== undefined) throw new TypeError(`a condition has no property ${unknown}`);
+
   const interval = intervalOf(given, keys);
   const compares: Compare[] = [];
   if (given["exists"] !== undefined) {
     const result = checkBoolean(given["exists"], "exists") ? CompareResult.NOT_EQUAL : CompareResult.EQUAL;
     compares.push(Compare.create({ ...interval, target: CompareTarget.CREATE, result, createRevision: 0 }));
   }
+
   for (const [name, target, check] of operands) {
     for (const [result, operand] of split(given[name], name)) {
       compares.push(Compare.create({ ...interval, target, result, [name]: check(operand, name) }));
     }
   }
+
   if (compares.length === 0) throw new TypeError("a condition says nothing about its key");
   return compares;
 }

@@ -69,17 +69,20 @@ export const checkTarget: Check<KeyTarget> = (value, name) =>
 /** Validates and copies a range. Rejects ambiguous input, because a misread range could select every key. */
 export function checkRange(value: unknown, name: string): KeyRange {
   if (!isRecord(value)) throw wrongType(name, { wanted: "a key, { prefix } or { from, to }", value });
+
   const { key, prefix, from, to } = value;
   const isPrefix = prefix !== undefined && from === undefined && to === undefined;
   if (key !== undefined || (!isPrefix && (prefix !== undefined || from === undefined))) {
     throw new TypeError(`${name} must be either { prefix } or { from, to }`);
   }
   if (isPrefix) return { prefix: copyBytes(prefix, "prefix") };
+
   if (to === undefined) {
     const other = Object.keys(value).find((property) => property !== "from" && value[property] !== undefined);
     if (other !== undefined) throw new TypeError(`${name} has no property ${other}: its end is called to`);
     return { from: copyBytes(from, "from") };
   }
+
   const end = copyBytes(to, "to");
   // etcd interprets an empty range end as a single key.
   if (end.length === 0) throw new RangeError("to must not be empty: leave it out for a range without an end");

@@ -161,6 +161,7 @@ export class KeyValues {
         if (!attempt.isOutdatedBy(cause)) throw cause;
         error = cause;
       }
+
       // Back off with jitter, so that conflicting clients do not collide again.
       if (count > 1) await this.#caller.pause(random() * Math.min(100, 2 ** count), options.signal);
     }

@@ -57,11 +57,13 @@ export class Run implements Attempt {
     const name = nameOf(bytes);
     const written = this.#writes.get(name);
     if (written !== undefined) return written.value?.slice();
+
     let known = this.#reads.get(name);
     if (known === undefined) {
       known = { key: bytes, entry: this.#load(bytes) };
       this.#reads.set(name, known);
     }
+
     const entry = await known.entry;
     return entry === undefined ? undefined : new Uint8Array(entry.valueBytes);
   }

@@ -227,6 +227,7 @@ export class LeaseKeeper implements LeaseKeeping {
       const estimateMs = held.expiresMs - byMs;
       const left = await this.#caller.call(LeaseTimeToLive, { id: held.lease.id }).catch(() => undefined);
       if (left !== undefined && left.ttl < 0) return this.#lose(held.lease);
+
       // Both are lower bounds. The member's is in whole seconds, but covers renewals that were in flight.
       held.expiresMs = Math.max(estimateMs, left === undefined ? estimateMs : askedMs + 1000 * left.ttl);
       if (held.dueMs !== Number.POSITIVE_INFINITY) held.dueMs = Math.min(held.dueMs, (askedMs + held.expiresMs) / 2);
@@ -244,13 +245,16 @@ export class LeaseKeeper implements LeaseKeeping {
         this.#lose(held.lease, held.lastError);
         continue;
       }
+
       if (nowMs >= deadlineMsOf(held)) {
         const error = new EtcdError({ grpc: grpcCodes.unavailable, text: "the member does not respond" });
         (held.ownStream ?? this.#stream)?.leave(error);
       }
+
       if (nowMs >= held.dueMs) this.#renew(held, nowMs);
       nextMs = Math.min(nextMs, held.dueMs, held.expiresMs, deadlineMsOf(held));
     }
+
     this.#wakeAt(nextMs);
   }
 
@@ -259,9 +263,11 @@ export class LeaseKeeper implements LeaseKeeping {
       held.dueMs = this.#pausedUntilMs;
       return;
     }
+
     held.sentMs = nowMs;
     held.dueMs = nowMs + intervalMsOf(held.lease);
     if (held.isIsolated) return this.#renewAlone(held);
+
     this.#stream ??= this.#openShared();
     this.#pending.add(held);
     this.#stream.send({ id: held.lease.id });
@@ -310,16 +316,19 @@ export class LeaseKeeper implements LeaseKeeping {
   #recover(error: EtcdError | undefined): void {
     const pending = [...this.#pending];
     this.#stream = undefined;
+
     let delayMs = 0;
     if (isRefusal(error)) {
       // Renewals are acknowledged in order, so the oldest one was refused.
       const suspects = ++this.#refusalCount < refusalsMax ? pending.slice(0, 1) : pending;
       for (const held of suspects) held.isIsolated = true;
     } else delayMs = this.#backoff.next();
+
     if (error === undefined || isTransient(error)) {
       const firstExpiryMs = pending.reduce((ms, { expiresMs }) => Math.min(ms, expiresMs), Number.POSITIVE_INFINITY);
       delayMs = Math.min(delayMs, Math.max(backoffMinMs, (firstExpiryMs - this.#nowMs) * backoffShareMax));
     }
+
     this.#pausedUntilMs = this.#nowMs + delayMs;
     for (const held of pending) this.#retryAt(held, { dueMs: this.#pausedUntilMs, error });
   }
@@ -346,6 +355,7 @@ export class LeaseKeeper implements LeaseKeeping {
       this.#held.delete(lease.id);
       this.#revokedOnClose.delete(lease);
     }
+
     this.#deactivate(lease);
     if (this.#held.size === 0) this.#cancelTimer();
     lease.lose(leaseGone(cause));

@@ -20,6 +20,7 @@ export class Deadline {
     this.#dueMs = clock.nowMs() + timeoutMs;
     if (signal !== undefined) this.endWith(signal, () => errorOf("contextCanceled", signal.reason));
     if (timeoutMs === Number.POSITIVE_INFINITY) return;
+
     const timer = clock.setTimer(timeoutMs, () => {
       const cause = this.obstacle === undefined ? undefined : new Error(this.obstacle);
       this.#controller.abort(errorOf("contextDeadlineExceeded", cause));

@@ -79,14 +79,17 @@ export class Election {
         if (!isAborted()) throw error;
       });
       if (first === undefined) return;
+
       const { leader, revision } = first;
       const target = leader === undefined ? this.#range : new Uint8Array(leader.keyBytes);
       yield leader;
       if (isAborted()) return;
+
       const watcher = this.#parts.watch(target, {
         startRevision: revision + 1,
         ...(signal === undefined ? {} : { signal }),
       });
+
       try {
         for await (const event of watcher) {
           // A candidate appeared or the leader's key was deleted: read the first key of the queue again.

@@ -90,18 +90,22 @@ export async function takeTurn(
   try {
     lease = await parts.leases.grantSession(ttlSeconds, deadline.callOptions);
     deadline.endWith(lease.signal, () => errorOf("mutexSessionExpired"));
+
     const place = await enter(parts, { lease, name, value, deadline });
     if (!place.isFirst && !waits) {
       await parts.leases.dispose(lease);
       return undefined;
     }
+
     const turn = { lease, key: place.key, keys: parts.keys, revision: place.revision };
     void watchOwnKey(parts, turn);
     if (!place.isFirst) await waitForEarlier(parts, { name, turn, deadline });
+
     if (excludesEtcd3 && !(await takeEtcd3Lock(parts, { name, lease, waits, deadline }))) {
       await parts.leases.dispose(lease);
       return undefined;
     }
+
     if (!lease.isHeld) throw errorOf("mutexSessionExpired");
     deadline.check();
     return turn;
@@ -186,6 +190,7 @@ async function waitForEarlier(
     limit: 1,
     maxCreateRevision: turn.revision - 1,
   } as const;
+
   const read = values.if(guardOf(turn)).do(op.getAll({ prefix: `${name}/` }, earlier), readHolder(name));
   for (;;) {
     const done = await retryUnavailable(caller, {
@@ -264,6 +269,7 @@ async function watchOwnKey({ values, watch, caller }: QueueParts, { lease, key, 
         if (page.entries[0]?.createRevision !== revision) break;
         seenRevision = page.revision;
       }
+
       await using watcher = watch(key, { startRevision: seenRevision + 1, only: "delete", signal });
       await watcher.next();
       break;
@@ -272,6 +278,7 @@ async function watchOwnKey({ values, watch, caller }: QueueParts, { lease, key, 
       seenRevision = undefined;
     }
   }
+
   if (signal.aborted) return;
   lease.lose(errorOf("mutexSessionExpired"));
   await lease.revoke().catch(() => {});

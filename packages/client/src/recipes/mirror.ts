@@ -123,6 +123,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
         throw error;
       }
     }
+
     void mirror.#follow();
     return mirror;
   }
@@ -220,18 +221,22 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     const newest = { sortBy: "modRevision", descending: true, limit: 1, keysOnly: true } as const;
     const page = await values.getAll(this.#request.range, { ...newest, ...deadline.callOptions });
     const lastPut = page.entries[0]?.modRevision ?? 0;
+
     // The read is linearizable, so a lower revision is not that of a lagging member.
     const isRestored = page.revision < revisionBefore || isOtherCluster(loaded, caller.lastSeen);
     if (isRestored && this.#loaded === loaded) this.#watcher?.cancel();
+
     // The store's revision may be that of a key outside the range, which the watch never reports. Once the last put
     // has arrived only deletions can be missing, and then the mirror has too many keys.
     const isCurrent = (): boolean =>
       this.#revision >= page.revision ||
       (this.#revision >= lastPut && this.#slots.size === page.count && this.#lastPut() === lastPut);
+
     while (this.#loaded === loaded) {
       if (!isRestored && isCurrent()) return true;
       await this.#nextUpdate(deadline);
     }
+
     return false;
   }
 
@@ -291,6 +296,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
   async #load(): Promise<void> {
     const { range, options } = this.#request;
     const updates: Update<Item>[] = [];
+
     const missing = new Set(this.#slots.keys());
     const { caller } = this.#parts;
     let loaded: HistoryPoint | undefined;
@@ -303,6 +309,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
         if (!isSameEntry(entry, this.#slots.get(id)?.stored)) updates.push([id, await this.#slotOf(entry)]);
       }
     }
+
     // The mirror may have been closed while a value was validated.
     if (this.signal.aborted) throwAtCaller(errorOf("contextCanceled", this.signal.reason));
     if (isOtherCluster(loaded!, caller.lastSeen)) throwAtCaller(errorOf("historyChanged"));
@@ -344,6 +351,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
       this.#size += Number(entry !== undefined) - Number(previous !== undefined);
       if (entry !== previous) changes.push({ key: (slot ?? before)!.key, entry, previous });
     }
+
     this.#revision = revision;
     for (const wake of [...this.#waiters]) wake();
     if (changes.length === 0) return;

@@ -15,6 +15,7 @@ export const checkErrorCallback: Check<(error: Error) => void> = (value, name) =
 /** Returns a controller that also aborts when the client is closed or `signal` aborts. It then removes its listeners. */
 export function lifetimeOf(caller: Caller, signal: AbortSignal | undefined): AbortController {
   if (caller.isClosed) throw closedError();
+
   const lifetime = new AbortController();
   const onAbort = (): void => lifetime.abort(signal?.reason);
   const removeCloseListener = caller.onClose((error) => lifetime.abort(error));

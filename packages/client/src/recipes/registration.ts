@@ -84,6 +84,7 @@ export class Registration<Value = Bytes> extends Inspectable {
       registration.#lifetime.abort(error);
       throw error;
     }
+
     void registration.#maintain();
     return registration;
   }
@@ -134,6 +135,7 @@ export class Registration<Value = Bytes> extends Inspectable {
     const held = this.#lease?.isHeld === true ? this.#lease : undefined;
     const lease = held ?? (await this.#parts.leases.grantSession(ttlSeconds, options));
     this.#lease = lease;
+
     try {
       const { revision } = await this.#parts.values.put(this.#key, value, { ...options, lease });
       this.#placed = { lease, value, revision };
@@ -178,6 +180,7 @@ export class Registration<Value = Bytes> extends Inspectable {
     } finally {
       watcher.cancel();
     }
+
     if (this.#lifetime.signal.aborted) return;
     this.#isDeleted = true;
     notify(this.#options.onError, signal.aborted ? (signal.reason as Error) : errorOf("keyNotFound"));

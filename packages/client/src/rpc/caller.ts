@@ -45,6 +45,7 @@ export class Caller {
     this.warnings = options.warnings;
     this.#options = options;
     this.#ownsPool = shared === undefined;
+
     const targets = options.endpoints.map((endpoint) => this.#targetOf(endpoint));
     const pool = shared ?? new ConnectionPool(targets, { ports, settings: options });
     const authenticate = (name: string, password: string) => this.#authenticate(name, password);
@@ -161,15 +162,18 @@ export class Caller {
    */
   close(): Promise<void> {
     if (this.#isClosed) return this.#closed;
+
     this.#isClosed = true;
     for (const run of this.#closeListeners) run(closedError());
     for (const call of [...this.#context.underWay]) call.cancel(closedError());
+
     const { pool, underWay } = this.#context;
     const finish = (): void => {
       // A last call that timed out may have left a login behind.
       for (const call of [...underWay]) call.cancel(closedError());
       if (this.#ownsPool) pool.close();
     };
+
     if (pool.lastCalls.size === 0) finish();
     else this.#closed = Promise.all(pool.lastCalls).then(finish);
     return this.#closed;

@@ -129,17 +129,20 @@ export class ConnectionPool {
       let pendingCount = 0;
       let isFound = false;
       let timer: { cancel(): void } | undefined;
+
       const lose = (error: unknown): void => {
         pendingCount--;
         if (isFound) return;
         if (candidates.length > 0) tryNext();
         else if (pendingCount === 0) reject(error);
       };
+
       const tryNext = (): void => {
         timer?.cancel();
         const candidate = candidates.shift();
         if (candidate === undefined || isFound) return;
         if (this.#isClosed) return reject(new EtcdError({ grpc: 14, text: "the client is closed" }));
+
         pendingCount++;
         candidate.open().then(() => {
           if (isFound) return;
@@ -150,6 +153,7 @@ export class ConnectionPool {
         }, lose);
         timer = this.#ports.clock.setTimer(staggerMs, tryNext);
       };
+
       if (candidates.length === 0) reject(new EtcdError({ grpc: 14, text: "there is no address available" }));
       else tryNext();
     });

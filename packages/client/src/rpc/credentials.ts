@@ -59,6 +59,7 @@ export class Credentials {
     const identity = this.#identity;
     const isRenewed = !this.#needsToken && this.#token !== stale;
     if (identity === undefined || !("password" in identity) || isRenewed) return Promise.resolve();
+
     this.#renewing ??= this.#authenticate(identity.username, identity.password)
       .then((token) => {
         this.#token = token;
@@ -80,6 +81,7 @@ export class Credentials {
     if (this.#lossCount === this.#pool.lossCount || !this.hasPassword) return;
     const index = raftIndexOf(this.#token);
     if (index === undefined) return;
+
     this.renew(this.#token).then(
       () => {
         if ((raftIndexOf(this.#token) ?? index) < index) onVoid();

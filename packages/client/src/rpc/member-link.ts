@@ -119,11 +119,13 @@ export class MemberLink extends GrpcClient {
     if (sinceMs === undefined) return;
     const leftMs = sinceMs + probeDelayMs - this.#clock.nowMs();
     if (leftMs > 0) return this.#after(leftMs, () => this.#check());
+
     // At the member's limit of concurrent streams, a health check would only be queued.
     if (!this.connection.canOpen) {
       this.#silentSinceMs = undefined;
       return;
     }
+
     this.#probe = this.unary(services.Health.Check.path, new Uint8Array(), {}, () => {});
     this.#after(probeTimeoutMs, () => {
       this.#probe?.cancel();

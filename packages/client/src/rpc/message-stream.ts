@@ -53,8 +53,10 @@ export class MessageStream<Request, Response> implements AsyncIterableIterator<R
       if (this.#waiting.length < waitingCountMax) this.#call.resume();
       return Promise.resolve({ done: false, value });
     }
+
     if (this.#end?.error !== undefined) return Promise.reject(this.#end.error).catch(throwAtCaller);
     if (this.#end !== undefined) return Promise.resolve({ done: true, value: undefined });
+
     return new Promise<IteratorResult<Response, undefined>>((resolve, reject) => {
       this.#reader = { resolve, reject };
     }).catch(throwAtCaller);

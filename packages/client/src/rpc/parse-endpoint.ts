@@ -13,8 +13,10 @@ export function parseEndpoint(text: string, isSecure: boolean): Target {
     // Both `unix://name` and `unix:///path` are in use.
     return { url: text, host: "", port: 0, path: rest, isSecure: kind === "unixs" };
   }
+
   if (kind !== "" && kind !== "http" && kind !== "https")
     throw new RangeError(`endpoint ${text} is neither http nor https`);
+
   const found = hostAndPort.exec(rest)?.groups;
   const host = found?.["address"] ?? found?.["host"] ?? "";
   const port = Number(found?.["port"] ?? defaultPort);

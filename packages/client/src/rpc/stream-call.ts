@@ -129,11 +129,13 @@ export class StreamCall<Request, Response> {
   #begin(connection: Connection): void {
     const { method, options, listener, only } = this.#request;
     const { pool, credentials } = this.#context;
+
     const { client, target } = connection;
     if (client === undefined) {
       const text = `connection error: lost ${target.url}`;
       return this.#end(new EtcdError({ grpc: grpcCodes.unavailable, text }, { endpoint: target.url }));
     }
+
     this.#connection = connection;
     this.#token = credentials.token;
     const metadata = credentials.metadataOf(options);
@@ -153,11 +155,13 @@ export class StreamCall<Request, Response> {
     );
     this.#stream = stream;
     credentials.recheck(() => this.cancel(new EtcdError(wireErrors.invalidAuthToken, { endpoint: target.url })));
+
     if (only === undefined && pool.size > 1) {
       this.#monitored = client;
       client.expectResponse();
       if (isMovable(method.path)) client.movable.add(this.#onMove);
     }
+
     if (this.#isPaused) stream.pauseReading();
     for (const message of this.#early.splice(0)) stream.send(message);
     if (this.#isFinished) stream.halfClose();
@@ -165,12 +169,14 @@ export class StreamCall<Request, Response> {
 
   #receive(message: Uint8Array): void {
     if (this.#isEnded) return;
+
     let response: Response;
     try {
       response = this.#request.method.response.decode(message);
     } catch (cause) {
       return this.cancel(new EtcdError({ grpc: grpcCodes.internal, text: "the answer cannot be decoded" }, { cause }));
     }
+
     if (this.#request.only === undefined) this.#context.pool.observe(response);
     if (this.#request.method.path === services.Watch.Watch.path) this.#checkCancel(response as WatchResponse);
     this.#request.listener.onMessage(response);

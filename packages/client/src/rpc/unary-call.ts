@@ -130,15 +130,19 @@ export class UnaryCall<Response> {
     const { client, target } = connection;
     const { method, message, options, only } = this.#request;
     const { clock, credentials, pool } = this.#context;
+
     if (client === undefined) {
       const text = `connection error: lost ${target.url}`;
       return this.#fail(new EtcdError({ grpc: grpcCodes.unavailable, text }), { isUnprocessed: true, connection });
     }
+
     const timeoutMs = this.#dueMs === Number.POSITIVE_INFINITY ? undefined : this.#dueMs - clock.nowMs();
     if (timeoutMs !== undefined && timeoutMs <= 0) return this.#expire();
+
     const token = credentials.token;
     const metadata = credentials.metadataOf(options);
     this.#request.onSend?.();
+
     const sent = { connection, link: client, atMs: clock.nowMs() };
     this.#sent = sent;
     this.#wireCall = client.unary(method.path, message, { timeoutMs, metadata }, (result) => {
@@ -151,8 +155,10 @@ export class UnaryCall<Response> {
     if (token !== undefined) credentials.recheck(() => this.#sent === sent && this.#repeat());
     if (only !== undefined || pool.size === 1) return;
     client.expectResponse();
+
     // Move at most once: a request that is expensive enough to stall a member must not stall every member in turn.
     if (this.#hasMoved || !isMovable(method.path)) return;
+
     this.#onMove = () => {
       this.#hasMoved = true;
       this.#repeat();
@@ -176,6 +182,7 @@ export class UnaryCall<Response> {
     this.#settle();
     const { pool } = this.#context;
     pool.lastError = undefined;
+
     const { method, only, resolve, reject } = this.#request;
     try {
       const response = method.response.decode(message);
@@ -194,6 +201,7 @@ export class UnaryCall<Response> {
     const { method, only } = this.#request;
     this.#lastError = error;
     if (error.retryAfterMs !== undefined) return this.#retryAfter(error.retryAfterMs, error);
+
     const remedy = remedyFor({
       path: method.path,
       error,
@@ -204,19 +212,23 @@ export class UnaryCall<Response> {
     const isOutdated = error.code === "authOldRevision" && about.token !== undefined && !credentials.hasPassword;
     if (isOutdated && ++this.#oldRevisionCount > oldRevisionRetriesMax) return this.cancel(error);
     const nowMs = clock.nowMs();
+
     const hasBlocked = methodRulesOf(method.path).isBlocking === true && nowMs - (about.sentMs ?? nowMs) >= blockedMs;
     // The time that a member took to fail the first attempt, such as a keepalive timeout, is not time spent retrying.
     if (about.sentMs !== undefined && (this.#attemptCount === 1 || hasBlocked)) this.#startedMs = nowMs;
+
     // A member that missed a deadline may be frozen or partitioned, so the next call tries another.
     const isSuspect = remedy === "retry" || error.grpc === grpcCodes.deadlineExceeded;
     if (isSuspect && about.connection !== undefined) pool.avoid(about.connection);
     if (remedy === "retry") pool.lastError = error;
     if (remedy === "authenticate") credentials.expire(about.token);
+
     // Only the first login is immediate, to avoid a tight loop against a member that rejects every token.
     if (remedy === "authenticate" && (!this.#hasLoggedInAgain || hasBlocked)) {
       this.#hasLoggedInAgain = true;
       return this.#attempt();
     }
+
     const hasTimedOut = this.#dueMs === Number.POSITIVE_INFINITY && nowMs - this.#startedMs >= retryTimeoutMs;
     if (remedy === "fail" || hasTimedOut) this.cancel(error);
     else this.#retryLater();
@@ -240,6 +252,7 @@ export class UnaryCall<Response> {
     const { pool, clock, random } = this.#context;
     const roundSize = this.#request.only === undefined ? pool.size : 1;
     if (this.#attemptCount % roundSize !== 0) return this.#attempt();
+
     const round = this.#attemptCount / roundSize;
     const delayMs = Math.min(backoffMaxMs, backoffMinMs * 2 ** (round - 1)) * (0.9 + 0.2 * random());
     const leftMs = this.#dueMs - clock.nowMs();

@@ -64,14 +64,17 @@ export class WatchHub {
   /** Removes a watch; it gets no more callbacks. A stream ends with its last watch. */
   remove(subscription: Subscription): void {
     if (!this.#subscriptions.delete(subscription)) return;
+
     subscription.isCancelled = true;
     this.#waiting.delete(subscription);
     this.#confirming.get(subscription)?.abort();
     this.#confirming.delete(subscription);
+
     for (const stream of this.#streams) {
       stream.remove(subscription);
       if (stream.size === 0) this.#close(stream);
     }
+
     if (this.#waiting.size > 0) return;
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -117,16 +120,19 @@ export class WatchHub {
     const reading = new AbortController();
     const { signal } = reading;
     this.#confirming.set(subscription, reading);
+
     // The user may read the first key of the watch. In a watch, the empty key stands for the lowest one.
     const key = subscription.request.key.length > 0 ? subscription.request.key : Uint8Array.of(0);
     const result = await this.#caller
       .call(services.KV.Range, { key, countOnly: true }, { signal, requireLeader: true })
       .catch((error: EtcdError) => error);
     if (signal.aborted) return;
+
     this.#confirming.delete(subscription);
     if (result instanceof Error) return this.#recover(subscription, result);
     if ((result.header?.revision ?? 0) < subscription.reachedRevision)
       return this.#end(subscription, new EtcdError(wireErrors.historyChanged));
+
     subscription.isConfirmed = true;
     this.#place(subscription);
   }

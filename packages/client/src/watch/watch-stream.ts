@@ -108,6 +108,7 @@ export class WatchStream {
     if (watchId === everyWatch && !created && !canceled) return this.#bookmark(header);
     const placement = created ? this.#creating.shift() : this.#byId.get(watchId);
     if (placement === undefined) return;
+
     const { subscription } = placement;
     if (!this.#isCurrent(placement)) {
       if (!canceled) this.#call.send({ cancelRequest: { watchId } });
@@ -130,14 +131,17 @@ export class WatchStream {
     subscription.watchId = watchId;
     subscription.isConfirmed = false;
     this.#byId.set(watchId, placement);
+
     if (header !== undefined && seen !== undefined && isOtherCluster(header, seen)) {
       this.remove(subscription);
       return this.#listener.onCancelled(subscription, new EtcdError(wireErrors.historyChanged));
     }
+
     if (header !== undefined && header.revision < subscription.reachedRevision && !isConfirmed) {
       this.remove(subscription);
       return this.#listener.onBehind(subscription);
     }
+
     subscription.observe(header);
     if (subscription.nextRevision === 0) subscription.nextRevision = (header?.revision ?? 0) + 1;
     subscription.listener.onStart(subscription.nextRevision - 1);
@@ -157,15 +161,18 @@ export class WatchStream {
 function deliver(subscription: Subscription, { events, header, fragment }: WatchResponse): void {
   const { listener, partial: whole } = subscription;
   for (const event of events) whole.push(event);
+
   const newest = whole.at(-1)?.kv?.modRevision;
   if (newest === undefined) {
     const revision = header?.revision ?? 0;
     subscription.nextRevision = Math.max(subscription.nextRevision, revision + 1);
     return listener.onProgress(revision);
   }
+
   subscription.partial = fragment ? whole.splice(whole.findIndex(({ kv }) => kv?.modRevision === newest)) : [];
   const last = whole.at(-1)?.kv?.modRevision;
   if (last === undefined) return;
+
   subscription.nextRevision = last + 1;
   listener.onEvents(whole, last);
 }

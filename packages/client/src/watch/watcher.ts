@@ -98,16 +98,19 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
    */
   async started(): Promise<number> {
     if (this.#isStarted) return this.#revision;
+
     let hasTimedOut = false;
     const timer = this.#caller.ports.clock.setTimer(this.#caller.retryTimeoutMs, () => {
       hasTimedOut = true;
       this.#wake();
     });
+
     while (!this.#isStarted && this.#end === undefined) {
       // As for a call, the timeout limits the retries and not the first attempt.
       if (hasTimedOut && this.#startError !== undefined) this.#finish(this.#startError);
       else await this.#nextUpdate();
     }
+
     timer.cancel();
     if (!this.#isStarted) throwAtCaller(this.#end?.error ?? canceledError(this.#signal));
     return this.#revision;
@@ -122,6 +125,7 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
         this.#waitingBytes -= sizeOf(event);
         return { done: false, value: event };
       }
+
       if (this.#isParked) this.#unpark();
       if (this.#end?.error !== undefined) throwAtCaller(this.#end.error);
       if (this.#end !== undefined) return { done: true, value: undefined };
@@ -182,16 +186,19 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
   #receive(events: readonly Event[]): void {
     this.#waiting.splice(0, this.#takenCount);
     this.#takenCount = 0;
+
     for (const stored of events) {
       // Converted now, because a small event is a view that would keep a whole network buffer alive.
       const event = new WatchEvent(stored, this.#keys);
       this.#waiting.push(event);
       this.#waitingBytes += sizeOf(event);
     }
+
     if (this.#waiting.length > waitingEventsMax || this.#waitingBytes > waitingBytesMax) {
       this.#isParked = true;
       this.#hub.remove(this.#subscription);
     }
+
     this.#wake();
   }
 

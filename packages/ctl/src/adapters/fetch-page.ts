@@ -30,12 +30,14 @@ export async function fetchPage(question: PageRequest): Promise<PageResponse> {
       });
       response.on("error", reject);
     });
+
     // Before Node 24, the certificate may be unavailable after its verification.
     asked.once("socket", (socket) =>
       socket.prependOnceListener("secureConnect", () => {
         certificateExpiresMs = Date.parse((socket as TLSSocket).getPeerCertificate().valid_to);
       }),
     );
+
     const late = (): void => void asked.destroy(new Error("net/http: timeout awaiting response headers"));
     const timer = timeoutMs > 0 ? setTimeout(late, Math.min(timeoutMs, timerMaxMs)) : undefined;
     asked.on("error", (error) => {

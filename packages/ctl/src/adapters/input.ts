@@ -59,6 +59,7 @@ export class Input {
       parts.push(end < 0 ? chunk : chunk.subarray(0, end));
       if (end >= 0) return { text: textOf(Buffer.concat(parts)), isWhole: true };
     }
+
     const text = textOf(Buffer.concat(parts));
     return text === "" ? undefined : { text, isWhole: false };
   }
@@ -73,8 +74,10 @@ export class Input {
       ask();
       return passwordOf(await this.readLine());
     }
+
     stdin.setRawMode?.(true);
     ask();
+
     const typed: Uint8Array[] = [];
     try {
       for (let chunk: Uint8Array | undefined = this.#rest; chunk !== undefined; chunk = await this.#next()) {

@@ -15,6 +15,7 @@ export async function createFileWriter(path: string): Promise<FileWriter> {
   await rm(path, { force: true });
   const file = await open(path, "wx", ownerOnly);
   const piece = new Uint8Array(pieceBytes);
+
   let used = 0;
   let unsyncedBytes = 0;
   let syncing = Promise.resolve();
@@ -28,6 +29,7 @@ export async function createFileWriter(path: string): Promise<FileWriter> {
     syncing = file.datasync();
     syncing.catch(() => {});
   };
+
   return {
     async write(bytes) {
       for (let at = 0; at < bytes.length; ) {

@@ -126,12 +126,14 @@ export class NodeShell implements Shell {
         signal?.removeEventListener("abort", finish);
         resolve();
       };
+
       const wait = (leftMs: number): NodeJS.Timeout =>
         leftMs <= timerMaxMs
           ? setTimeout(finish, leftMs)
           : setTimeout(() => {
               timer = wait(leftMs - timerMaxMs);
             }, timerMaxMs);
+
       let timer = wait(ms);
       signal?.addEventListener("abort", finish);
       if (signal?.aborted === true) finish();

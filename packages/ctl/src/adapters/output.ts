@@ -25,6 +25,7 @@ export class Output {
     this.#stream = stream;
     this.#waiting.push(bytes);
     this.#waitingBytes += bytes.length;
+
     if (this.#waitingBytes >= waitingBytesMax) this.flush();
     else if (!this.#isScheduled) {
       this.#isScheduled = true;

@@ -15,12 +15,14 @@ export async function runChild(
   { env, stop }: ChildOptions,
 ): Promise<Ending> {
   if (stop?.aborted === true) return { code: undefined, reason: "context canceled" };
+
   let stopped: Promise<void> | undefined;
   let child: ChildProcess | undefined;
   const onStop = (): void => {
     if (child?.pid !== undefined) stopped = stopProcessTree(child.pid);
   };
   stop?.addEventListener("abort", onStop);
+
   try {
     // Some failures are thrown and not emitted: an empty name, a NUL byte, an environment that is too large.
     child = spawn(program, args, { env: { ...process.env, ...env }, stdio: ["ignore", "inherit", "inherit"] });

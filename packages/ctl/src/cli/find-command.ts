@@ -41,6 +41,7 @@ export function firstArgument<Context>(path: CommandPath<Context>, words: readon
     const flag = flags.find(({ name, short }) => (word.startsWith("--") ? name === word.slice(2) : short === word[1]));
     return flag?.kind === "bool";
   };
+
   for (let at = 0; at < words.length; at++) {
     const word = words[at]!;
     if (word === "--") return -1;
@@ -48,6 +49,7 @@ export function firstArgument<Context>(path: CommandPath<Context>, words: readon
     if (takesNext && !isSwitch(word)) at++;
     else if (word !== "" && !word.startsWith("-")) return at;
   }
+
   return -1;
 }
 

@@ -50,6 +50,7 @@ export class FlagValues {
       const name = flag.short === undefined ? `--${flag.name}` : `-${flag.short}, --${flag.name}`;
       return `invalid argument ${goQuote(text)} for ${goQuote(name)} flag: ${read.error}`;
     }
+
     const before = this.#values.get(flag.name);
     const isMore = Array.isArray(read.value) && Array.isArray(before);
     this.#values.set(flag.name, isMore ? [...before, ...read.value] : read.value);
@@ -114,6 +115,7 @@ function parseCsvLine(line: string): Read<string[]> {
   const refuse = (at: number, why: string): Read<string[]> => {
     return { ok: false, error: `parse error on line 1, column ${at + 1}: ${why}` };
   };
+
   for (let at = 0; line !== "" && at <= line.length; ) {
     if (line[at] !== '"') {
       const comma = line.indexOf(",", at);
@@ -124,14 +126,17 @@ function parseCsvLine(line: string): Read<string[]> {
       at = end + 1;
       continue;
     }
+
     const quoted = /"((?:[^"]|"")*)("?)/y;
     quoted.lastIndex = at;
     const [whole, inner, end] = quoted.exec(line)!;
     at += whole.length;
     if (end === "" || (at < line.length && line[at] !== ","))
       return refuse(at - 1, 'extraneous or missing " in quoted-field');
+
     items.push(inner!.replaceAll('""', '"'));
     at++;
   }
+
   return { ok: true, value: items };
 }

@@ -28,6 +28,7 @@ export function parseFlags(words: readonly string[], values: FlagValues): Argume
       error = word.startsWith("--") ? takeLong(word, { rest, values }) : takeLetters(word.slice(1), { rest, values });
     if (error !== undefined) return { ok: false, error };
   }
+
   return { ok: true, args, dashAt: undefined };
 }
 
@@ -53,12 +54,14 @@ function takeLetters(letters: string, { rest, values }: Taking): string | undefi
     const flag = values.flagOfLetter(letter);
     const group = letters.slice(at);
     if (flag === undefined) return `unknown shorthand flag: '${letter}' in -${group}`;
+
     const isGiven = group.length > 2 && group[1] === "=";
     if (flag.kind === "bool" && !isGiven) {
       const error = values.set(flag, "true");
       if (error !== undefined) return error;
       continue;
     }
+
     const value = isGiven ? group.slice(2) : group.length > 1 ? group.slice(1) : rest.pop();
     return value === undefined
       ? `flag needs an argument: ${goQuote(letter).replaceAll('"', "'")} in -${group}`

@@ -45,26 +45,31 @@ export async function runProgram<Context>(program: Program<Context>, words: read
     output.out([...shown, `:${directive}\n`].join("\n"));
     return 0;
   }
+
   const { path, words: left } = findCommand(root, words);
   const stray = path.length === 1 ? firstArgument(path, left) : -1;
   if (stray >= 0) {
     output.err(`Error: ${unknownCommand(root, left[stray]!)}\nRun '${nameOf(root)} --help' for usage.\n`);
     return 1;
   }
+
   const flags = new FlagValues([...flagsOf(path), helpFlag(path)]);
   const parsed = parseFlags(left, flags);
   const command = lastOf(path);
   const error = parsed.ok ? undefined : parsed.error;
+
   const isAsked = error === undefined && (flags.isOn("help") || command.run === undefined);
   if (isAsked) {
     output.out(formatHelp(path) + noteOf(program));
     return 0;
   }
+
   const complaint = error ?? wrongArguments(path, { args: parsed.ok ? parsed.args : [], flags });
   if (complaint !== undefined || !parsed.ok) {
     output.err(`Error: ${complaint}\n${formatUsage(path)}\n`);
     return command.usageExitCode ?? 1;
   }
+
   await command.run?.(program.contextOf({ path, flags, args: parsed.args, dashAt: parsed.dashAt }));
   return 0;
 }

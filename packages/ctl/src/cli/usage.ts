@@ -28,6 +28,7 @@ export function formatUsage<Context>(path: CommandPath<Context>): string {
   const name = spellPath(path);
   const children = (command.commands ?? []).filter(({ isHidden }) => !isHidden);
   const isShown = (flag: Flag): boolean => flag.hidden !== true;
+
   const own = [...localFlags(path), helpFlag(path)].filter(isShown);
   const common = inheritedFlags(path).filter(isShown);
   let text = "Usage:";
@@ -36,6 +37,7 @@ export function formatUsage<Context>(path: CommandPath<Context>): string {
     const hasFlags = command.choices === undefined && own.length + common.length > 0 && !call.includes("[flags]");
     text += `\n  ${call}${hasFlags ? " [flags]" : ""}`;
   }
+
   if (children.length > 0) text += `\n  ${name} [command]`;
   if (command.example !== undefined) text += `\n\nExamples:\n${command.example}`;
   if (children.length > 0) text += formatCommands(command, children);

@@ -50,6 +50,7 @@ const permissionNames = ["READ", "WRITE", "READWRITE"];
 export function roleView(role: string, response: AuthRoleGetResponse): View {
   const { header, perm } = response;
   const { WRITE, READ } = authpb.PermissionType;
+
   const hasFullAccess = role === "root" && perm.length === 0;
   const keysBut = (other: authpb.PermissionType): string => {
     if (hasFullAccess) return "\t[, <open ended>\n";
@@ -58,6 +59,7 @@ export function roleView(role: string, response: AuthRoleGetResponse): View {
       .map((one) => `\t${spellRange(one)}\n`)
       .join("");
   };
+
   return {
     ...messageForms(RoleGetType, response),
     simple: () => [`Role ${role}\nKV Read:\n${keysBut(WRITE)}KV Write:\n${keysBut(READ)}`],

@@ -62,6 +62,7 @@ function hexMembers(response: Change & { readonly member?: Member | undefined })
     ...(revision > 0 && { revision }),
     ...(raftTerm > 0 && { raft_term: raftTerm }),
   };
+
   const hexMember = ({ id, name, peerUrls, clientUrls, isLearner }: Member): object => ({
     ID: id.toString(16),
     ...(name !== "" && { name }),
@@ -69,6 +70,7 @@ function hexMembers(response: Change & { readonly member?: Member | undefined })
     ...(clientUrls.length > 0 && { clientURLs: clientUrls }),
     ...(isLearner && { isLearner }),
   });
+
   const { member, members } = response;
   return JSON.stringify({ header, ...(member && { member: hexMember(member) }), members: members.map(hexMember) });
 }

@@ -18,6 +18,7 @@ export function historyView(
     ...changeCells(event),
     ...(authors === undefined ? [] : authorCells(authorOf(event))),
   ];
+
   const jsonOf = (event: mvccpb.Event): string => {
     const json = messageJson(mvccpb.Event, event);
     const author = authorOf(event);
@@ -25,6 +26,7 @@ export function historyView(
       ? json
       : `${json.slice(0, -1)},"audit":${messageJson(inspectpb.AuditedChange, author)}}`;
   };
+
   return {
     *simple({ decoder }) {
       for (const event of changes) {

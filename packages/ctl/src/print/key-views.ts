@@ -97,6 +97,7 @@ function txnJson({ header, succeeded, responses }: TxnResponse): string {
   const members: string[] = [];
   if (header !== undefined) members.push(`"header":${messageJson(ResponseHeader, header)}`);
   if (succeeded) members.push('"succeeded":true');
+
   const list = responses.map(({ responseRange, responsePut, responseDeleteRange, responseTxn }) => {
     let inner = "";
     if (responseRange !== undefined) inner = `"response_range":${messageJson(RangeType, responseRange)}`;

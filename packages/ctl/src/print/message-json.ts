@@ -38,6 +38,7 @@ export function membersOf<T>(type: MessageType<T>, message: T): string[] {
     const value = values[field.localName];
     if (!isEmpty(value)) members.push(`"${field.protoName}":${valueJson(field, value)}`);
   }
+
   return members;
 }
 

@@ -19,6 +19,7 @@ export function usageView(response: quotapb.UsageResponse): View {
     formatBinaryBytes(liveBytes),
     formatBinaryBytes(historyBytes),
   ];
+
   const table = (): Rows => ({
     titles: ["prefix", "keys", "live bytes", "history bytes"],
     rows: [
@@ -26,12 +27,14 @@ export function usageView(response: quotapb.UsageResponse): View {
       [total.prefix.length === 0 ? "total" : `total of ${printable(textOf(total.prefix))}`, ...cells(total)],
     ],
   });
+
   const jsonOf = ({ prefix, keys, liveBytes, historyBytes }: quotapb.PrefixUsage) => ({
     ...prefixJson(prefix),
     keys,
     live_bytes: liveBytes,
     history_bytes: historyBytes,
   });
+
   return {
     simple: () => [formatTable(table()), omitted > 0 ? `${omitted} smaller prefixes are not shown; see --limit\n` : ""],
     table,
@@ -54,6 +57,7 @@ export function quotaListView(response: quotapb.QuotaListResponse): View {
       limitText(maxKeys),
     ]),
   });
+
   const jsonOf = ({ prefix, maxBytes, maxKeys, usedBytes, usedKeys }: quotapb.PrefixQuota) => ({
     ...prefixJson(prefix),
     max_bytes: maxBytes,
@@ -61,6 +65,7 @@ export function quotaListView(response: quotapb.QuotaListResponse): View {
     used_bytes: usedBytes,
     used_keys: usedKeys,
   });
+
   return {
     simple: () => (quotas.length === 0 ? [] : [formatTable(table())]),
     table,
@@ -83,6 +88,7 @@ export function rateLimitListView(response: quotapb.RateLimitListResponse): View
       limitText(writeBytes, formatBinaryBytes),
     ]),
   });
+
   const jsonOf = ({ name, writes, reads, readBytes, watches, writeBytes }: quotapb.RateLimit) => ({
     name,
     writes,
@@ -91,6 +97,7 @@ export function rateLimitListView(response: quotapb.RateLimitListResponse): View
     watches,
     write_bytes: writeBytes,
   });
+
   return {
     simple: () => (limits.length === 0 ? [] : [formatTable(table())]),
     table,

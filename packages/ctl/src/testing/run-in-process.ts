@@ -31,6 +31,7 @@ export async function runInProcess({ args, env = {}, stdin = "", keepsStdinOpen 
     yield asBytes(stdin);
     if (keepsStdinOpen === true) await new Promise(() => {});
   }
+
   const input = new Input(chunks);
   const stdout: Uint8Array[] = [];
   let stderr = "";
@@ -49,6 +50,7 @@ export async function runInProcess({ args, env = {}, stdin = "", keepsStdinOpen 
     onInterrupt: () => () => {},
     sleep: (ms, signal) => real.sleep(Math.min(ms, sleepMaxMs), signal),
   };
+
   let code: number;
   try {
     code = await runEtcdctl(Object.assign(new NodeShell(), overrides));
@@ -57,5 +59,6 @@ export async function runInProcess({ args, env = {}, stdin = "", keepsStdinOpen 
     if (error.message !== "") stderr += `Error: ${error.message}\n`;
     code = error.exitCode;
   }
+
   return { code, stdout: joinBytes(stdout), stderr };
 }

@@ -23,6 +23,7 @@ export function parseInteger(text: string, { base, signed }: IntegerKind): Read<
     ok: false,
     error: `strconv.${call}: parsing ${goQuote(text)}: ${why}`,
   });
+
   const sign = signed && text.startsWith("-") ? -1n : 1n;
   let digits = signed && /^[+-]/.test(text) ? text.slice(1) : text;
   let actual: number = base;
@@ -32,6 +33,7 @@ export function parseInteger(text: string, { base, signed }: IntegerKind): Read<
     const isSpaced = /^(0[xob]_?)?[\da-f]+(_[\da-f]+)*$/i.test(digits);
     digits = (isSpaced ? digits.replaceAll("_", "") : digits).slice(prefix === undefined ? 0 : 2);
   }
+
   if (!digitsOf[actual]!.test(digits)) return refuse("invalid syntax");
   const size = BigInt(`${{ 2: "0b", 8: "0o", 10: "", 16: "0x" }[actual]}${digits}`);
   const most = signed ? (sign < 0n ? 2n ** 63n : 2n ** 63n - 1n) : 2n ** 64n - 1n;

@@ -63,6 +63,7 @@ export function readQuoted(input: string): Unquoted | undefined {
     const end = input.indexOf("`", 1);
     return end < 0 ? undefined : { text: input.slice(1, end).replaceAll("\r", ""), rest: input.slice(end + 1) };
   }
+
   if (!input.startsWith('"')) return undefined;
   const parts: Uint8Array[] = [];
   let at = 1;
@@ -70,6 +71,7 @@ export function readQuoted(input: string): Unquoted | undefined {
     escapeOrText.lastIndex = at;
     const match = escapeOrText.exec(input);
     if (match === null) return undefined;
+
     const [whole, byte, short, long, octal, letter, plain] = match;
     const code = Number.parseInt(short ?? long ?? "", 16);
     if (plain !== undefined) parts.push(bytesOf(plain));
@@ -79,7 +81,9 @@ export function readQuoted(input: string): Unquoted | undefined {
       parts.push(Uint8Array.of(Number.parseInt(octal, 8)));
     else if (code <= 0x10ffff && (code < 0xd800 || code > 0xdfff)) parts.push(bytesOf(String.fromCodePoint(code)));
     else return undefined;
+
     at += whole.length;
   }
+
   return { text: textOf(joinBytes(parts)), rest: input.slice(at + 1) };
 }

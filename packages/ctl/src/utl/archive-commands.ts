@@ -124,6 +124,7 @@ Like every etcd snapshot file, it is not encrypted and has no v2 keys.`,
     const [, path] = args;
     if (path === undefined || args.length !== 2)
       throw refuse("snapshot export requires two arguments: the URL of the archive and a file name");
+
     const chosen = { ...pointOf(session), scratchDir: flags.text("scratch-dir") || undefined };
     const partPath = `${path}.part`;
     const point = await readingArchive(session, async (source) => {
@@ -172,6 +173,7 @@ export async function restoreFromArchive(session: UtlSession, member: Omit<Resto
       "a bumped revision is always marked compacted: omit --mark-compacted, and pass --bump-revision 0 to keep the history",
     );
   }
+
   const chosen = pointOf(session);
   const point = await readingArchive(session, (source) =>
     archives.restore({ ...source, ...chosen }, { ...member, revisionBump }),
@@ -179,6 +181,7 @@ export async function restoreFromArchive(session: UtlSession, member: Omit<Resto
   shell.err(`restored ${describePoint(point)} of timeline ${point.timeline} to ${member.dataDir}\n`);
   if (revisionBump > 0)
     shell.err(`the cluster starts at revision ${point.revision + revisionBump}, which is marked compacted\n`);
+
   const names = new Set(member.initialCluster.split(",").map((one) => one.split("=")[0]));
   if (point.isAtEnd && chosen.toIndex === undefined && names.size > 1) {
     shell.err(

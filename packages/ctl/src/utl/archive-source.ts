@@ -54,11 +54,13 @@ export function pointOf({ flags }: UtlSession): Pick<ArchiveSource, "toRevision"
   if (other !== undefined) throw refuse(`--${given} and --${other} cannot be used together`);
   if (given === undefined) return {};
   if (given === "to-time") return { toTimeMs: timeFlag(flags.text(given)) };
+
   if (given === "to-index") {
     const toIndex = Number(flags.integer(given));
     if (toIndex < 0) throw refuse("--to-index must not be negative");
     return { toIndex };
   }
+
   const toRevision = Number(flags.integer("to-revision"));
   if (toRevision < 1) throw refuse("--to-revision must be at least 1; omit it to restore the newest revision");
   return { toRevision };
@@ -85,6 +87,7 @@ export async function readingArchive<Result>(
   const clear = () => {
     for (const line of Object.values(lines)) line.clear();
   };
+
   try {
     return await read({
       url: args[0]!,

@@ -63,6 +63,7 @@ export async function statusOf(database: BoltFile): Promise<DatabaseStatus> {
       }
     }
   }
+
   const meta = await database.bucket("meta");
   const version = await meta?.get(new TextEncoder().encode("storageVersion"));
   const totalSize = database.pageCount * database.pageSizeBytes;
@@ -81,11 +82,13 @@ function revisionOf(key: Uint8Array): RecordRevision {
   if (key.length !== plainBytes && key.length !== plainBytes + 1) {
     throw new ExitError(exitCodes.error, `snapshot file integrity check failed: a revision of ${key.length} bytes`);
   }
+
   const main = new DataView(key.buffer, key.byteOffset, key.byteLength).getBigUint64(0);
   if (main > Number.MAX_SAFE_INTEGER) {
     const reason = `the file holds revision ${main}, and this release supports revisions up to 2^53 - 1`;
     throw new ExitError(exitCodes.error, `${reason}: use the etcdutl of Go's etcd`);
   }
+
   return { main: Number(main), isTombstone: key.length > plainBytes };
 }
 
@@ -120,6 +123,7 @@ export async function hashKeys(database: BoltFile, wanted: number): Promise<Keys
   if (wanted > 0 && wanted < compacted) {
     throw new ExitError(exitCodes.error, "mvcc: required revision has been compacted");
   }
+
   const revision = wanted === 0 ? last : wanted;
   const seen = compacted === 0 ? undefined : await visibleRecords(database, { revision, compacted });
   let hash = crc32c(new TextEncoder().encode("key"));
@@ -127,6 +131,7 @@ export async function hashKeys(database: BoltFile, wanted: number): Promise<Keys
     if (main > revision) break;
     if (main > compacted || seen?.get(name) === textOf(key)) hash = crc32c(value, crc32c(key, hash));
   }
+
   return { hash, hashRevision: revision, compactRevision: compacted === 0 ? -1 : compacted };
 }
 

@@ -11,6 +11,7 @@ export function describeDropped({ quotas, rateLimits }: Dropped): string {
     ...rateLimits.map(({ name }) => `dropped the rate limit ${goQuote(name)}\n`),
   ];
   if (lines.length === 0) return "";
+
   const advice =
     "Warning: Go etcd has no quotas or rate limits. Members that still run etcd-ts ignore this member " +
     "until all are deleted, with `etcdctl quota delete` and `etcdctl rate-limit delete`.\n";

@@ -15,9 +15,11 @@ export function withJournalTarget(restore: Command<UtlSession>): Command<UtlSess
     async run(session) {
       const { flags, files, shell } = session;
       if (!flags.isSet("journal-url")) return restore.run!(session);
+
       const raftFlag = raftFlags.find((name) => flags.isSet(name));
       if (raftFlag !== undefined)
         throw new ExitError(exitCodes.badArgs, `--${raftFlag} cannot be used with --journal-url`);
+
       const restoring = files.restoreToJournal({
         url: flags.text("journal-url"),
         scratchDir: flags.text("data-dir") || undefined,

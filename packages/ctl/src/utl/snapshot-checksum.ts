@@ -14,6 +14,7 @@ export async function verifyChecksum(session: UtlSession, file: DataFile): Promi
   if (size % blockBytes === 0) {
     return session.shell.err("warning: the file has no SHA-256 checksum, so damaged values cannot be detected\n");
   }
+
   const problem =
     size % blockBytes === checksumBytes
       ? await mismatchIn(session, file)

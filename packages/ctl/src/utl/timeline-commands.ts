@@ -37,12 +37,14 @@ timeline, which its cluster prunes, and deletes nothing if the archive has no de
   async run(session) {
     const { flags, shell, archives, args } = session;
     requireUrl(session, "prune");
+
     const ageMs = archives.parseDuration(flags.text("older-than"));
     if (ageMs === undefined || ageMs < 0)
       throw new ExitError(
         exitCodes.badArgs,
         `invalid --older-than ${JSON.stringify(flags.text("older-than"))}: use a duration such as 12h or 30d`,
       );
+
     const isDryRun = flags.isOn("dry-run");
     let count = 0;
     const onPruned = ({ timeline, completeAtMs }: { timeline: string; completeAtMs: number }) => {
@@ -51,6 +53,7 @@ timeline, which its cluster prunes, and deletes nothing if the archive has no de
         `${isDryRun ? "would delete" : "deleted"} timeline ${timeline}, last written ${new Date(completeAtMs).toISOString()}\n`,
       );
     };
+
     const source = { url: args[0]!, keyFile: flags.text("backup-key-file") || undefined };
     await archives.prune(source, { ageMs, isDryRun, onPruned }).catch((error: Error) => {
       throw new ExitError(exitCodes.error, error.message);

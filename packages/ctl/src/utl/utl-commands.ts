@@ -23,6 +23,7 @@ const statusCommand: Command<UtlSession> = {
   async run(session) {
     const [path] = session.args;
     if (path === undefined || session.args.length !== 1) throw refuse("snapshot status requires exactly one argument");
+
     const status = await readingDatabase(session.files, path, async (database, file) => {
       await verifyChecksum(session, file);
       return statusOf(database);
@@ -105,6 +106,7 @@ With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it rest
     const { args, flags, files, shell } = session;
     const [path] = args;
     if (path === undefined || args.length !== 1) throw refuse("snapshot restore requires exactly one argument");
+
     const name = flags.text("name");
     const dataDir = flags.text("data-dir") || `${name}.etcd`;
     const member = {
@@ -116,11 +118,13 @@ With the URL of a continuous backup (file:///dir or s3://bucket/prefix), it rest
       advertisePeerUrls: flags.text("initial-advertise-peer-urls").split(","),
     };
     if (session.archives.isUrl(path)) return await restoreFromArchive(session, member);
+
     refuseArchiveFlags(session);
     const revisionBump = Number(flags.integer("bump-revision"));
     if (revisionBump > 0 !== flags.isOn("mark-compacted"))
       throw refuse("--mark-compacted required if --revision-bump > 0");
     if (await restoreIfExport(session, { path, restoring: { ...member, revisionBump } })) return;
+
     await readingDatabase(files, path, async (database, file) => {
       const restoring = { ...member, revisionBump, verify: () => verifyForRestore(session, { database, file }) };
       await files.restore(database, restoring).catch((error) => {
@@ -227,9 +231,11 @@ create a new journal when the database is lost.`,
     const { flags, files, shell } = session;
     const dataDir = flags.text("data-dir");
     await checkDirectory(session, dataDir);
+
     const exporting = { dataDir, walDir: flags.text("wal-dir") || undefined, dropsV2: flags.isOn("drop-v2") };
     const snapshot = { snapshotPath: flags.text("snapshot") || undefined, skipsWal: flags.isOn("skip-wal") };
     if (snapshot.skipsWal && snapshot.snapshotPath === undefined) throw refuse("--skip-wal requires --snapshot");
+
     const {
       path,
       clusterVersion,
@@ -239,10 +245,12 @@ create a new journal when the database is lost.`,
     } = await files.exportStore({ ...exporting, ...snapshot }, flags.durationMs("timeout")).catch((error) => {
       throw failed(error);
     });
+
     if (walEntryCount !== undefined) {
       const origin = walEntryCount === 0 ? "" : `, with ${walEntryCount} entries that were only in the WAL`;
       return shell.err(`saved a snapshot to ${path}${origin}; restore it with "etcdutl snapshot restore"\n`);
     }
+
     const release = clusterVersion === undefined ? "etcd" : `etcd ${clusterVersion.replace(/\.0$/, "")}`;
     shell.err(`exported the store to ${path}, for ${release}\n`);
     shell.err(describeDropped(dropped));
@@ -295,6 +303,7 @@ export const migrateCommand: Command<UtlSession> = {
     if (Number(major) < 3 || (major === "3" && Number(minor) < 5)) {
       throw refuse(`target version "${target}" not supported. Minimal "3.5"`);
     }
+
     await checkDirectory(session, session.flags.text("data-dir"));
     session.shell.err(`storage version up-to-date: ${target}\n`);
   },

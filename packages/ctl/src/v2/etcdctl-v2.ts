@@ -47,10 +47,12 @@ export async function runEtcdctlV2(shell: Shell): Promise<number> {
     shell.err(`${line.error}\n`);
     return 1;
   }
+
   if (line.flags.isOn("version")) {
     shell.out("etcdctl version: 3.7.1\nAPI version: 2\n");
     return 0;
   }
+
   const isHelp = line.args[0] === "help" || line.args[0] === "h" || line.flags.isOn("help");
   let words = isHelp && !line.flags.isOn("help") ? line.args.slice(1) : line.args;
   let path: readonly V2Command[] = [root];
@@ -63,6 +65,7 @@ export async function runEtcdctlV2(shell: Shell): Promise<number> {
     path = [...path, next];
     words = words.slice(1);
   }
+
   const command = path.at(-1)!;
   const own = parseV2Flags(words, { known: command.flags ?? [], isLeading: false });
   if (!own.ok) {
@@ -70,10 +73,12 @@ export async function runEtcdctlV2(shell: Shell): Promise<number> {
     shell.err(`${own.error}\n`);
     return 1;
   }
+
   if (isHelp || own.flags.isOn("help") || command.run === undefined) {
     shell.out(helpOf(path));
     return 0;
   }
+
   const session = new V2Session(shell, { globals: line.flags, flags: own.flags, args: own.args, dashAt: own.dashAt });
   await command.run(session);
   return 0;

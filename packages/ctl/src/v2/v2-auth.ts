@@ -90,6 +90,7 @@ const userCommands: readonly V2Command[] = [
         user: string;
         roles: readonly (string | { readonly role: string })[] | null;
       };
+
       // Go's client keeps an empty name for each role that comes with its permissions, and scripts cut at the spaces.
       const names = (roles ?? []).map((role) => (typeof role === "string" ? role : role.role));
       if (roles?.some((role) => typeof role !== "string")) names.unshift(...names.map(() => ""));
@@ -150,6 +151,7 @@ function permissionCommand(name: "grant" | "revoke", usage: string): V2Command {
       const { flags, shell } = session;
       const path = flags.text("path");
       if (path === "") session.refuse("No path specified; please use `--path`");
+
       const canonical = canonicalPath(path);
       if (canonical !== path) session.refuse(`Not canonical path; please use \`--path=${canonical}\``);
       const isRead = flags.isOn("read");
@@ -158,6 +160,7 @@ function permissionCommand(name: "grant" | "revoke", usage: string): V2Command {
       if ([isRead, isWrite, isBoth].filter(Boolean).length !== 1) {
         session.refuse("Please specify exactly one of --read, --write or --readwrite");
       }
+
       const { client, name: role } = await named(session, "role name");
       const before = await session.ask(client, { path: rolePath(role) }, [200]);
       const kv = { read: isWrite ? null : [path], write: isRead ? null : [path] };

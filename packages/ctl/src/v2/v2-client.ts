@@ -88,6 +88,7 @@ export class V2Client {
       }
       if (request.isOnce === true) throw new Error(reasons[0]);
     }
+
     throw new ClusterError(reasons, isUnreachable);
   }
 
@@ -97,6 +98,7 @@ export class V2Client {
   ): Promise<PageResponse> {
     const { tls, user, timeoutMs, isDebug } = this.#cluster;
     const parameters = formOf(query);
+
     const url = `${endpoint.replace(/\/$/, "")}/v2${path}${parameters === "" ? "" : `?${parameters}`}`;
     const body = form !== undefined ? formOf(form) : json === undefined ? undefined : JSON.stringify(json);
     if (isDebug) {
@@ -104,6 +106,7 @@ export class V2Client {
         `cURL Command: curl -X ${method} ${url}${body === undefined ? "" : ` -d ${JSON.stringify(body)}`}\n`,
       );
     }
+
     const type = form !== undefined ? "application/x-www-form-urlencoded" : "application/json";
     return this.#shell.fetchPage({
       url,

@@ -22,6 +22,7 @@ const listCommand: V2Command = {
   async run(session) {
     if (session.args.length > 0) session.refuse("No arguments accepted");
     const client = await session.client();
+
     const members = await listMembers(session, client);
     const leader = (await session.ask(client, { path: "/members/leader" }, [200])) as V2Member;
     for (const { id, name, peerURLs, clientURLs } of members) {
@@ -51,11 +52,13 @@ const addCommand: V2Command = {
     if (name === undefined || url === undefined || session.args.length !== 2) {
       return session.refuse("Provide a name and a single member peerURL");
     }
+
     const client = await session.client();
     checkPeerUrl(session, url);
     const request = { path: "/members", method: "POST", json: { peerURLs: [url] } };
     const { id } = (await session.ask(client, request, [201])) as V2Member;
     session.shell.out(`Added member named ${name} with ID ${id} to cluster\n`);
+
     const members = await listMembers(session, client);
     const bootstrap = members.flatMap((one) =>
       one.peerURLs.map((peer) => `${one.id === id ? name : one.name}=${peer}`),
@@ -72,13 +75,16 @@ const removeCommand: V2Command = {
   async run(session) {
     const [id] = session.args;
     if (id === undefined || session.args.length !== 1) return session.refuse("Provide a single member ID");
+
     const client = await session.client();
     const members = await listMembers(session, client);
+
     const named = members.find(({ name }) => name === id);
     if (named !== undefined) {
       const advice = `if this is correct, please use its ID, eg:\n\tetcdctl member remove ${named.id}`;
       session.shell.err(`Found a member named ${id}; ${advice}\n`);
     }
+
     if (!members.some((one) => one.id === id)) {
       session.refuse(`Couldn't find a member in the cluster with an ID of ${id}.`);
     }
@@ -97,6 +103,7 @@ const updateCommand: V2Command = {
       const form = "0xabcd http://example.com,http://example1.com";
       return session.refuse(`Provide an ID and a list of comma separated peerURL (${form})`);
     }
+
     const client = await session.client();
     const peerURLs = urls.split(",");
     for (const url of peerURLs) checkPeerUrl(session, url);
@@ -113,6 +120,7 @@ async function checkMember({ shell }: V2Session, { id, clientURLs }: V2Member): 
     shell.out(`member ${id} is unreachable: no available published client urls\n`);
     return false;
   }
+
   for (const url of clientURLs) {
     try {
       const { text } = await shell.fetchPage({ url: `${url}/health`, timeoutMs: healthPauseMs });
@@ -124,6 +132,7 @@ async function checkMember({ shell }: V2Session, { id, clientURLs }: V2Member): 
       shell.out(`failed to check the health of member ${id} on ${url}: ${(error as Error).message}\n`);
     }
   }
+
   shell.out(`member ${id} is unreachable: [${clientURLs.join(" ")}] are all unreachable\n`);
   return false;
 }
@@ -163,16 +172,19 @@ export const v2ClusterCommands: readonly V2Command[] = [
         shell.out("cluster may be unhealthy: failed to list members\n");
         return session.fail(v2ExitCodes.serverError, error);
       });
+
       const { members } = JSON.parse(response.text) as { members: readonly V2Member[] };
       for (;;) {
         let well = 0;
         for (const member of members) if (await checkMember(session, member)) well++;
         const isWhole = well === members.length;
         shell.out(`cluster is ${isWhole ? "healthy" : well === 0 ? "unavailable" : "degraded"}\n`);
+
         if (!flags.isOn("forever")) {
           if (isWhole) return;
           throw new ExitError(v2ExitCodes.notHealthy);
         }
+
         shell.out("\nnext check after 10 second...\n\n");
         await shell.sleep(healthPauseMs);
       }

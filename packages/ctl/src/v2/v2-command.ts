@@ -54,20 +54,24 @@ export function parseV2Flags(
   while (rest.length > 0) {
     const word = rest.pop()!;
     if (word === "--") return { ok: true, flags, args: [...args, ...rest.reverse()], dashAt: args.length };
+
     if (word.length < 2 || !word.startsWith("-")) {
       args.push(word);
       if (isLeading) return { ok: true, flags, args: [...args, ...rest.reverse()], dashAt: undefined };
       continue;
     }
+
     const [, name = "", given] = /^--?([^=]*)(?:=(.*))?$/s.exec(word) ?? [];
     const flag = all.find((one) => one.name === name || one.short === name);
     if (flag === undefined) return { ok: false, error: `flag provided but not defined: -${name}` };
+
     const value = given ?? (flag.kind === "bool" ? "true" : rest.pop());
     if (value === undefined) return { ok: false, error: `flag needs an argument: -${name}` };
     if (flags.set(flag, value) !== undefined) {
       return { ok: false, error: `invalid value ${JSON.stringify(value)} for flag -${name}: parse error` };
     }
   }
+
   return { ok: true, flags, args, dashAt: undefined };
 }
 
@@ -86,6 +90,7 @@ export function formatV2Help(path: readonly V2Command[], globalFlags: readonly F
   if (command.commands !== undefined) {
     text += `\nCOMMANDS:\n${inColumns(command.commands.map((one) => [one.name, one.usage]))}`;
   }
+
   const flags = isRoot ? globalFlags : (command.flags ?? []);
   const lines = flags.map(({ name: long, short, kind, usage }): [string, string] => {
     const value = kind === "bool" ? "" : " value";

@@ -51,10 +51,12 @@ export function printResponse({ shell, format }: V2Session, { action, node, prev
   if (format === "simple") {
     return shell.out(isDeleted ? `PrevNode.Value: ${prevNode?.value ?? ""}\n` : `${node.value ?? ""}\n`);
   }
+
   if (format === "json") {
     const previous = prevNode === undefined ? null : nodeForm(prevNode);
     return shell.out(`${JSON.stringify({ action, node: nodeForm(node), prevNode: previous })}\n`);
   }
+
   if (format !== "extended") return shell.err(`Unsupported output format: ${format}\n`);
   const { key, createdIndex = 0, modifiedIndex = 0, ttl = 0, value = "" } = node;
   shell.out(`Key: ${key}\nCreated-Index: ${createdIndex}\nModified-Index: ${modifiedIndex}\n`);
@@ -133,11 +135,13 @@ const listCommand: V2Command = {
     const query = readingOf(session, session.flags.isOn("recursive"));
     const response = await requestKeys(session, client, { path: keyPath(session.args[0] ?? "/"), query });
     if (session.format !== "simple") return printResponse(session, response);
+
     const marksFolders = session.flags.isOn("p");
     const print = ({ key, dir, nodes = [] }: V2Node): void => {
       session.shell.out(`${key}${dir === true && marksFolders ? "/" : ""}\n`);
       nodes.forEach(print);
     };
+
     const { node } = response;
     if (node.dir === true) node.nodes?.forEach(print);
     else session.shell.out(`${node.key}\n`);
@@ -282,8 +286,10 @@ class V2Watcher {
       const { status, headers, text } = await this.#client.ask({ path, query, isLongPoll: true });
       // A member that stops ends a wait with nothing.
       if (text === "" && status === 200) continue;
+
       const parsed = parseJson(text);
       if (status !== 200) throw new V2KeysError(parsed as V2Refusal);
+
       const response = { ...(parsed as V2Response), index: Number(headers["x-etcd-index"] ?? 0) };
       this.#index = (response.node.modifiedIndex ?? 0) + 1;
       return response;
@@ -332,15 +338,18 @@ export const v2WatchCommands: readonly V2Command[] = [
       if (key === undefined || program.length === 0) {
         return session.fail(v2ExitCodes.badArgs, new Error("key and command to exec required"));
       }
+
       const watcher = await watcherOf(session, key);
       for (;;) {
         const { action, node } = await watcher
           .next()
           .catch((error: Error) => session.fail(v2ExitCodes.serverError, error));
+
         if (node.dir === true) {
           session.shell.err(`Ignored dir ${node.key} change\n`);
           continue;
         }
+
         const { reason, code } = await session.shell.run(program, {
           ETCD_WATCH_ACTION: action,
           ETCD_WATCH_MODIFIED_INDEX: String(node.modifiedIndex ?? 0),
@@ -348,6 +357,7 @@ export const v2WatchCommands: readonly V2Command[] = [
           ETCD_WATCH_VALUE: node.value ?? "",
         });
         if (code !== undefined || reason === undefined) continue;
+
         session.shell.err(reason);
         throw new ExitError(1);
       }

@@ -77,12 +77,14 @@ export class V2Session {
       isDebug: globals.isOn("debug"),
     });
     if (!isSynced || globals.isOn("no-sync")) return client;
+
     try {
       if (await client.sync()) return client;
     } catch (error) {
       if (error instanceof ClusterError && error.isUnreachable) this.fail(v2ExitCodes.badConnection, error);
       return client;
     }
+
     const given = client.endpoints.join(",");
     this.shell.err("etcd cluster has no published client endpoints.\n");
     this.shell.err(`Try '--no-sync' if you want to access non-published client endpoints(${given}).\n`);
@@ -116,6 +118,7 @@ export class V2Session {
       const taken = found.filter((endpoint) => isInsecure || !endpoint.startsWith("http://"));
       if (taken.length > 0) return taken;
     }
+
     const given =
       this.#setting("endpoints", "ENDPOINTS") ||
       this.#setting("endpoint", "ENDPOINT") ||

@@ -82,6 +82,7 @@ function permissionRange(
   if (first === "") return { key: openEnd, rangeEnd: isPrefix || isFromKey ? openEnd : new Uint8Array() };
   if (end !== undefined && isPrefix) throw refuse("unexpected endkey argument with --prefix flag");
   if (end !== undefined && isFromKey) throw refuse("unexpected endkey argument with --from-key flag");
+
   const key = bytesOf(first);
   return { key, rangeEnd: isPrefix ? prefixEnd(key) : isFromKey ? openEnd : bytesOf(end ?? "") };
 }
@@ -103,6 +104,7 @@ const grantPermissionCommand: Command<Session> = {
     }
     const permType = permissionTypes[type.toUpperCase()];
     if (permType === undefined) throw refuse(`invalid permission type: ${type}`);
+
     const perm = authpb.Permission.create({ permType, ...permissionRange(session, range) });
     const method = Auth.RoleGrantPermission;
     session.show(
@@ -126,6 +128,7 @@ const revokePermissionCommand: Command<Session> = {
     if (role === undefined || range.length === 0) {
       throw refuse("role revoke-permission command requires role name and key [endkey] as its argument");
     }
+
     const { key, rangeEnd } = permissionRange(session, range);
     const method = Auth.RoleRevokePermission;
     const response = await session.call(method, { role, key, rangeEnd }, unhurried);

@@ -31,6 +31,7 @@ function reportOf(endpoint: string, status: backuppb.BackupStatusResponse) {
 function linesOf(report: Report): string[] {
   const { endpoint, state, error } = report;
   if (state === "off") return [`${endpoint}: off (the member runs without --backup-url)\n`];
+
   const fields = [
     ["destination", report.url],
     ["timeline", report.timeline || "none yet"],
@@ -80,6 +81,7 @@ The exit code is 1 if an endpoint does not respond, has no backup configured, or
         session.shell.err(`Failed to get the backup status of endpoint ${endpoint} (${reason})\n`);
       }
     }
+
     session.show({
       simple: () => reports.flatMap(linesOf),
       json: () => JSON.stringify(reports),

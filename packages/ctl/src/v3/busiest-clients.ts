@@ -20,10 +20,12 @@ export async function readClientReports(session: Session): Promise<ClientReports
   const client = await session.client();
   const { endpoints } = await session.cluster();
   const listed = client.call(services.Cluster.MemberList, {}, { timeoutMs }).catch(() => ({ members: [] }));
+
   // The endpoints come first: from here, they may be reachable where the advertised URLs are not.
   const direct = await Promise.all(endpoints.map((endpoint) => ask(client, [endpoint])));
   const reports = new Map(direct.flatMap((one) => (one === undefined ? [] : [[one.header?.memberId, one] as const])));
   if (reports.size === 0) return { reports: [], missing: [] };
+
   const others = (await listed).members.filter(({ id, isLearner }) => !reports.has(id) && !isLearner);
   for (const one of await Promise.all(others.map(({ clientUrls }) => ask(client, clientUrls))))
     if (one !== undefined) reports.set(one.header?.memberId, one);
@@ -53,6 +55,7 @@ export function clientTable({ reports, missing }: ClientReports, rowsMax: number
       rates.set(one.name, sum);
     }
   }
+
   const sorted = [...rates.values()].sort((a, b) => loadOf(b) - loadOf(a));
   const rows = Object.entries(types).flatMap(([type, title]) =>
     sorted

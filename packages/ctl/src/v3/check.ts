@@ -58,10 +58,12 @@ async function prepare(
     { key, rangeEnd: prefixEnd(key), limit: 1 },
     { timeoutMs: undefined },
   );
+
   if (kvs.length > 0) {
     const advice = `Delete with ${quote}etcdctl del --prefix ${prefix}${quote} first`;
     throw new ExitError(exitCodes.invalidInput, `prefix ${goQuote(prefix)} has keys. ${advice}`);
   }
+
   return { client: await session.client(), prefix, ...sizes };
 }
 
@@ -70,6 +72,7 @@ async function writeOne({ shell }: Session, load: Load, statistics: LoadStatisti
   const key = new Uint8Array(load.prefix.length + load.keyBytes);
   key.set(bytesOf(load.prefix));
   for (let at = load.prefix.length; at < load.prefix.length + 8; at++) key[at] = Math.floor(shell.random() * 256);
+
   const begin = shell.elapsedMs();
   try {
     await load.client.call(services.KV.Put, { key, value: new Uint8Array(load.valueBytes) });
@@ -83,6 +86,7 @@ async function writeOne({ shell }: Session, load: Load, statistics: LoadStatisti
 async function cleanUp(session: Session, prefix: string): Promise<void> {
   const { shell, flags } = session;
   const key = bytesOf(prefix);
+
   const options = { timeoutMs: careMs };
   const { header } = await session.call(services.KV.DeleteRange, { key, rangeEnd: prefixEnd(key) }, options);
   if (flags.isOn("auto-compact")) {
@@ -91,6 +95,7 @@ async function cleanUp(session: Session, prefix: string): Promise<void> {
     await session.call(services.KV.Compact, { revision, physical: true }, options);
     shell.out(`Compacted with revision ${revision}\n`);
   }
+
   if (!flags.isOn("auto-defrag")) return;
   for (const endpoint of (await session.cluster()).endpoints) {
     shell.out(`Defragmenting ${goQuote(endpoint)}\n`);
@@ -118,6 +123,7 @@ const perfCommand: Command<Session> = {
     const leave = shell.onInterrupt(() => interrupt.abort());
     const statistics = new LoadStatistics();
     const line = new ProgressLine(shell, { title: "writing, seconds:" });
+
     const begin = shell.elapsedMs();
     const endMs = begin + perfSeconds * 1000;
     let begun = 0;
@@ -132,6 +138,7 @@ const perfCommand: Command<Session> = {
         line.update({ done: Math.floor((shell.elapsedMs() - begin) / 1000), total: perfSeconds });
       }
     };
+
     await Promise.all(Array.from({ length: clients }, write));
     const seconds = (shell.elapsedMs() - begin) / 1000;
     line.clear();
@@ -149,10 +156,12 @@ function judge({ shell }: Session, statistics: LoadStatistics, rate: { perSecond
     isGood &&= isFine;
     shell.out(`${isFine ? good : bad}\n`);
   };
+
   if (errors.size > 0) shell.out("FAIL: too many errors\n");
   for (const [reason, count] of errors) shell.out(`FAIL: ERROR(${reason}) -> ${count}\n`);
   const writes = `${Math.floor(rate.perSecond) + 1} writes/s`;
   say(rate.perSecond / rate.wanted > 0.9, [`PASS: Throughput is ${writes}`, `FAIL: Throughput too low: ${writes}`]);
+
   const slowest = `${slowestSeconds.toFixed(6)}s`;
   say(slowestSeconds <= 0.5, [`PASS: Slowest request took ${slowest}`, `Slowest request took too long: ${slowest}`]);
   const deviation = `${deviationSeconds.toFixed(6)}s`;
@@ -171,6 +180,7 @@ async function residentBytes(session: Session, when: string): Promise<number> {
   });
   const bytes = Number(/^process_resident_memory_bytes (\S+)/m.exec(page?.text ?? "")?.[1] ?? 0);
   if (bytes > 0) return bytes;
+
   session.shell.out(`FAIL: Could not read process_resident_memory_bytes ${when} the put operations.\n`);
   throw new ExitError(exitCodes.error);
 }
@@ -187,6 +197,7 @@ const datascaleCommand: Command<Session> = {
     const before = await residentBytes(session, "before");
     const what = `${keys} key-value pairs, 1024 bytes per key-value, ${clients} concurrent clients`;
     shell.out(`Start data scale check for work load [${what}].\n`);
+
     const statistics = new LoadStatistics();
     const line = new ProgressLine(shell, { title: "writing keys" });
     let left = keys;
@@ -196,15 +207,18 @@ const datascaleCommand: Command<Session> = {
         line.update({ done: statistics.count, total: keys });
       }
     };
+
     await Promise.all(Array.from({ length: clients }, write));
     line.clear();
     const after = await residentBytes(session, "after");
     await cleanUp(session, load.prefix);
+
     if (statistics.errors.size > 0) {
       shell.out("FAIL: too many errors\n");
       for (const [reason, count] of statistics.errors) shell.out(`FAIL: ERROR(${reason}) -> ${count}\n`);
       throw new ExitError(exitCodes.error);
     }
+
     const megabytes = ((after - before) / 1024 ** 2).toFixed(2);
     shell.out(`PASS: Approximate system memory used : ${megabytes} MB.\n`);
   },

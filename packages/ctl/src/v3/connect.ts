@@ -33,6 +33,7 @@ export async function clusterOf(flags: FlagValues, shell: Shell, prompting: Prom
       throw new ExitError(exitCodes.badArgs, `empty string is passed to --${name} option`);
     return path;
   };
+
   const domain = flags.text("discovery-srv");
   const takesInsecure = flags.isOn("insecure-discovery");
   const isOverridden = flags.isSet("override-endpoints");
@@ -45,6 +46,7 @@ export async function clusterOf(flags: FlagValues, shell: Shell, prompting: Prom
     for (const one of found) if (!taken.includes(one)) shell.err(`ignoring discovered insecure endpoint "${one}"\n`);
     if (taken.length > 0) endpoints = taken;
   }
+
   const token = flags.text("auth-jwt-token");
   return {
     endpoints,

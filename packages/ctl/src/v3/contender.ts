@@ -75,6 +75,7 @@ export class Contender {
       const entered = await commit(this.#entry());
       const createRevision = entered.responses[0]?.responseRange?.kvs[0]?.createRevision ?? revisionOf(entered);
       void this.#monitor(createRevision);
+
       while (!signal.aborted) {
         const checked = await commit(this.#predecessorQuery(createRevision));
         const predecessor = checked.responses[0]?.responseRange?.kvs[0];
@@ -86,6 +87,7 @@ export class Contender {
     } catch (error) {
       if (!signal.aborted) throw this.#session.failure(error);
     }
+
     return undefined;
   }
 

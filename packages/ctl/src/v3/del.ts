@@ -36,16 +36,19 @@ export async function deleteRequest(
   if (first === undefined || args.length > 2) {
     return refuse("del command needs one argument as key and an optional argument as range_end");
   }
+
   if (isPrefix && isFromKey) refuse("`--prefix` and `--from-key` cannot be set at the same time, choose one");
   if (end !== undefined && (isPrefix || isFromKey)) {
     refuse("too many arguments, only accept one argument when `--prefix` or `--from-key` is set");
   }
+
   if (end !== undefined && !flags.isOn("range")) {
     const range = `Keys between ${goQuote(first)} and ${goQuote(end)} will be deleted.`;
     const advice = "You can provide `--range` flag to avoid the delay.";
     shell.err(`Warning: ${range} Please interrupt the command within next 2 seconds to cancel. ${advice}\n`);
     await shell.sleep(gracePeriodMs);
   }
+
   return { ...keyRange(first, { end, isPrefix, isFromKey }), prevKv: flags.isOn("prev-kv") };
 }
 

@@ -38,6 +38,7 @@ const alarmNames = ["UNKNOWN", "NOSPACE", "CORRUPT"];
 async function checkHealth(session: Session, endpoint: string): Promise<EndpointHealth> {
   const client = await session.client();
   const begin = session.shell.elapsedMs();
+
   const options = { endpoint, timeoutMs: session.timeoutMs };
   const took = (): string => formatGoDuration(session.shell.elapsedMs() - begin);
   try {
@@ -47,6 +48,7 @@ async function checkHealth(session: Session, endpoint: string): Promise<Endpoint
     const isAnswered = error instanceof EtcdError && error.code === "permissionDenied";
     if (!isAnswered) return { endpoint, health: false, took: took(), error: session.reasonOf(error) };
   }
+
   const time = took();
   try {
     const { alarms } = await client.call(services.Maintenance.Alarm, {}, options);
@@ -63,12 +65,14 @@ const healthCommand: Command<Session> = {
   async run(session) {
     const list = await Promise.all((await endpointsOf(session)).map((endpoint) => checkHealth(session, endpoint)));
     session.show(healthView(list));
+
     const ill = list.filter(({ error }) => error !== "");
     if (session.format === "simple") {
       for (const { endpoint, error } of ill) {
         session.shell.err(`${endpoint} is unhealthy: failed to commit proposal: ${error}\n`);
       }
     }
+
     if (ill.length > 0) throw new ExitError(exitCodes.error, "unhealthy cluster");
   },
 };
@@ -93,6 +97,7 @@ async function callEach<Request, Response>(
       session.shell.err(`Failed to get the ${what} of endpoint ${endpoint} (${failure})\n`);
     }
   }
+
   return { list, failure };
 }
 

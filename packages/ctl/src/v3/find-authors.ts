@@ -16,6 +16,7 @@ export async function findAuthors(
 ): Promise<Map<number, inspectpb.AuditedChange>> {
   const revisions = changes.slice(-revisionsMax).map(({ kv }) => kv?.modRevision ?? 0);
   const records = await queryMembers(session, { key, revisions });
+
   const authors = new Map(records.filter(({ revokedLease }) => revokedLease === "").map((one) => [one.revision, one]));
   const revocations = new Map(records.map((one) => [`${one.revision}/${one.revokedLease}`, one]));
   for (const [at, { type, kv }] of changes.entries()) {
@@ -24,6 +25,7 @@ export async function findAuthors(
     if (type === mvccpb.EventType.DELETE && revocation !== undefined && !authors.has(revocation.revision))
       authors.set(revocation.revision, revocation);
   }
+
   return authors;
 }
 
@@ -37,6 +39,7 @@ async function queryMembers(
   for (const warning of first.warnings) session.shell.err(`Warning: ${warning}\n`);
   if (first.coversCluster && first.searched) return first.changes;
   if (first.coversCluster) throw noAuditLog();
+
   const { members } = await session.call(services.Cluster.MemberList, {});
   const client = await session.client();
   const ask = async (endpoint: string) => {
@@ -44,6 +47,7 @@ async function queryMembers(
     await client.call(services.Maintenance.Status, {}, { endpoint, timeoutMs: session.timeoutMs });
     return client.call(services.Audit.FindChanges, request, { endpoint, timeoutMs });
   };
+
   const searches = members.map(async ({ id, name, clientUrls: [endpoint] }) => {
     if (endpoint === undefined && id !== first.memberId) return undefined;
     try {

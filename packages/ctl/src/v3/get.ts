@@ -66,23 +66,27 @@ export function rangeRequest(flags: FlagValues, args: readonly string[]): Partia
   const keysOnly = flags.isOn("keys-only");
   const countOnly = flags.isOn("count-only");
   if (first === undefined) return refuse("get command needs one argument as key and an optional argument as range_end");
+
   if (isPrefix && isFromKey) refuse("`--prefix` and `--from-key` cannot be set at the same time, choose one");
   if (keysOnly && countOnly) refuse("`--keys-only` and `--count-only` cannot be set at the same time, choose one");
   const serializable = isSerializable(flags);
   if (end !== undefined && (isPrefix || isFromKey)) {
     refuse("too many arguments, only accept one argument when `--prefix` or `--from-key` is set");
   }
+
   const positive = (name: string): number => Math.max(0, flags.number(name));
   const minCreateRevision = positive("min-create-rev");
   const maxCreateRevision = positive("max-create-rev");
   const minModRevision = positive("min-mod-rev");
   const maxModRevision = positive("max-mod-rev");
   const { sortOrder, sortTarget } = sortingOf(flags);
+
   const orderProblem = (kind: string, [least, most]: readonly [number, number]): void => {
     if (most > 0 && least > most) {
       throw new ExitError(exitCodes.badFeature, `getMin${kind}Rev(=${least}) > getMax${kind}Rev(=${most})`);
     }
   };
+
   orderProblem("Create", [minCreateRevision, maxCreateRevision]);
   orderProblem("Mod", [minModRevision, maxModRevision]);
   return {
@@ -106,8 +110,10 @@ function sortingOf(flags: FlagValues): { sortOrder: SortOrder; sortTarget: SortT
   const target = flags.text("sort-by");
   const sortOrder = order === "" ? SortOrder.NONE : sortOrders[order.toUpperCase()];
   if (sortOrder === undefined) throw new ExitError(exitCodes.badFeature, `bad sort order ${order}`);
+
   const sortTarget = target === "" ? SortTarget.KEY : sortTargets[target.toUpperCase()];
   if (sortTarget === undefined) throw new ExitError(exitCodes.badFeature, `bad sort target ${target}`);
+
   // Keys come in their order anyway; a member that is requested to sort would look at all of them first.
   const isUsual = sortTarget === SortTarget.KEY && sortOrder === SortOrder.ASCEND;
   return { sortTarget, sortOrder: isUsual ? SortOrder.NONE : sortOrder };
@@ -140,16 +146,19 @@ export const getCommand: Command<Session> = {
     const { flags } = session;
     const request = rangeRequest(flags, session.args);
     await decoderOf(session);
+
     let response = await rangeFromSource(session, request);
     response ??= flags.isOn("stream")
       ? await readStream(session, request)
       : await session.call(services.KV.Range, request);
     if (flags.isOn("count-only") && session.format !== "fields")
       refuse("--count-only is only for `--write-out=fields`");
+
     if (flags.isOn("print-value-only")) {
       if (session.format !== "simple") refuse("print-value-only is only for `--write-out=simple`");
       session.valuesOnly = true;
     }
+
     session.show(rangeView(response));
   },
 };
@@ -178,5 +187,6 @@ async function readStream(
     await session.shell.sleep(delayMs);
     return readStream(session, request, leftMs - Math.max(1, delayMs));
   }
+
   return whole;
 }

@@ -128,13 +128,16 @@ export function readEnvironment(
     const name = variableOf(flag.name);
     const value = shell.env[name];
     if (value === undefined) continue;
+
     known.add(name);
     if (flags.isSet(flag.name)) {
       const reason = "conflicting environment variable is shadowed by corresponding command-line flag";
       throw new ExitError(exitCodes.error, `${name}: ${reason} (either unset environment variable or disable flag)`);
     }
+
     const problem = value === "" ? undefined : flags.set(flag, value);
     if (problem === undefined) continue;
+
     // As in etcd, an invalid boolean is false: `ETCDCTL_INSECURE_TRANSPORT=no` must not leave TLS off.
     if (flag.kind === "bool") flags.set(flag, "false");
     shell.err(`Warning: ${name}: ${problem}; using ${flags.describe(flag.name)}\n`);

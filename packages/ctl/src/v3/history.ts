@@ -31,24 +31,29 @@ Compacted revisions are not shown, except for the value that the key had at the 
     if (name === undefined || session.args.length !== 1) {
       throw new ExitError(exitCodes.badArgs, "history command needs one argument as key");
     }
+
     await decoderOf(session);
     const key = bytesOf(name);
     const { header, kvs } = await session.call(services.KV.Range, { key });
     const until = kvs[0]?.modRevision;
+
     const end = { revision: header?.revision ?? 0, until };
     let changes = await changesFrom(session, { key, from: 1, ...end });
     if (typeof changes === "number") {
       const compacted = changes;
       const before = await session.call(services.KV.Range, { key, revision: compacted });
       changes = await changesFrom(session, { key, from: compacted, ...end });
+
       if (typeof changes === "number")
         throw new ExitError(
           exitCodes.error,
           "the history was compacted while it was being read; run the command again",
         );
+
       const oldest = before.kvs[0];
       if (oldest !== undefined && oldest.modRevision < compacted) changes.unshift(putOf(oldest));
     }
+
     const limit = session.flags.number("limit");
     const authors = session.flags.isOn("who") ? await findAuthors(session, { key, changes }) : undefined;
     session.show(historyView(limit > 0 ? changes.slice(-limit) : changes, authors));
@@ -78,6 +83,7 @@ async function changesFrom(
   const client = await session.client();
   const stream = client.stream(services.Watch.Watch, { timeoutMs: session.timeoutMs });
   void stream.send({ createRequest: WatchCreateRequest.create({ key, startRevision: from }) });
+
   const done = new AbortController();
   const retry = async (): Promise<void> => {
     while (!done.signal.aborted) {
@@ -85,6 +91,7 @@ async function changesFrom(
       await session.shell.sleep(retryMs, done.signal);
     }
   };
+
   try {
     for await (const { canceled, compactRevision, cancelReason, created, events, header } of stream) {
       if (compactRevision > 0) return compactRevision;

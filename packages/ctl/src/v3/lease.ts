@@ -72,8 +72,10 @@ const keepAliveCommand: Command<Session> = {
   flags: [switchFlag("once", "Resets the keep-alive time to its original value and exits immediately")],
   async run(session) {
     if (session.args.length !== 1) throw refuse("lease keep-alive command needs lease ID as argument");
+
     const id = leaseOf(session.args);
     const isOnce = session.flags.isOn("once");
+
     const client = await session.client();
     const backoff = new Backoff(client, { shell: session.shell });
     let timeoutMs: number | undefined;
@@ -82,13 +84,16 @@ const keepAliveCommand: Command<Session> = {
         .retry(() => renewLease(client, { id, timeoutMs }))
         .catch((error: unknown) => Promise.reject(session.failure(error, unhurried)));
       if (response.ttl <= 0) break;
+
       session.show(keepAliveView(response));
       if (isOnce) return;
+
       const intervalMs = (response.ttl * 1000) / 3;
       // A member that does not respond must leave time to try another one.
       timeoutMs = Math.min(intervalMs, renewalTimeoutMaxMs);
       await session.shell.sleep(intervalMs);
     }
+
     if (isOnce) throw new ExitError(exitCodes.badConnection, "etcdserver: requested lease not found");
     if (session.format === "simple") session.shell.out(`lease ${leaseName(id)} expired or revoked.\n`);
   },

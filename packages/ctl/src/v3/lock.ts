@@ -43,6 +43,7 @@ async function takeTurn(session: Session, { hold, errorPrefix, ...options }: Tur
   // The password prompt comes first, while Ctrl-C still ends the program.
   await session.client();
   const interrupt = interruptSignal(session);
+
   const contender = await Contender.create(session, options);
   const { key, lost } = contender;
   const failures: unknown[] = [];
@@ -53,6 +54,7 @@ async function takeTurn(session: Session, { hold, errorPrefix, ...options }: Tur
   } catch (error) {
     failures.push(error);
   }
+
   await contender.resign().catch((error: unknown) => failures.push(error));
   if (lost.aborted) throw new ExitError(exitCodes.error, `${errorPrefix}${String(lost.reason)}`);
   if (failures.length > 0) throw failures[0];
@@ -62,6 +64,7 @@ async function takeTurn(session: Session, { hold, errorPrefix, ...options }: Tur
 async function showAndWait(session: Session, { key, lost, interrupt }: Turn): Promise<void> {
   const owner = await session.call(services.KV.Range, { key });
   if (owner.kvs.length === 0) throw new ExitError(exitCodes.error, "lock lost on init");
+
   session.show(rangeView(owner));
   await new Promise<void>((resolve) => {
     for (const signal of [lost, interrupt]) {
@@ -80,6 +83,7 @@ export const lockCommand: Command<Session> = {
   async run(session) {
     const [name, ...program] = session.args;
     if (name === undefined) throw refuse("lock takes a lock name argument and an optional command to execute");
+
     const ttl = session.flags.number("ttl");
     await takeTurn(session, {
       name,
@@ -107,6 +111,7 @@ async function observe(session: Session, name: Uint8Array): Promise<void> {
     try {
       void stream.send({ name });
       stream.finish();
+
       for await (const { header, kv } of stream) {
         // Every new stream starts with the current leader, who may have been shown already.
         if (kv?.modRevision === shownRevision) continue;
@@ -114,6 +119,7 @@ async function observe(session: Session, name: Uint8Array): Promise<void> {
         shownRevision = kv?.modRevision ?? 0;
         session.show(rangeView(RangeResponse.create({ header, kvs: kv === undefined ? [] : [kv] })));
       }
+
       await backoff.wait();
     } catch (error) {
       await backoff.recover(error).catch((cause: unknown) => Promise.reject(session.failure(cause)));
@@ -133,10 +139,12 @@ export const electCommand: Command<Session> = {
     if (name === undefined || session.args.length > 2) {
       throw refuse("elect takes one election name argument and an optional proposal argument");
     }
+
     if (proposal === undefined) {
       if (!isListening) throw refuse("no proposal argument but -l not set");
       return observe(session, bytesOf(name));
     }
+
     if (isListening) throw refuse("proposal given but -l is set");
     const hold = (turn: Turn): Promise<void> => showAndWait(session, turn);
     return takeTurn(session, { name, value: proposal, ttlSeconds: ttlSecondsDefault, errorPrefix: "elect: ", hold });

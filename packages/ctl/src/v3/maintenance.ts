@@ -80,6 +80,7 @@ export const defragCommand: Command<Session> = {
       const line = new ProgressLine(shell, { title: `defragmenting ${endpoint}, members done:` });
       line.update({ done, total: endpoints.length });
       const begin = shell.elapsedMs();
+
       const took = (): string => formatGoDuration(shell.elapsedMs() - begin);
       try {
         await client.call(Maintenance.Defragment, {}, { endpoint, timeoutMs: session.timeoutMs });
@@ -92,6 +93,7 @@ export const defragCommand: Command<Session> = {
         failures++;
       }
     }
+
     if (failures > 0) throw new ExitError(exitCodes.error);
   },
 };
@@ -105,6 +107,7 @@ export const moveLeaderCommand: Command<Session> = {
     if (session.args.length !== 1) throw refuse("move-leader command needs 1 argument");
     const target = parseInteger(session.args[0]!, { base: 16, signed: false });
     if (!target.ok) throw refuse(target.error);
+
     const { endpoints } = await session.cluster();
     for (const endpoint of endpoints) {
       const { header, leader } = await session.call(Maintenance.Status, {}, { endpoint });
@@ -112,6 +115,7 @@ export const moveLeaderCommand: Command<Session> = {
       const response = await session.call(Maintenance.MoveLeader, { targetId: target.value }, { endpoint });
       return session.show(moveLeaderView(response, { from: leader, to: target.value }));
     }
+
     throw refuse(`no leader endpoint given at [${endpoints.join(" ")}]`);
   },
 };

@@ -56,6 +56,7 @@ export const makeMirrorCommand: Command<Session> = {
     if (destination === undefined || args.length !== 1) {
       throw new ExitError(exitCodes.badArgs, "make-mirror takes one destination argument");
     }
+
     const prefix = flags.text("prefix");
     const given = flags.text("dest-prefix");
     const isRoot = flags.isOn("no-dest-prefix");
@@ -63,6 +64,7 @@ export const makeMirrorCommand: Command<Session> = {
       const reason = "`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one";
       throw new ExitError(exitCodes.badArgs, reason);
     }
+
     const login = {
       user: flags.text("dest-user"),
       password: flags.text("dest-password"),
@@ -85,6 +87,7 @@ export const makeMirrorCommand: Command<Session> = {
       to: bytesOf(isRoot ? "" : given || prefix),
       operationsMax: Math.max(1, flags.number("max-txn-ops")),
     });
+
     try {
       const first = flags.number("rev");
       await mirror.follow(first > 1 ? first : await mirror.copyAll());
@@ -134,6 +137,7 @@ class Mirror {
       more = page.more && last !== undefined;
       if (last !== undefined) key = joinBytes([last, new Uint8Array(1)]);
     }
+
     line.clear();
     return revision + 1;
   }
@@ -155,6 +159,7 @@ class Mirror {
         revision = kv.modRevision;
         batch.push(type === 0 ? this.#put(kv) : this.#delete(kv.key));
       }
+
       if (batch.length > 0) await this.#commit(batch);
     }
   }
@@ -171,6 +176,7 @@ class Mirror {
       batch.push(this.#put(kv));
       bytes += size;
     }
+
     if (batch.length > 0) yield batch;
   }
 

@@ -48,6 +48,7 @@ export function parseFigures(endpoint: string, text: string): MemberFigures {
       requests.set(method, (requests.get(method) ?? 0) + value);
     } else if (labels === "") single.set(name, value);
   }
+
   const watchers = single.get("etcd_debugging_mvcc_watcher_total") ?? 0;
   return { endpoint, requests, watchers, keys: single.get("etcd_debugging_mvcc_keys_total") ?? 0 };
 }

@@ -32,15 +32,18 @@ const addCommand: Command<Session> = {
     const [name] = args;
     const urls = flags.text("peer-urls");
     if (name === undefined) throw refuse("member name not provided");
+
     if (args.length > 1) {
       const hints = args.filter((arg) => /^http/i.test(arg)).map((arg) => `, did you mean --peer-urls=${arg}`);
       throw refuse(`too many arguments${hints.join("")}`);
     }
+
     if (urls === "") throw refuse("member peer urls not provided");
     const request = { peerUrls: parsePeerUrls(urls), isLearner: flags.isOn("learner") };
     const response = await session.call(services.Cluster.MemberAdd, request);
     session.show(memberAddView(response));
     if (session.format !== "simple") return;
+
     const members = response.members.flatMap((member) => {
       return member.peerUrls.map((url) => `${member.id === response.member?.id ? name : member.name}=${url}`);
     });

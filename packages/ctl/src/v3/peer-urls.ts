@@ -15,5 +15,6 @@ export function parsePeerUrls(list: string): string[] {
       throw refuse(`URL address does not have the form "host:port": ${url}`);
     if (path !== "") throw refuse(`URL must not contain a path: ${url}`);
   }
+
   return urls;
 }

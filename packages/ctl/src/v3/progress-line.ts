@@ -35,9 +35,11 @@ export class ProgressLine {
     if (!this.#isTerminal) return;
     const nowMs = this.#shell.elapsedMs();
     if (nowMs - this.#shownMs < intervalMs) return;
+
     this.#shownMs = nowMs;
     const amount = (count: number): string => (this.#isBytes ? formatBytes(count) : String(count));
     if (total === undefined || total === 0) return this.#draw(amount(done));
+
     const share = Math.min(1, done / total);
     const full = Math.floor(share * barCells);
     const bar = `[${"#".repeat(full)}${".".repeat(barCells - full)}]`;

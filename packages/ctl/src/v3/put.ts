@@ -30,13 +30,16 @@ export async function putRequest(
   if (ignoreValue && given !== undefined) {
     throw new ExitError(exitCodes.badArgs, "put command needs only 1 argument when 'ignore-value' is set");
   }
+
   let value: Uint8Array = new Uint8Array();
   if (!ignoreValue) {
     value = given === undefined ? await shell.readInput() : bytesOf(given);
     if (given === undefined && value.length === 0) throw new ExitError(exitCodes.badArgs, needed);
   }
+
   const lease = parseInteger(flags.text("lease"), { base: 16, signed: true });
   if (!lease.ok) throw new ExitError(exitCodes.badArgs, `bad lease ID (${lease.error}), expecting ID in Hex`);
+
   const prevKv = flags.isOn("prev-kv");
   const ignoreLease = flags.isOn("ignore-lease");
   return { key: bytesOf(key), value, lease: lease.value, prevKv, ignoreValue, ignoreLease };

@@ -31,6 +31,7 @@ versions and deleted keys, which a compaction frees. A prefix includes the prefi
     if (args.length > 1) throw refuse("usage command takes at most one prefix");
     const separator = bytesOf(flags.text("separator"));
     if (separator.length !== 1) throw refuse("--separator must be one ASCII character");
+
     const bounded = (value: number) => Math.min(value, 2 ** 32 - 1);
     const depth = bounded(flags.number("depth"));
     const limit = bounded(flags.number("limit") || Number.MAX_VALUE);
@@ -64,8 +65,10 @@ export const quotaCommand: Command<Session> = {
         const maxBytes = sizeOf(session, "max-bytes");
         const maxKeys = session.flags.number("max-keys");
         if (maxBytes + maxKeys === 0) throw refuse("quota set command needs --max-bytes or --max-keys above 0");
+
         const response = await call(session, Quota.QuotaSet, { prefix, maxBytes, maxKeys });
         session.show(quotaListView(response));
+
         const { usedBytes = 0, usedKeys = 0 } = response.quotas[0] ?? {};
         if ((maxBytes > 0 && usedBytes > maxBytes) || (maxKeys > 0 && usedKeys > maxKeys))
           session.shell.err(
@@ -124,6 +127,7 @@ to match only one of these. The limit named "default" applies to each other clie
         const { flags } = session;
         const writes = flags.number("writes");
         const reads = flags.number("reads");
+
         const watches = flags.number("watches");
         const readBytes = sizeOf(session, "read-bytes");
         const writeBytes = sizeOf(session, "write-bytes");
@@ -131,6 +135,7 @@ to match only one of these. The limit named "default" applies to each other clie
           throw refuse(
             "rate-limit set command needs --writes, --write-bytes, --reads, --read-bytes or --watches above 0",
           );
+
         const response = await call(session, Quota.RateLimitSet, {
           name,
           writes,
@@ -140,6 +145,7 @@ to match only one of these. The limit named "default" applies to each other clie
           watches,
         });
         session.show(rateLimitListView(response));
+
         if (response.limits[0]?.writeBytes !== writeBytes)
           throw new ExitError(
             exitCodes.error,

@@ -47,10 +47,12 @@ as in a restore, and watchers and Kubernetes' caches resync.`,
   async run(session) {
     refuseArguments(session, "promote");
     const timeoutMs = session.flags.isSet("command-timeout") ? session.timeoutMs : promoteTimeoutMs;
+
     // A replica without data, or one that cannot be reached, would otherwise be retried until that timeout.
     const { state, problem, lagMs } = await session.call(services.Replica.Status, {});
     if (state === "loading")
       throw new ExitError(exitCodes.error, `the replica has no data yet: ${problem || "it is still loading"}`);
+
     const request = { force: session.flags.isOn("force"), bumpRevision: session.flags.number("bump-revision") };
     const status = await session.call(services.Replica.Promote, request, { timeoutMs });
     if (state !== "promoted" && status.primaryMayRun) {
@@ -59,12 +61,14 @@ as in a restore, and watchers and Kubernetes' caches resync.`,
         `warning: the primary was writing to the archive about ${ageSeconds} s ago, and has not shut down gracefully. If it still runs, stop it now: both clusters accept writes\n`,
       );
     }
+
     const simple = () => [
       `Promoted at revision ${status.revision}. The cluster accepts writes.\n`,
       ...(state === "promoted" || request.bumpRevision === 0
         ? []
         : [`It continues from revision ${status.revision + request.bumpRevision}, which is marked compacted.\n`]),
     ];
+
     session.show({ ...statusView(status), simple });
   },
 };

@@ -110,6 +110,7 @@ export class Session {
     // Encoding would replace the bytes with U+FFFD, and so make different names or passwords equal.
     const [field] = Object.entries(request).find(([, value]) => typeof value === "string" && !isUtf8(value)) ?? [];
     if (field !== undefined) throw new ExitError(exitCodes.error, `the ${field} contains invalid UTF-8`);
+
     try {
       const response = await client.call(method, request, { timeoutMs: this.timeoutMs, ...options });
       this.#isAnswered = true;
@@ -162,6 +163,7 @@ export class Session {
         this.shell.err(`${variableOf(name)}=${value}\n`);
       }
     }
+
     void this.format;
     return clusterOf(this.flags, this.shell, { promptStream: this.promptsOnStderr ? "err" : "out" });
   }

@@ -28,11 +28,13 @@ const saveCommand: Command<Session> = {
     if (path === undefined || session.args.length !== 1) {
       throw new ExitError(exitCodes.badArgs, "snapshot save expects one argument <filename>");
     }
+
     const { endpoints } = await session.cluster();
     if (endpoints.length !== 1) {
       const given = `[${endpoints.join(" ")}]`;
       throw failure(`snapshot must be requested to one selected node, not multiple ${given}`);
     }
+
     const version = await saveSnapshot(session, path);
     session.shell.out(`Snapshot saved at ${path}\n`);
     if (version !== "") session.shell.out(`Server version ${version}\n`);
@@ -49,6 +51,7 @@ async function saveSnapshot(session: Session, path: string): Promise<string> {
     throw failure(`could not open ${partPath} (${fileErrorText(error)})`);
   });
   const line = new ProgressLine(shell, { title: "saving", isBytes: true });
+
   const timeoutMs = flags.isSet("command-timeout") ? session.timeoutMs : undefined;
   let done = 0;
   let version = "";
@@ -56,12 +59,14 @@ async function saveSnapshot(session: Session, path: string): Promise<string> {
     const stream = (await session.client()).stream(services.Maintenance.Snapshot, { timeoutMs });
     void stream.send({});
     stream.finish();
+
     for await (const piece of stream) {
       await file.write(piece.blob);
       done += piece.blob.length;
       version ||= piece.version;
       line.update({ done, total: done + piece.remainingBytes });
     }
+
     if (done % blockBytes !== checksumBytes) throw failure(`sha256 checksum not found [bytes: ${done}]`);
     await file.finish();
     await shell.rename(partPath, path);

@@ -64,15 +64,18 @@ shown only to the role root.`,
   async run(session) {
     const { flags, shell, args } = session;
     if (args.length > 1) throw new ExitError(exitCodes.badArgs, "top command takes one prefix");
+
     const depth = flags.number("depth");
     const intervalMs = flags.durationMs("interval");
     if (depth < 1 || intervalMs <= 0) throw new ExitError(exitCodes.badArgs, "--depth and --interval must be above 0");
+
     const space = new KeySpace(session, { prefix: bytesOf(args[0] ?? ""), depth });
     const revision = await space.count();
     let failure: ExitError | undefined;
     space.follow(revision + 1).catch((error: unknown) => {
       failure = session.failure(error);
     });
+
     const isOnce = flags.isOn("once");
     let before = await readMemberFigures(session);
     for (;;) {
@@ -83,6 +86,7 @@ shown only to the role root.`,
         readClientReports(session),
       ]);
       if (failure !== undefined) throw failure;
+
       const head = memberTable({ before, after, intervalMs }) + clientTable(clients, flags.number("clients"));
       const rowsLeft = shell.isTerminal && !isOnce ? shell.size.rows - head.split("\n").length - 5 : prefixesMax;
       const screen =
@@ -147,6 +151,7 @@ class KeySpace {
       revision ||= first.header?.revision ?? 0;
       const found = first.kvs[0]?.key;
       if (found === undefined) break;
+
       const part = this.#partOf(found);
       const rangeEnd = part.at(-1) === slash ? prefixEnd(part) : joinBytes([part, new Uint8Array(1)]);
       const { count } = await this.#session.call(services.KV.Range, { key: part, rangeEnd, countOnly: true, revision });
@@ -154,6 +159,7 @@ class KeySpace {
       if (rangeEnd.length === 1 && rangeEnd[0] === 0) break;
       key = rangeEnd;
     }
+
     return revision;
   }
 
@@ -165,6 +171,7 @@ class KeySpace {
       key: this.#prefix.length === 0 ? new Uint8Array(1) : this.#prefix,
       rangeEnd: prefixEnd(this.#prefix),
     };
+
     for (let startRevision = firstRevision; ; startRevision = (await this.count()) + 1) {
       for await (const response of new ResumedWatch(client, { request: { ...range, startRevision }, shell })) {
         const { canceled, compactRevision, cancelReason } = response;
@@ -188,6 +195,7 @@ class KeySpace {
       return [goQuote(name).slice(1, -1), String(keys), ...watchers, ...rates];
     });
     for (const part of this.#parts.values()) Object.assign(part, { puts: 0, deletes: 0 });
+
     const titles = ["prefix", "keys", ...(watched === undefined ? [] : ["watchers"]), "puts/s", "deletes/s"];
     const rest = parts.length > rows.length ? `${parts.length - rows.length} more\n` : "";
     return formatTable({ titles, rows }) + rest;
@@ -211,11 +219,13 @@ class KeySpace {
     let at = this.#prefix.length;
     // A key that begins with a slash has no part before it.
     if (key[at] === slash) at++;
+
     for (let parts = 0; parts < this.#depth; parts++) {
       const next = key.indexOf(slash, at);
       if (next < 0) return key;
       at = next + 1;
     }
+
     return key.slice(0, at);
   }
 }

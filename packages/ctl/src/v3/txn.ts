@@ -42,11 +42,13 @@ For example:
   ],
   async run(session) {
     if (session.args.length > 0) throw new ExitError(exitCodes.badArgs, "txn command does not accept argument");
+
     await session.client();
     const part = <Item>(title: string, parse: (line: string) => Item | Promise<Item>): Promise<Item[]> => {
       if (session.flags.isOn("interactive")) session.shell.out(`${title}\n`);
       return readPart(session, parse);
     };
+
     const compare = await part("compares:", parseCompare);
     const success = await part("success requests (get, put, del):", (line) => parseRequest(session, line));
     const failure = await part("failure requests (get, put, del):", (line) => parseRequest(session, line));
@@ -84,10 +86,12 @@ const requestCommands: Command<Session> = {
 async function parseRequest({ shell }: Session, line: string): Promise<RequestOp> {
   const words = splitLine(line);
   if (words.length < 2) throw invalid(`invalid txn compare request: ${line}`);
+
   const { path, words: left } = findCommand(requestCommands, words);
   const flags = new FlagValues(flagsOf(path));
   const parsed = parseFlags(left, flags);
   if (path.length === 1 || !parsed.ok) throw invalid(`invalid txn request: ${line}`);
+
   switch (nameOf(lastOf(path))) {
     case "put":
       return RequestOp.create({
@@ -117,15 +121,19 @@ export function parseCompare(line: string): Compare {
   const key = open < 0 ? undefined : readQuoted(trimSpace(line.slice(open + 1)));
   const operator = /^\p{White_Space}*\)\p{White_Space}*(!=|[=<>])\p{White_Space}*/u.exec(key?.rest ?? "");
   if (key === undefined || operator === null) throw malformed();
+
   const value = readQuoted(key.rest.slice(operator[0].length));
   if (value === undefined) throw malformed();
+
   const target = trimSpace(line.slice(0, open));
   const common = { key: bytesOf(key.text), result: results[operator[1]!]! };
+
   const number = (base: 10 | 16): bigint => {
     const read = parseInteger(value.text, { base, signed: true });
     if (!read.ok) throw invalid(`invalid txn compare request: ${line}`);
     return read.value;
   };
+
   switch (shortTargets[target] ?? target) {
     case "version":
       return Compare.create({ ...common, target: CompareTarget.VERSION, version: clampInteger(number(10)) });

@@ -23,6 +23,7 @@ The exit code is 1 if the witness is refused, or is set but a member cannot use 
   async run(session) {
     const timeoutMs = session.flags.isSet("command-timeout") ? session.timeoutMs : setTimeoutMs;
     await session.call(services.Witness.Set, { url: session.args[0]! }, { timeoutMs });
+
     const { shell } = session;
     const endMs = shell.elapsedMs() + settleMs;
     let status = await session.call(services.Witness.Status, {});
@@ -30,6 +31,7 @@ The exit code is 1 if the witness is refused, or is set but a member cannot use 
       await shell.sleep(pollMs);
       status = await session.call(services.Witness.Status, {});
     }
+
     show(session, status);
     if (status.problems.length > 0) throw new ExitError(exitCodes.error, "the witness is set, but is not ready");
   },

@@ -50,6 +50,7 @@ function readVarint(r: Reader, end: number): void {
   let hi = 0;
   for (let shift = 0; shift < 70; shift += 7) {
     if (pos >= end) throw unexpectedEof();
+
     const byte = buf[pos++]!;
     const bits = byte & 0x7f;
     if (shift < 28) lo |= bits << shift;
@@ -57,6 +58,7 @@ function readVarint(r: Reader, end: number): void {
       lo |= bits << 28;
       hi = bits >>> 4;
     } else hi |= bits << (shift - 32);
+
     if (byte < 0x80) {
       r.pos = pos;
       r.lo = lo;
@@ -64,6 +66,7 @@ function readVarint(r: Reader, end: number): void {
       return;
     }
   }
+
   throw integerOverflow();
 }
 
@@ -87,6 +90,7 @@ export function readTag(r: Reader, end: number): number {
     r.hi = 0;
     return byte;
   }
+
   readVarint(r, end);
   const number = (r.hi << 29) | (r.lo >>> 3) | 0;
   return number > 0 ? number * 8 + (r.lo & 7) : r.lo & 7;
@@ -165,6 +169,7 @@ export function readEnd(r: Reader, end: number): number {
     if (r.hi < 0) throw negativeLength();
     stop = r.pos + joinHalves(r);
   }
+
   if (stop > end) throw unexpectedEof();
   return stop;
 }
@@ -245,6 +250,7 @@ function illegalTag(r: Reader, name: string): DecodeError {
 /** Skips the value after a tag. Groups (wire type 3) are skipped to their end, without recursion. */
 export function skipValue(r: Reader, firstWireType: number, end: number): void {
   if (firstWireType === 4) throw new DecodeError("proto: unexpected end of group");
+
   let groups = 0;
   let wireType = firstWireType;
   for (;;) {
@@ -283,10 +289,12 @@ export function joinUnknown(r: Reader, ranges: number[], before: Uint8Array | un
   for (let i = 0; i < ranges.length; i += 2) size += ranges[i + 1]! - ranges[i]!;
   const joined = new Uint8Array(size);
   if (before !== undefined) joined.set(before);
+
   let offset = before?.length ?? 0;
   for (let i = 0; i < ranges.length; i += 2) {
     joined.set(r.buf.subarray(ranges[i]!, ranges[i + 1]!), offset);
     offset += ranges[i + 1]! - ranges[i]!;
   }
+
   return joined;
 }

@@ -47,18 +47,22 @@ function decodeAscii(bytes: Uint8Array, start: number, end: number): string | un
 /** Bytes that `writeUtf8` will write. */
 export function sizeOfUtf8(text: string): number {
   if (isForScratch(text)) return encodeToScratch(text);
+
   let size = text.length;
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i);
     if (unit < 0x80) continue;
+
     size += unit < 0x800 ? 1 : 2;
     if (unit < 0xd800 || unit > 0xdbff) continue;
+
     const next = text.charCodeAt(i + 1);
     if (next >= 0xdc00 && next <= 0xdfff) {
       // A pair: two units, four bytes; the units and two more bytes are counted already.
       i++;
     }
   }
+
   return size;
 }
 
@@ -72,6 +76,7 @@ export function writeUtf8(text: string, bytes: Uint8Array, end: number): number 
     encodeToScratch(text);
     bytes.set(scratch.subarray(0, size), start);
   } else encoder.encodeInto(text, bytes.subarray(start, end));
+
   return start;
 }
 

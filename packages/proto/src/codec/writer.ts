@@ -68,12 +68,14 @@ export function writeVarint32(bytes: Uint8Array, end: number, value: number): nu
     bytes[end - 1] = value;
     return end - 1;
   }
+
   const start = end - sizeOfVarint32(value);
   let rest = value;
   for (let at = start; at < end - 1; at++) {
     bytes[at] = (rest & 0x7f) | 0x80;
     rest >>>= 7;
   }
+
   bytes[end - 1] = rest;
   return start;
 }
@@ -96,12 +98,14 @@ function writeHalves(bytes: Uint8Array, end: number, low: number, high: number):
   let lo = low >>> 0;
   let hi = high >>> 0;
   const start = end - sizeOfHalves(lo, hi);
+
   let at = start;
   while (hi !== 0 || lo > 0x7f) {
     bytes[at++] = (lo & 0x7f) | 0x80;
     lo = ((lo >>> 7) | (hi << 25)) >>> 0;
     hi >>>= 7;
   }
+
   bytes[at] = lo;
   return start;
 }

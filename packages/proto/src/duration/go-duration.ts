@@ -28,6 +28,7 @@ export function readGoDuration(text: string, quote: (text: string) => string = J
   let rest = /^[+-]/.test(text) ? text.slice(1) : text;
   if (rest === "0") return { ok: true, value: 0 };
   if (rest === "") return refuse("invalid duration");
+
   let ms = 0;
   while (rest !== "") {
     const [term, number, unit = ""] = termPattern.exec(rest) ?? [];
@@ -38,6 +39,7 @@ export function readGoDuration(text: string, quote: (text: string) => string = J
     ms += Math.round(Number(number) * factor) / 1e6;
     rest = rest.slice(term.length);
   }
+
   return ms < msMax ? { ok: true, value: sign * ms } : refuse("invalid duration");
 }
 
@@ -48,6 +50,7 @@ export function formatGoDuration(ms: number): string {
   // Minutes are split off first, because a `number` holds only 104 days of nanoseconds exactly.
   const restNs = Math.round((size % 60_000) * 1e6);
   const minutes = Math.floor(size / 60_000) + Math.floor(restNs / 6e10);
+
   const ns = restNs % 6e10;
   // `toFixed` avoids the exponent that `String` uses for small numbers.
   const seconds = `${(ns / 1e9).toFixed(9).replace(/\.?0+$/, "")}s`;

@@ -93,6 +93,7 @@ export function peekInternalRequest(data: Uint8Array): InternalRequestView {
   const r = new Reader(data);
   const end = data.length;
   let id = 0n;
+
   let header: RequestHeader | undefined;
   let field: InternalRequestField | undefined;
   let raw = emptyBytes;
@@ -108,6 +109,7 @@ export function peekInternalRequest(data: Uint8Array): InternalRequestView {
     } else if (tag === idNumber * 8) id = readUid64(r, end);
     else skipField(r, tag, { end, type: InternalRaftRequest });
   }
+
   if (id === 0n && header !== undefined) id = header.id;
   return { id, username: header?.username ?? "", authRevision: header?.authRevision ?? 0, field, raw };
 }

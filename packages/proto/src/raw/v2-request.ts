@@ -13,12 +13,14 @@ const letterZ = 0x5a;
  */
 export function peekV2RequestId(data: Uint8Array): bigint | undefined {
   if (data[0] !== idTag) return undefined;
+
   let at = 1;
   while (data[at]! >= 0x80) at++;
   const tag = data[at + 1];
   const length = data[at + 2]!;
   const first = data[at + 3]!;
   if (tag !== methodTag || !(length >= 3 && length <= 6 && first >= letterA && first <= letterZ)) return undefined;
+
   const reader = new Reader(data);
   reader.pos = 1;
   return readUid64(reader, data.length);

@@ -23,6 +23,7 @@ function withoutRivals(fields: readonly FieldInfo[], values: Record<string, unkn
     if (field.oneof !== undefined) taken.add(field.oneof);
     kept[field.localName] = value;
   }
+
   return kept;
 }
 

@@ -41,11 +41,13 @@ export class FrameBuffer {
     if (size > this.#length) return undefined;
     const first = this.#chunks[0];
     if (first === undefined) return new Uint8Array(0);
+
     if (size <= first.length - this.#at) {
       const piece = first.subarray(this.#at, this.#at + size);
       this.#pass(first, size);
       return piece;
     }
+
     this.#length -= size;
     const joined = new Uint8Array(size);
     let used = 0;
@@ -55,11 +57,13 @@ export class FrameBuffer {
       joined.set(piece, filled);
       filled += piece.length;
       this.#at += piece.length;
+
       if (this.#at === chunk.length) {
         used++;
         this.#at = 0;
       }
     }
+
     this.#chunks.splice(0, used);
     return joined;
   }

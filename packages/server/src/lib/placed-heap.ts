@@ -69,6 +69,7 @@ export class PlacedHeap<T extends HeapItem> {
       parent.heapPlace = place;
       place = above;
     }
+
     for (let below = 2 * place + 1; below < items.length; below = 2 * place + 1) {
       if (below + 1 < items.length && this.#isBefore(items[below + 1]!, items[below]!)) below++;
       const child = items[below]!;
@@ -77,6 +78,7 @@ export class PlacedHeap<T extends HeapItem> {
       child.heapPlace = place;
       place = below;
     }
+
     items[place] = item;
     item.heapPlace = place;
   }

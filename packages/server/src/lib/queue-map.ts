@@ -69,6 +69,7 @@ export class QueueMap<Entry extends Queued<Entry>> {
     const bucket = this.#bucketOf(entry.id);
     let before = this.#buckets[bucket];
     assert(before !== undefined, "what is removed is in the map");
+
     if (before === entry) this.#buckets[bucket] = entry.alike;
     else {
       while (before.alike !== entry) {
@@ -77,6 +78,7 @@ export class QueueMap<Entry extends Queued<Entry>> {
       }
       before.alike = entry.alike;
     }
+
     entry.alike = undefined;
   }
 

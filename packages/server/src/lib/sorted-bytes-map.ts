@@ -47,6 +47,7 @@ export class SortedBytesMap<V> {
   /** Sets and returns the value the key had before. */
   set(key: Uint8Array, value: V): V | undefined {
     if (this.#append(key, value)) return undefined;
+
     const index = this.#chunkOf(key);
     const chunk = this.#ownChunk(index);
     const at = lowerBound(chunk.keys, key);
@@ -55,6 +56,7 @@ export class SortedBytesMap<V> {
       chunk.values[at] = value;
       return previous;
     }
+
     chunk.keys.splice(at, 0, key);
     chunk.values.splice(at, 0, value);
     this.#size++;
@@ -67,8 +69,10 @@ export class SortedBytesMap<V> {
     const index = this.#chunkOf(key);
     const found = this.#chunks[index];
     if (found === undefined) return undefined;
+
     const at = lowerBound(found.keys, key);
     if (at >= found.keys.length || compareBytes(found.keys[at]!, key) !== 0) return undefined;
+
     const chunk = this.#ownChunk(index);
     const previous = chunk.values[at];
     chunk.keys.splice(at, 1);
@@ -120,10 +124,12 @@ export class SortedBytesMap<V> {
   #append(key: Uint8Array, value: V): boolean {
     let last = this.#chunks[this.#chunks.length - 1];
     if (last !== undefined && compareBytes(last.keys[last.keys.length - 1]!, key) >= 0) return false;
+
     if (last === undefined || last.keys.length >= chunkLengthMax) {
       last = { owner: this.#mark, keys: [], values: [] };
       this.#chunks.push(last);
     } else last = this.#ownChunk(this.#chunks.length - 1);
+
     last.keys.push(key);
     last.values.push(value);
     this.#size++;

@@ -32,6 +32,7 @@ export const nodeDataFiles: DataFiles = {
         `${path} is a folder, not a snapshot file. For the archive of a continuous backup, pass ${pathToFileURL(path).href}`,
       );
     }
+
     const file: DataFile = {
       sizeBytes: async () => (await handle.stat()).size,
       read: async (into, position) => (await handle.read(into, 0, into.length, position)).bytesRead,

@@ -80,6 +80,7 @@ export const nodePki: Pki = {
       signingKey: caKeys.privateKey,
       signingAlgorithm: algorithm,
     });
+
     // The label of RFC 7468, which OpenSSL and Go require.
     return `${x509.PemConverter.encode(list.rawData, "X509 CRL")}\n`;
   },

@@ -28,11 +28,13 @@ async function probe({ url, ca, cert, key }: Probe): Promise<ProbeResult> {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       get(url, options, resolve).on("error", reject);
     });
+
     let text = "";
     for await (const chunk of response.setEncoding("utf8")) {
       text += chunk;
       if (text.length > responseLengthMax) break;
     }
+
     return { ok: true, text };
   } catch (error) {
     const { code = "", message } = error as NodeJS.ErrnoException;

@@ -33,16 +33,19 @@ export async function planRollback(sides: RollbackSides): Promise<RollbackPlan> 
     if (isUnchanged && (current.modRevision !== target?.modRevision || !isSame(current, target)))
       plan.contradiction ??= Uint8Array.from(key);
     if (isSame(current, target)) continue;
+
     const lease = target?.lease ?? 0n;
     if (!leases.has(lease)) leases.set(lease, await sides.leaseExists(lease));
     const isExpired = leases.get(lease) === false;
     const wanted = target && isExpired && sides.restoresExpired ? { ...target, lease: 0n } : target;
     if (isSame(current, wanted)) continue;
+
     const change = { key: Uint8Array.from(key), current: current && copyOf(current), target: wanted && copyOf(wanted) };
     if (isExpired && !sides.restoresExpired) plan.expired.push(change);
     else if (liveLeaseOf(change) !== 0n && !sides.includesLeased) plan.leased.push(change);
     else plan.changes.push(change);
   }
+
   return plan;
 }
 

@@ -48,6 +48,7 @@ export class FolderStore implements ObjectStore {
       const folder = dirname(path);
       await this.#makeFolder(folder);
       await this.#requireRoom(bytes.length);
+
       const temporary = `${folder}/.${basename(path)}.${randomBytes(4).toString("hex")}.tmp`;
       try {
         await this.#files.writeFile(temporary, { bytes, mode: this.#mode });
@@ -56,6 +57,7 @@ export class FolderStore implements ObjectStore {
         await this.#files.removeAll(temporary).catch(() => {});
         throw error;
       }
+
       await this.#files.syncFolder(folder);
     });
   }

@@ -31,9 +31,11 @@ export async function readKeyFile(path: string): Promise<Uint8Array> {
     throw new Error(`cannot read the backup key file: ${error.message}`);
   });
   if (bytes.length > keyBytesMax) throw new Error(`backup key file ${path} is too large for a key: ${advice}`);
+
   const text = bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? "utf16le" : "utf8").trim();
   const key = /^[ -~\t\r\n]*$/.test(text) ? Buffer.from(text.replaceAll("\r\n", "\n")) : bytes;
   if (key.length >= keyBytesMin) return key;
+
   throw new Error(
     `backup key file ${path} holds ${key.length} bytes, but a key needs at least ${keyBytesMin}: ${advice}`,
   );

@@ -72,6 +72,7 @@ function setting(name: string, variables: readonly string[]): Promise<string | u
 async function readCaBundle(): Promise<string | undefined> {
   const path = await setting("ca_bundle", ["AWS_CA_BUNDLE"]);
   if (path === undefined) return undefined;
+
   const origin = "the CA bundle of AWS_CA_BUNDLE or the profile's ca_bundle";
   const bundle = await readFile(path, "utf8").catch((error: Error) => {
     throw new Error(`cannot read ${origin}: ${error.message}`);

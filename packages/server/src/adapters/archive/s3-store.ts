@@ -83,6 +83,7 @@ export class S3Store implements ObjectStore {
         if (found.length >= limit || this.#listsInOrder === false) break;
       }
     }
+
     if (this.#listsInOrder !== false) return found.sort(byName).slice(0, limit);
     return await this.#walk(folder, { startAfter, limit });
   }
@@ -138,6 +139,7 @@ export class S3Store implements ObjectStore {
         found.set(name, { name, sizeBytes: 0 });
       }
     }
+
     found.delete(folder);
     return [...found.values()].sort(byName);
   }

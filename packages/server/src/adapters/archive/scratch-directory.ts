@@ -16,10 +16,12 @@ export async function withScratchDirectory<Result>(
     process.off("exit", remove);
     rmSync(path, { recursive: true, force: true });
   };
+
   const onSignal = (signal: NodeJS.Signals) => {
     remove();
     if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
   };
+
   for (const signal of signals) process.on(signal, onSignal);
   process.on("exit", remove);
   return await use(path).finally(remove);

@@ -93,11 +93,14 @@ export class SealedStore implements ObjectStore {
         throw wrongKey(name, "is not encrypted, but a key was given: omit --backup-key-file");
       return sealed.subarray(kindEnd);
     }
+
     if (kind !== encryptedKind) throw damaged(name, "it has an unknown format");
     if (this.#keys.size === 0) throw wrongKey(name, "is encrypted: pass its key with --backup-key-file");
+
     const id = Buffer.from(sealed.subarray(kindEnd, kindEnd + keyIdBytes)).toString("hex");
     const key = this.#keys.get(id);
     if (key !== undefined) return decrypt(sealed, { name, key });
+
     const given = [...this.#keys.keys()].join(", ");
     throw wrongKey(
       name,

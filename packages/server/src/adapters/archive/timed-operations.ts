@@ -31,6 +31,7 @@ export class TimedOperations {
     const timer = setTimeout(() => controller.abort(new Error(`no response within ${timeoutMs / 1000} s`)), timeoutMs);
     const aborted = new Promise<never>((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
     this.#running.add(controller);
+
     try {
       if (this.#isClosed) throw new Error("it is closed");
       return await Promise.race([aborted, operation(signal)]);

@@ -41,10 +41,12 @@ export class PinoLogger implements Logger {
     const onFailure = (error: unknown) => this.warn("failed to rotate the log file", { error });
     const targets = outputs.map((output) => openOutput(output, rotation && { rotation, onFailure }));
     this.#files = targets.filter((_, i) => outputs[i] !== "stderr" && outputs[i] !== "stdout");
+
     const write = (line: string) => {
       const text = format === "console" ? consoleLine(line) : line;
       for (const target of targets) target.write(text);
     };
+
     const stream = targets.length === 1 && format === "json" ? targets[0]! : { write };
     this.#pino = loadPino()({ ...shape, level: pinoLevel(level) }, stream);
   }

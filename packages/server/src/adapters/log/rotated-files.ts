@@ -22,6 +22,7 @@ export async function rotatedFilesOf(path: string): Promise<string[]> {
     (other.startsWith(stem) &&
       other.endsWith(extension) &&
       beforeExtension.test(other.slice(stem.length, other.length - extension.length)));
+
   // While a file is being compressed it has both names, and only the plain one is complete.
   const plainNames = new Set((await readdir(folder)).map((one) => one.replace(/\.gz$/, "")));
   const files = await Promise.all(
@@ -38,6 +39,7 @@ export async function rotatedFilesOf(path: string): Promise<string[]> {
 export async function* piecesOf(path: string): AsyncGenerator<string> {
   const stream = await openText(path);
   if (stream === undefined) return;
+
   let rest = "";
   for await (const chunk of stream.setEncoding("utf8")) {
     const text = rest + (chunk as string);

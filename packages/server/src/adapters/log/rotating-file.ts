@@ -94,8 +94,10 @@ export class RotatingFile implements LogTarget {
       this.#file.reopen();
       return;
     }
+
     const backup = this.#freePath();
     renameSync(this.#path, backup);
+
     try {
       createLike(this.#path, backup);
       this.#file.reopen();
@@ -128,6 +130,7 @@ export class RotatingFile implements LogTarget {
       .filter((name) => name.startsWith(prefix) && stamped.test(name.slice(prefix.length)))
       .sort()
       .reverse();
+
     const oldestMs = ageDaysMax > 0 ? Date.now() - ageDaysMax * dayMs : Number.NEGATIVE_INFINITY;
     const plain: string[] = [];
     for (const [position, name] of backups.entries()) {
@@ -138,6 +141,7 @@ export class RotatingFile implements LogTarget {
       if (isTooOld || (backupsMax > 0 && position >= backupsMax)) await rm(path, { force: true });
       else if (compresses && !name.endsWith(compressedSuffix)) plain.push(path);
     }
+
     // Compress after removing, which frees the space that compression needs.
     for (const path of plain) await compress(path);
   }

@@ -13,12 +13,14 @@ export type ListenAddress = { readonly host: string; readonly port: number } | {
  */
 export async function listenOn(server: Server, where: ListenAddress): Promise<void> {
   if ("path" in where) return listenOnFile(server, where.path);
+
   const { host, port } = where;
   // An empty host, or any spelling of the unspecified address, is the wildcard.
   if (!/^[0:.]*$/.test(host)) {
     const [first] = await new SystemHosts().addresses(host);
     return listen(server, { host: first!.address, port });
   }
+
   try {
     await listen(server, { host: "::", port });
   } catch (error) {
@@ -37,6 +39,7 @@ async function listenOnFile(server: Server, path: string): Promise<void> {
   if (sizeBytes > pathBytesMax)
     throw new Error(`Unix socket path is too long (${sizeBytes} bytes, maximum ${pathBytesMax}): ${path}`);
   if (!existsSync(dirname(path))) throw new Error(`cannot listen on ${path}: the directory does not exist`);
+
   try {
     await listen(server, { path });
   } catch (error) {

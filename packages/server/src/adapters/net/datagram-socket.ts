@@ -24,9 +24,11 @@ export class DatagramSocket {
     const open = system.func("int socket(int domain, int type, int protocol)");
     const connect = system.func("int connect(int descriptor, const uint8_t *address, uint32_t size)");
     this.#descriptor = open(unixFamily, datagrams, 0) as number;
+
     const family = Buffer.from(Uint16Array.of(unixFamily).buffer);
     const address = Buffer.concat([family, Buffer.from(path.replace(/^@/, "\0"))]);
     if (this.#descriptor >= 0 && connect(this.#descriptor, address, address.length) === 0) return;
+
     const reason = getSystemErrorName(-koffi.errno());
     if (this.#descriptor >= 0) this.close();
     throw new Error(`cannot send to ${path}: ${reason}`);

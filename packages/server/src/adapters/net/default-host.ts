@@ -12,6 +12,7 @@ export function defaultHost(routesFile = "/proc/net/route"): string | undefined 
   } catch {
     return undefined;
   }
+
   // Columns: interface, destination, gateway, flags, reference count, use, metric, mask.
   const routes = text.split("\n").map((line) => line.split("\t"));
   const everywhere = routes.filter(([, destination, , , , , , mask]) => Number(destination) + Number(mask) === 0);

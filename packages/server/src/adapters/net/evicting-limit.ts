@@ -43,6 +43,7 @@ export class EvictingLimit implements ConnectionGate {
       this.#evict(evicted);
       if (evicted === socket) return false;
     }
+
     idle.add(socket);
     socket.once("close", () => this.#forget(socket));
     return true;

@@ -60,6 +60,7 @@ export class SystemHosts {
   addresses(host: string): Promise<readonly LookupAddress[]> {
     const known = this.#answers.get(host);
     if (known !== undefined) return known;
+
     const found = this.#find(host);
     const inTime = new Promise<readonly LookupAddress[]>((resolve, reject) => {
       const silence = Object.assign(new Error(`DNS lookup of ${host} failed: the name servers did not respond`), {
@@ -69,6 +70,7 @@ export class SystemHosts {
       found.then(resolve, reject).finally(() => clearTimeout(timer));
     });
     this.#answers.set(host, inTime);
+
     const forget = () => void this.#answers.delete(host);
     found.then(() => {
       this.#answers.set(host, found);
@@ -94,8 +96,10 @@ export class SystemHosts {
     const listed = addressesListed(contentOf(this.#options.hostsFile), host);
     if (listed.length > 0) return listed;
     if (host === "localhost") return loopback;
+
     const resolver = this.#options.openResolver();
     const names = namesToQuery(contentOf(this.#options.resolverFile), host);
+
     const responses = names.map((name) => queryServers(resolver, name));
     let silence: Error | undefined;
     for (const response of responses) {
@@ -103,6 +107,7 @@ export class SystemHosts {
       if (addresses.length > 0) return addresses;
       silence ??= failure;
     }
+
     if (silence !== undefined) throw silence;
     return this.#options.lookUpInSystem(host);
   }
@@ -136,6 +141,7 @@ function plainName(name: string): string {
 /** Returns the fully qualified names to query for a host, in order; see `search` and `ndots` in resolv.conf(5). */
 function namesToQuery(text: string, host: string): string[] {
   if (host.endsWith(".")) return [host];
+
   let domains: string[] = [];
   let dotsOfFullName = 1;
   for (const line of text.split("\n")) {
@@ -144,6 +150,7 @@ function namesToQuery(text: string, host: string): string[] {
     const ndots = key === "options" && words.findLast((word) => /^ndots:\d+$/.test(word));
     if (ndots) dotsOfFullName = Number(ndots.slice("ndots:".length));
   }
+
   const longer = domains.map((domain) => `${host}.${domain}`);
   return host.split(".").length > dotsOfFullName ? [host, ...longer] : [...longer, host];
 }

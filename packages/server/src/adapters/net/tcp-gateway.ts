@@ -67,6 +67,7 @@ export class TcpGateway {
 
   async #serve(client: Socket): Promise<void> {
     if (!this.#limit.admit(client)) return this.#rejections.warn(tooManyConnections, { source: "", reason: "" }, {});
+
     this.#track(client);
     const { pool, retryDelayMs, log } = this.#options;
     for (let endpoint = pool.next(); endpoint !== undefined; endpoint = pool.next()) {
@@ -77,6 +78,7 @@ export class TcpGateway {
         this.#rejections.warn("rejected a client connection", { source: "", reason: shortage }, { error: shortage });
         break;
       }
+
       if (member instanceof Error) {
         pool.failed(endpoint);
         const address = addressOf(endpoint);
@@ -92,6 +94,7 @@ export class TcpGateway {
         return;
       }
     }
+
     client.destroy();
   }
 

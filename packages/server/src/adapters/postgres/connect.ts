@@ -66,6 +66,7 @@ export async function connectToPrimary(
         if (isTransient(error)) break;
       }
     }
+
     mayRecover ||= isTransient(errors.at(-1));
     // Of two attempts, the one that reached the server's authentication names the cause.
     const cause = errors.find((error) => sqlStateOf(error) !== undefined || error instanceof JournalError);
@@ -73,6 +74,7 @@ export async function connectToPrimary(
       `${formatHost(host)}: ${messageOf(isTransient(errors.at(-1)) ? errors.at(-1) : (cause ?? errors.at(-1)))}`,
     );
   }
+
   if (mayRecover) throw new JournalUnavailableError(failures.join("; "));
   throw new JournalError(`cannot connect to the journal at ${settings.location}: ${failures.join("; ")}`);
 }
@@ -98,12 +100,14 @@ async function connectOnce(
 ): Promise<OpenConnection> {
   const { given, user, database, connectTimeoutMs } = settings;
   const pg = createRequire(import.meta.url)("pg") as typeof import("pg");
+
   let isBound = false;
   // The driver uses channel binding if the server offers it, but cannot insist on it.
   const checkBinding = () => {
     if (given.channel_binding === "require" && !isBound)
       throw new JournalError("channel_binding is required, but the server does not offer it");
   };
+
   const client = new pg.Client({
     host: host.address,
     port: host.port,
@@ -120,12 +124,14 @@ async function connectOnce(
     keepAlive: true,
     stream: () => socket,
   });
+
   // The query in progress is rejected with the same error.
   client.on("error", () => {});
   client.connection.once("authenticationSASL", ({ mechanisms }: { mechanisms: string[] }) => {
     isBound = usesTls && mechanisms.includes("SCRAM-SHA-256-PLUS");
   });
   const timeout = Object.assign(new Error(`no response within ${connectTimeoutMs} ms`), { syscall: "connect" });
+
   const timer = setTimeout(() => socket.destroy(timeout), connectTimeoutMs);
   try {
     await client.connect();
@@ -135,8 +141,10 @@ async function connectOnce(
     );
     if (rows[0]!.read_only === "on")
       throw new StandbyError("the server is read-only (a standby), but the journal needs the primary");
+
     // A pooler makes up the process ID that it announces.
     const hasSession = Number(rows[0]!.pid) === (client as Client & { processID?: number }).processID;
+
     // Another engine may not have these settings.
     if (hasSession) await client.query(dropDeadPeers).catch((error) => sqlStateOf(error) ?? Promise.reject(error));
     return { client, socket, host, hasSession };

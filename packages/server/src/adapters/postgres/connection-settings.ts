@@ -75,16 +75,19 @@ export function readConnectionSettings(url: string, env: Environment): Connectio
   const home = env["HOME"] ?? homedir();
   const inUrl = keywordsOfUrl(url.trim());
   const service = inUrl.get("service") ?? env[variables.service];
+
   const inService = service ? keywordsOfService(service, { env, home }) : new Map<string, string>();
   for (const keyword of [...inUrl.keys(), ...inService.keys()]) {
     if (Object.hasOwn(variables, keyword) || ignored.test(keyword)) continue;
     throw invalid(`unknown parameter ${/^[a-z_]+$/.test(keyword) ? `"${keyword}"` : "in the query"}`);
   }
+
   const given: Partial<Record<Keyword, string>> = {};
   for (const [keyword, variable] of Object.entries(variables)) {
     const value = inUrl.get(keyword) || inService.get(keyword) || env[variable];
     if (value) given[keyword as Keyword] = value;
   }
+
   const sslMode = sslModes.find(
     (mode) => mode === (given.sslmode ?? (given.sslrootcert === "system" ? "verify-full" : "prefer")),
   );
@@ -94,8 +97,10 @@ export function readConnectionSettings(url: string, env: Environment): Connectio
   if (given.gssencmode === "require") throw invalid("gssencmode is require, but GSSAPI is not supported: use sslmode");
   if (!["any", "read-write", "primary"].includes(given.target_session_attrs ?? "any"))
     throw invalid(`target_session_attrs is "${given.target_session_attrs}", but the journal needs the primary`);
+
   const timeoutSeconds = Number(given.connect_timeout ?? 0);
   if (!Number.isInteger(timeoutSeconds)) throw invalid("connect_timeout is not a whole number of seconds");
+
   const user = given.user ?? userInfo().username;
   const database = given.dbname ?? user;
   const hosts = hostsOf(given);
@@ -112,12 +117,15 @@ export function formatHost({ host, port }: PostgresHost): string {
 function keywordsOfUrl(url: string): Map<string, string> {
   const parts = /^postgres(?:ql)?:\/\/(?:([^/:?]*?)(?::([^/]*))?@)?([^/?@]*)(?:\/([^?]*))?(?:\?(.*))?$/s.exec(url);
   if (parts === null) throw invalid("it must have the form postgres://USER:PASSWORD@HOST:PORT/DATABASE");
+
   const [, user = "", password = "", hostList = "", dbname = "", query = ""] = parts;
   const advice = "percent-encode the characters / ? @ % in a password, or use PGPASSWORD";
   const pairs = hostList.split(",").map((one) => /^(?:\[([^\]]+)\]|([^:]*))(?::(\d*))?$/.exec(one));
   if (pairs.includes(null) || dbname.includes("@")) throw invalid(`the host, port or database is malformed; ${advice}`);
+
   const hosts = pairs.map((pair) => pair?.[1] ?? pair?.[2] ?? "").join(",");
   const ports = pairs.some((pair) => pair?.[3]) ? pairs.map((pair) => pair?.[3] ?? "").join(",") : "";
+
   const keywords = Object.entries({ user, password, host: hosts, port: ports, dbname }).filter(([, value]) => value);
   for (const parameter of query.split("&").filter(Boolean)) {
     const at = parameter.indexOf("=");
@@ -126,6 +134,7 @@ function keywordsOfUrl(url: string): Map<string, string> {
       parameter === "ssl=true" ? ["sslmode", "require"] : [parameter.slice(0, at), parameter.slice(at + 1)],
     );
   }
+
   try {
     return new Map(keywords.map(([keyword, value]) => [decodeURIComponent(keyword), decodeURIComponent(value)]));
   } catch {
@@ -157,6 +166,7 @@ function hostsOf(given: ConnectionSettings["given"]): PostgresHost[] {
   const ports = (given.port ?? "").split(",");
   if (ports.length !== 1 && ports.length !== names.length)
     throw invalid(`there are ${ports.length} ports for ${names.length} hosts`);
+
   return names.map((name, at) => {
     const port = Number((ports[at] ?? ports[0]) || 5432);
     if (!Number.isInteger(port) || port < 1 || port > 65_535) throw invalid("a port is not a number from 1 to 65535");

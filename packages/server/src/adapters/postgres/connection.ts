@@ -102,6 +102,7 @@ export class Connection {
     const { client, hasSession } = isUsable ? this.#open! : await this.#connect();
     const query = { text, values: values as unknown[], ...(hasSession && name !== undefined ? { name } : {}) };
     this.#isRunning = true;
+
     try {
       for (let retries = 0; ; retries++) {
         try {
@@ -122,10 +123,12 @@ export class Connection {
   async #connect(): Promise<OpenConnection> {
     const { silenceMs, onOpen } = this.#options;
     this.#end();
+
     const onSocket = (socket: Socket) => {
       if (this.#isClosed) throw new JournalUnavailableError("the connection has been closed");
       this.#socket = socket;
     };
+
     const isFirst = this.#primary.host === undefined;
     const open = await connectToPrimary(this.#primary.settings, { preferred: this.#primary.host, onSocket }).catch(
       (error: Error) => {

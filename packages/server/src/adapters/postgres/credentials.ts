@@ -16,6 +16,7 @@ import type { ConnectionSettings, PostgresHost } from "./connection-settings.ts"
 export function passwordFor({ host, port }: PostgresHost, settings: ConnectionSettings): string {
   const { given, home, user, database } = settings;
   if (given.password !== undefined) return given.password;
+
   const path = given.passfile ?? `${home}/.pgpass`;
   const missing = (why: string) =>
     new JournalError(`the server asks for the password of "${user}", but the URL and PGPASSWORD have none, and ${why}`);
@@ -23,6 +24,7 @@ export function passwordFor({ host, port }: PostgresHost, settings: ConnectionSe
   if (stat?.isFile() !== true) throw missing(`there is no password file ${path}`);
   if ((stat.mode & 0o077) !== 0)
     throw missing(`the password file ${path} has group or world access: run chmod 600 on it`);
+
   const wanted = [host.startsWith("/") ? [host, "localhost"] : [host], [String(port)], [database], [user]];
   for (const line of readFile(path, "password file").split(/\r?\n/)) {
     const fields = [...`${line}:`.matchAll(/((?:\\.|[^\\:])*):/g)].map((match) => match[1]!);
@@ -30,6 +32,7 @@ export function passwordFor({ host, port }: PostgresHost, settings: ConnectionSe
     const values = fields.map((field) => field.replace(/\\(.)/g, "$1"));
     if (wanted.every((choices, at) => fields[at] === "*" || choices.includes(values[at]!))) return values[4]!;
   }
+
   throw missing(`the password file ${path} has no line for ${host}:${port}:${database}:${user}`);
 }
 
@@ -39,6 +42,7 @@ export function tlsOptionsFor({ host }: PostgresHost, { given, home, sslMode }: 
     const path = given[keyword] ?? `${home}/.postgresql/${name}`;
     return isNeeded || existsSync(path) ? readFile(path, keyword) : undefined;
   };
+
   const trustsSystem = given.sslrootcert === "system";
   // As in libpq, every mode verifies the chain if there is a root certificate.
   const ca = trustsSystem ? undefined : fileOf("sslrootcert", "root.crt", sslMode.startsWith("verify-"));

@@ -101,14 +101,17 @@ export class PostgresJournal implements JournalDatabase {
     this.#sql = statementsFor({ isPostgres: this.#isPostgres });
     const [schemas] = (await this.#tryOptional<Schemas>(optional.schemas)) ?? [];
     if (schemas !== undefined) checkSchemas(schemas, { location: this.location, options: this.#options });
+
     const [row] = await this.#control.query<HeadRow>(this.#sql.head).catch((error) => {
       if (hasState(error, sqlStates.noTable)) return [];
       throw hasState(error, sqlStates.noPrivilege) ? this.#noPrivilege(error.message) : error;
     });
     if (row === undefined) return undefined;
+
     const missing = await this.#tryOptional<{ name: string; privilege: string }>(optional.missingPrivileges, [tables]);
     if (missing?.[0] !== undefined)
       throw this.#noPrivilege(`no ${missing[0].privilege} privilege on ${missing[0].name}`);
+
     const [durability = {}] = (await this.#tryOptional<Record<string, string>>(optional.durability)) ?? [];
     for (const setting of Object.keys(durability).filter((name) => durability[name] === "off"))
       this.#log.warn(`PostgreSQL has ${setting} = off: a crash of the database can lose acknowledged writes`);
@@ -136,6 +139,7 @@ export class PostgresJournal implements JournalDatabase {
   async append(request: AppendRequest): Promise<AppendResult> {
     const { clusterId, writer, sequence, entryCount, data, digest, afterIndex, claim, notifies, origin } = request;
     const batch = [signed(clusterId), signed(writer), sequence, entryCount, compress(data), digest];
+
     const values = [...batch, afterIndex, claim?.term, claim && signed(claim.holder), notifies, data.length];
     try {
       const [row] = await this.#writer.query<BatchRow>(this.#sql.append, [...values, origin?.instance]);
@@ -162,11 +166,13 @@ export class PostgresJournal implements JournalDatabase {
     });
     const [first] = rows;
     if (first === undefined) throw new JournalError(`the journal at ${this.location} has been deleted`);
+
     // A pooler can move a connection to a standby, whose head may be stale.
     if (first.read_only === "on") {
       this.#reader.release();
       throw new JournalUnavailableError("the server has become read-only, but the journal needs the primary");
     }
+
     const batches = rows.flatMap(({ batch_index, batch_hash, batch_term, batch_holder, size, data }) => {
       if (data === null) return [];
       const batch = batchOf({ last_index: batch_index, hash: batch_hash, term: batch_term, holder: batch_holder });
@@ -223,11 +229,13 @@ export class PostgresJournal implements JournalDatabase {
     const [head] = await this.#queryBulk<HeadRow>(this.#sql.head);
     const [first] = await this.#queryBulk<{ last_index: string | null }>(this.#sql.firstBatch);
     if (head === undefined) return;
+
     const from = Number(first?.last_index ?? Number.POSITIVE_INFINITY);
     const to = Number(head.trimmed_index);
     for (let index = from; index <= to; index += trimStep)
       await this.#queryBulk(this.#sql.deleteBatches, [index + trimStep]);
     await this.#queryBulk(this.#sql.deleteChunks, [head.checkpoint_id, head.checkpoint_id]);
+
     // Autovacuum would get to it too, but a busy journal would have grown by then.
     if (this.#isPostgres && from <= to) await this.#queryBulk(optional.vacuum).catch(() => {});
   }
@@ -241,11 +249,13 @@ export class PostgresJournal implements JournalDatabase {
   async #originOf({ instance }: ReadRow): Promise<JournalOrigin | undefined> {
     if (instance === null) return undefined;
     if (instance === this.#origin?.instance) return this.#origin;
+
     const [row] = await this.#reader.query<OriginRow>(optional.origin).catch((error) => {
       if (hiddenStates.some((state) => hasState(error, state))) return [];
       throw error;
     });
     if (row !== undefined && row.instance !== instance) throw new JournalUnavailableError(replacedMessage);
+
     // A database that hides its identity is recognized only until it restarts.
     this.#origin = row === undefined ? { tables: instance, timeline: 0, startedMs: 0, instance } : originOf(row);
     return this.#origin;
@@ -297,6 +307,7 @@ export class PostgresJournal implements JournalDatabase {
   async #listen({ client, hasSession }: OpenConnection): Promise<void> {
     this.#isListening = false;
     if (!hasSession) return;
+
     client.on("notification", ({ payload = "" }) => {
       const [, cluster, writer, index] = /^(-?\d+):(-?\d+):(\d+)$/.exec(payload) ?? [];
       if (writer === undefined || unsigned(cluster!) !== this.#clusterId) return;

@@ -9,6 +9,7 @@ import { absolutePath } from "../absolute-path.ts";
 export function certificateExpiries(config: TlsConfig, prefix: "" | "peer-"): doctorpb.Certificate[] {
   const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile } = config;
   let own: X509Certificate | undefined;
+
   const entry = (flag: string, file: string, read: () => number): doctorpb.Certificate[] => {
     if (file === "") return [];
     try {
@@ -17,6 +18,7 @@ export function certificateExpiries(config: TlsConfig, prefix: "" | "peer-"): do
       return [{ flag: prefix + flag, file: absolutePath(file), expiresMs: 0, error: (error as Error).message }];
     }
   };
+
   return [
     ...entry("cert-file", certFile, () => {
       const { chain } = readKeyPair({ certFile, keyFile });

@@ -28,6 +28,7 @@ export async function checkClientVerification({ chain, key }: KeyPair): Promise<
   const client = connect({ socket: far, secureContext, rejectUnauthorized: false });
   server.on("error", () => {});
   client.on("error", (error: Error) => server.destroy(error));
+
   try {
     await once(server, "secure", { signal: AbortSignal.timeout(handshakeTimeoutMs) });
     if (typeof verificationErrorOf(server)?.code !== "string") throw new Error("an untrusted certificate was accepted");

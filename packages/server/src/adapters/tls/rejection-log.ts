@@ -40,6 +40,7 @@ export class RejectionLog {
       before.suppressed++;
       return;
     }
+
     this.#told.delete(key);
     const [oldest] = this.#told;
     if (oldest !== undefined && this.#told.size >= sourcesMax) {
@@ -49,6 +50,7 @@ export class RejectionLog {
       }
       this.#told.delete(oldest[0]);
     }
+
     this.#told.set(key, { loggedMs: nowMs, suppressed: 0 });
     const counts = { "rejected-before": before?.suppressed ?? 0, "rejected-others": this.#others };
     this.#others = 0;

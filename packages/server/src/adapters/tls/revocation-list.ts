@@ -29,8 +29,10 @@ function serialsOf(list: Uint8Array): string[] {
   const isTime = ({ tag }: DerElement) => tag === derTags.utcTime || tag === derTags.generalizedTime;
   const updates = fields.filter(isTime).length;
   if (updates === 0) throw new Error("no certificate revocation list (CRL) found");
+
   const revoked = fields[fields.findIndex(isTime) + updates];
   if (revoked?.tag !== derTags.sequence) return [];
+
   return derElements(revoked.content).map(({ content }) => {
     const serial = derElements(content)[0];
     if (serial?.tag !== derTags.integer) throw new Error("malformed revocation list");

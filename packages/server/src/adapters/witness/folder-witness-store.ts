@@ -46,8 +46,10 @@ export class FolderWitnessStore implements WitnessStore {
         if (files === undefined) return undefined;
         const [version, ...others] = versionsOf(files, "head");
         if (version === undefined || others.length > 0) continue;
+
         const bytes = await unlessMissing(readBounded(fs, `${folder}/${version}.data`));
         if (bytes === undefined) continue;
+
         // The writer may have crashed between its rename and its fsync.
         await fs.syncFolder(folder);
         return { bytes, version };
@@ -72,6 +74,7 @@ export class FolderWitnessStore implements WitnessStore {
     const { path: root, mode } = this.#location;
     // The root is never created: a missing one is a typo, or a share that is not mounted.
     if ((await unlessMissing(fs.stat(root))) === undefined) throw new Error("the folder does not exist");
+
     await this.#makeParents(fs, name);
     const folder = `${root}/${name}`;
     const version = newVersion(1);
@@ -87,6 +90,7 @@ export class FolderWitnessStore implements WitnessStore {
       if (["ENOTEMPTY", "EEXIST"].includes((error as NodeJS.ErrnoException).code ?? "")) return false;
       throw error;
     }
+
     await fs.syncFolder(dirname(folder));
     return true;
   }
@@ -113,11 +117,13 @@ export class FolderWitnessStore implements WitnessStore {
     await fs.syncFolder(folder);
     await fs.rename(`${folder}/${expected}.head`, `${folder}/${version}.head`);
     await fs.syncFolder(folder);
+
     // Only the winner deletes: over NFS, a rename that reports ENOENT may have succeeded.
     for (const other of versionsOf(await fs.list(folder).catch(() => []), "data")) {
       const isObsolete = other !== version && Number.parseInt(other, 10) <= sequence;
       if (isObsolete) await fs.unlink(`${folder}/${other}.data`).catch(() => {});
     }
+
     return true;
   }
 

@@ -72,6 +72,7 @@ export class AuditLog {
     if (!isDenied && !this.#isAudited(request)) return undefined;
     if (result.code !== grpcCodes.ok && result.message === this.#parts.writer.refusal?.message) return undefined;
     if (isRecordedInParts(method, result)) return undefined;
+
     const event = http === undefined ? describeCall(request, result) : describeHttp({ ...request, http }, result);
     // A client that logs in has no identity yet.
     const isLoggedIn = kind === "login" && event.result === "ok";

@@ -103,6 +103,7 @@ export class AuditWriter {
     this.#count = 0;
     this.#batch = undefined;
     if (sink.queuedBytes === 0) return undefined;
+
     this.#retrying ??= this.#retryQuickly();
     if (onFailure === "continue") return undefined;
     return fits ? this.#retrying : Promise.resolve(notAcknowledged);
@@ -114,6 +115,7 @@ export class AuditWriter {
       await waitMs(this.#parts.clock, quickRetryMs);
       if (this.#retry()) return undefined;
     }
+
     this.#isFailing = true;
     log.error("cannot write the audit log; free space for it or repair its destination", {
       error: sink.failure,

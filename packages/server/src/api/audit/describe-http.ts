@@ -26,6 +26,7 @@ export function describeHttp(
   const event = outcomeOf(result);
   const path = pathText(http.path);
   if (kind !== "write" && kind !== "read" && kind !== "watch") return { ...event, args: { path } };
+
   const route = method.slice(method.indexOf(" ") + 1);
   const change: AuditKey["op"] = http.method === "DELETE" ? "delete" : "put";
   const op = kind === "write" ? change : kind === "read" ? "get" : "watch";

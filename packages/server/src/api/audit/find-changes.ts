@@ -36,6 +36,7 @@ export async function findChanges(
     }
     if (reachesBack) break;
   }
+
   return [...found.values()];
 }
 

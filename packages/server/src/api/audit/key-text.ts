@@ -12,6 +12,7 @@ const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
  */
 export function keyText(key: Uint8Array): string {
   if (key.length <= keyBytesMax && isPlain(key)) return keyString(key);
+
   const length = Math.min(key.length, keyBytesMax);
   let text = "";
   for (let at = 0; at < length; ) {
@@ -21,6 +22,7 @@ export function keyText(key: Uint8Array): string {
     else text += character ?? `\\x${byte.toString(16).padStart(2, "0")}`;
     at += character === undefined ? 1 : sequenceLength(byte);
   }
+
   return length < key.length ? `${text}\\...` : text;
 }
 
@@ -39,8 +41,10 @@ function characterAt(key: Uint8Array, at: number): string | undefined {
   const first = key[at]!;
   const end = at + sequenceLength(first);
   if (first < 0xc2 || first > 0xf4 || end > key.length) return undefined;
+
   // Checked here, because an exception of the decoder costs microseconds.
   for (let next = at + 1; next < end; next++) if ((key[next]! & 0xc0) !== 0x80) return undefined;
+
   try {
     const character = strict.decode(key.subarray(at, end));
     return /[\u0080-\u009f\u2028\u2029]/.test(character) ? undefined : character;

@@ -15,6 +15,7 @@ export function messageFromRaw<T>(type: MessageType<T>, value: RawValue, depth =
   if (value.kind === "null") return type.create();
   if (value.kind !== "object") throw misfit(value.kind, "map[string]json.RawMessage");
   if (depth > depthMax) throw etcdError("tooManyOps");
+
   const init: Record<string, unknown> = {};
   const isChoice = ({ oneof }: FieldInfo) => oneof !== undefined;
   for (const field of [...type.fields.filter((one) => !isChoice(one)), ...type.fields.filter(isChoice)]) {
@@ -22,6 +23,7 @@ export function messageFromRaw<T>(type: MessageType<T>, value: RawValue, depth =
     if (part === undefined || part.kind === "null") continue;
     init[field.localName] = field.repeated ? readList(field, part, depth) : readValue(field, part, depth);
   }
+
   return type.create(init as Partial<T>);
 }
 
@@ -95,6 +97,7 @@ function readBytes(value: RawValue): Uint8Array {
 function badByteOf(text: string): number | undefined {
   const lineEnds = /[\r\n]*/y;
   const start = /^[A-Za-z0-9+/]*/.exec(text)![0].length;
+
   let at = start - (start % 4);
   const next = (): string => {
     lineEnds.lastIndex = at;
@@ -102,16 +105,19 @@ function badByteOf(text: string): number | undefined {
     at = lineEnds.lastIndex;
     return text.charAt(at++);
   };
+
   for (;;) {
     for (let place = 0; place < 4; place++) {
       const char = next();
       if (char === "") return place === 0 ? undefined : text.length - place;
       if (/[A-Za-z0-9+/]/.test(char)) continue;
       if (char !== "=" || place < 2) return at - 1;
+
       if (place === 2) {
         const second = next();
         if (second !== "=") return second === "" ? text.length : at - 2;
       }
+
       return next() === "" ? undefined : at - 1;
     }
   }

@@ -36,15 +36,18 @@ interface Place {
 function readMessage(type: MessageType<unknown>, value: unknown, place: Place): unknown {
   if (typeof value !== "object" || value === null || Array.isArray(value)) throw misfit(place, "an object", value);
   if (place.depth > depthMax) throw new JsonFieldError(`${place.path}: nested too deeply`);
+
   const init: Record<string, unknown> = {};
   const chosen = new Map<string, string>();
   for (const [name, part] of Object.entries(value)) {
     const field = fieldsByName(type).get(name);
     if (field === undefined || part === null) continue;
+
     const there = { ...place, path: place.path === "" ? name : `${place.path}.${name}`, depth: place.depth + 1 };
     const other = field.oneof === undefined ? undefined : chosen.get(field.oneof);
     if (other !== undefined)
       throw new JsonFieldError(`${there.path}: ${other} is also set, and the two are mutually exclusive`);
+
     if (field.oneof !== undefined) chosen.set(field.oneof, name);
     if (!field.repeated) init[field.localName] = readValue(field, part, there);
     else if (!Array.isArray(part)) throw misfit(there, "a list", part);
@@ -53,6 +56,7 @@ function readMessage(type: MessageType<unknown>, value: unknown, place: Place): 
       init[field.localName] = elements.filter((element) => element !== undefined);
     }
   }
+
   return type.create(init as Partial<unknown>);
 }
 
@@ -61,11 +65,13 @@ const fieldMaps = new WeakMap<MessageType<unknown>, ReadonlyMap<string, FieldInf
 function fieldsByName(type: MessageType<unknown>): ReadonlyMap<string, FieldInfo> {
   const known = fieldMaps.get(type);
   if (known !== undefined) return known;
+
   const made = new Map<string, FieldInfo>();
   for (const field of type.fields) {
     made.set(field.protoName, field);
     made.set(jsonNameOf(field), field);
   }
+
   fieldMaps.set(type, made);
   return made;
 }
@@ -131,6 +137,7 @@ function readBytes(value: unknown, place: Place): Uint8Array {
   if (isPlain && typeof value === "string") return encoder.encode(value);
   const text = isPlain ? (value as { base64?: unknown } | null)?.base64 : value;
   if (typeof text !== "string") throw misfit(place, isPlain ? 'a string or {"base64": "…"}' : "a base64 string", value);
+
   const standard = /[-_]/.test(text) ? text.replaceAll("-", "+").replaceAll("_", "/") : text;
   try {
     // `atob` ignores all whitespace. Go's library detects padding from the text's length, which includes line breaks.

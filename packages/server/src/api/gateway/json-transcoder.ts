@@ -48,6 +48,7 @@ export class JsonTranscoder {
       if (next === undefined) break;
       at = next;
     }
+
     this.#held = new Uint8Array(input.subarray(at));
     this.#heldAt += at;
     return this.#out.take();
@@ -58,6 +59,7 @@ export class JsonTranscoder {
     const tag = varintAt(input, start);
     const number = tag && varintAt(input, tag.end);
     if (tag === undefined || number === undefined) return undefined;
+
     const field = frame.type.fields.find((one) => one.number === tag.value >>> 3);
     const end = number.end + ((tag.value & 7) === lengthDelimited ? number.value : 0);
     if (field?.type === "message" && number.value > wholeBytesMax) {
@@ -66,10 +68,13 @@ export class JsonTranscoder {
       this.#frames.push({ type: field.message!(), endAt: this.#heldAt + end, last: undefined });
       return number.end;
     }
+
     if (end > input.length) return undefined;
     if (field === undefined) return end;
+
     const value = (frame.type.decode(input.subarray(start, end)) as Record<string, unknown>)[field.localName];
     if (isLeftOut(field, value)) return end;
+
     this.#begin(frame, field);
     this.#out.value(field, field.repeated ? (value as unknown[])[0] : value);
     return end;

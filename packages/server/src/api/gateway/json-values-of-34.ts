@@ -78,14 +78,17 @@ class Scanner {
       for (;;) {
         const around = open.at(-1);
         if (around === undefined) return value;
+
         const isObject = around.value.kind === "object";
         if (around.value.kind === "object") around.value.fields.set(around.name, value);
         else around.value.elements.push(value);
         this.#skip(space);
+
         if (this.#maybe(",")) {
           if (isObject) around.name = this.#name();
           break;
         }
+
         this.#take(isObject ? "}" : "]", isObject ? "after object key:value pair" : "after array element");
         value = around.value;
         open.pop();
@@ -97,6 +100,7 @@ class Scanner {
   #begun(depth: number): RawValue {
     this.#skip(space);
     const start = this.#at;
+
     const char = this.#text.charAt(start);
     if (char === "{" || char === "[") {
       if (depth === depthMax) throw this.unexpected("exceeded max depth");
@@ -104,6 +108,7 @@ class Scanner {
       this.#skip(space);
       return char === "{" ? { kind: "object", fields: new Map() } : { kind: "array", elements: [] };
     }
+
     const word = words[char];
     let kind: RawLiteral["kind"];
     if (char === '"') {
@@ -118,6 +123,7 @@ class Scanner {
       if (char === "" || !`-${digits}`.includes(char)) throw this.unexpected("looking for beginning of value");
       this.#number();
     }
+
     return { kind, text: this.#text.slice(start, this.#at) };
   }
 

@@ -27,6 +27,7 @@ export function* jsonValues(text: string, countMax: number): Generator<unknown, 
 function nextValue(text: string, from: number): { text: string; end: number } | undefined {
   const start = from + (/^[ \t\r\n]*/.exec(text.slice(from))?.[0].length ?? 0);
   if (start === text.length) return undefined;
+
   const parts: string[] = [];
   let depth = 0;
   let at = start;
@@ -35,8 +36,10 @@ function nextValue(text: string, from: number): { text: string; end: number } | 
     while (mark < text.length && !'"{}[]'.includes(text[mark]!)) mark++;
     if (mark > at) parts.push(text.slice(at, mark).replace(longInteger, `${markBegin}$&"`));
     if (mark === text.length) return { text: parts.join(""), end: mark };
+
     const char = text[mark]!;
     at = char === '"' ? endOfString(text, mark) : mark + 1;
+
     const part = text.slice(mark, at);
     // A string that already starts with the marker is escaped with a second one.
     parts.push(part.startsWith(markBegin) ? markBegin + part.slice(1) : part);
@@ -44,6 +47,7 @@ function nextValue(text: string, from: number): { text: string; end: number } | 
     else if (char !== '"') depth--;
     if (depth <= 0) return { text: parts.join(""), end: at };
   }
+
   return { text: parts.join(""), end: at };
 }
 

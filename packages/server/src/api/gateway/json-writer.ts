@@ -23,12 +23,15 @@ export function* jsonPieces<T>(
 ): Generator<Uint8Array<ArrayBuffer>, void, undefined> {
   const out = new JsonBytes(form);
   out.text("{");
+
   let separator = "";
   for (const field of type.fields) {
     const value = (message as Record<string, unknown>)[field.localName];
     if (isLeftOut(field, value)) continue;
+
     out.text(`${separator}"${field.protoName}":`);
     separator = ",";
+
     if (field.repeated) {
       let before = "[";
       for (const element of value as readonly unknown[]) {
@@ -40,6 +43,7 @@ export function* jsonPieces<T>(
       out.text("]");
     } else out.value(field, value);
   }
+
   out.text("}");
   yield out.take();
 }
@@ -106,16 +110,20 @@ export class JsonBytes {
     for (const field of type.fields) {
       const value = message[field.localName];
       if (isLeftOut(field, value)) continue;
+
       this.text(`${before}"${field.protoName}":`);
       before = ",";
+
       if (!field.repeated) {
         this.value(field, value);
         continue;
       }
+
       for (const [at, element] of (value as readonly unknown[]).entries()) {
         this.text(at === 0 ? "[" : ",");
         this.value(field, element);
       }
+
       this.text("]");
     }
     this.text(before === "{" ? "{}" : "}");
@@ -136,6 +144,7 @@ export class JsonBytes {
     const out = this.#bytes;
     let end = this.length;
     out[end++] = 0x22;
+
     const whole = bytes.length - (bytes.length % 3);
     for (let at = 0; at < whole; at += 3) {
       const group = (bytes[at]! << 16) | (bytes[at + 1]! << 8) | bytes[at + 2]!;
@@ -144,6 +153,7 @@ export class JsonBytes {
       out[end++] = alphabet[(group >> 6) & 63]!;
       out[end++] = alphabet[group & 63]!;
     }
+
     if (whole < bytes.length) {
       const second = bytes[whole + 1];
       const group = (bytes[whole]! << 16) | ((second ?? 0) << 8);
@@ -152,6 +162,7 @@ export class JsonBytes {
       out[end++] = second === undefined ? padding : alphabet[(group >> 6) & 63]!;
       out[end++] = padding;
     }
+
     out[end++] = 0x22;
     this.length = end;
   }

@@ -18,6 +18,7 @@ export function readsOnly({ path, query, body }: Pick<HttpRequest, "path" | "que
   const method = path.replace(/^\/v3beta\//, "/v3/");
   if (readerPaths.has(method)) return true;
   if (!transactions.includes(method) && !alarms.includes(method)) return false;
+
   const form = new URLSearchParams(query).get("encoding") === "utf8" ? "utf8" : "base64";
   try {
     const [value = {}] = jsonValues(new TextDecoder().decode(body), 1);

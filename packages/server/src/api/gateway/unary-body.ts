@@ -51,6 +51,7 @@ function wholeOrPieces(pieces: Generator<Uint8Array, void, undefined>): HttpResp
   const second = pieces.next();
   if (first.done === true) return "";
   if (second.done === true) return first.value;
+
   return (async function* () {
     yield first.value;
     yield second.value;

@@ -36,10 +36,12 @@ export function withoutForeignSites(handler: HttpHandler, options: ForeignSitesO
         `cross-origin request from ${origin} rejected to prevent CSRF; start etcd with --cors ${origin} to allow it`,
       );
     }
+
     // Browsers always send Accept-Language, and a page cannot suppress it.
     const isBrowser = origin !== undefined || headers["accept-language"] !== undefined;
     if (takesAllHosts || !isBrowser || !isRebound(request, options) || cors.includes(origin ?? ""))
       return handler(request);
+
     const host = headers["host"] ?? "";
     onRefused(host);
     const advice = "use TLS or an advertised hostname, or start etcd with --host-whitelist";

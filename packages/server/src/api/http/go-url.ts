@@ -38,12 +38,14 @@ export function decodeBytes(text: string): string {
 /** Returns the path without `.`, `..` and empty names; a slash at the end stays. */
 export function cleanUrlPath(path: string): string {
   if (!/\/\.{0,2}\/|\/\.{1,2}$/.test(path)) return path;
+
   const kept: string[] = [];
   const names = path.split("/");
   for (const name of names) {
     if (name === "..") kept.pop();
     else if (name !== "" && name !== ".") kept.push(name);
   }
+
   const slash = path.endsWith("/") && kept.length > 0 ? "/" : "";
   return `/${kept.join("/")}${slash}`;
 }

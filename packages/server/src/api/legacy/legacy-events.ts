@@ -55,11 +55,13 @@ function flatNode(
   if (dir) text += ',"dir":true';
   if (prevValue !== "") text += `,"prevValue":${quote(prevValue)}`;
   if (value !== "") text += `,"value":${quote(value)}`;
+
   const children = (node.nodes ?? []).map((child) =>
     flatNode(child, { dir: child.dir, prevValue: "", value: child.value ?? "" }),
   );
   if (children.length > 0) text += `,"kvs":[${children.map((fields) => `{${fields.slice(1)}}`).join(",")}]`;
   if (node.expiration !== 0n) text += `,"expiration":"${formatTime(node.expiration)}"`;
+
   const ttl = roundedUp(node);
   if (ttl !== 0) text += `,"ttl":${ttl}`;
   return `${text},"modifiedIndex":${node.modifiedIndex}`;
@@ -88,6 +90,7 @@ export function v1Event(
     });
     return `[${children.join(",")}]`;
   }
+
   const isTest = event.action === v2Actions.compareAndSwap || event.action === v2Actions.create;
   const prevValue = event.prevNode?.value;
   const isNew = event.action === v2Actions.set && (traits.showsEmptyValues ? prevValue === undefined : !prevValue);
@@ -95,6 +98,7 @@ export function v1Event(
   text += v1Value("prevValue", prevValue, traits) + v1Value("value", node.value, traits);
   if (isNew) text += ',"newKey":true';
   if (node.expiration !== 0n) text += `,"expiration":"${formatTime(node.expiration)}"`;
+
   const ttl = traits.flatEvents ? roundedUp(node) : node.ttl;
   if (ttl !== 0) text += `,"ttl":${ttl}`;
   return `{${text},"index":${own}}`;

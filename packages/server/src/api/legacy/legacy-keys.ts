@@ -59,13 +59,16 @@ async function read(call: KeysCall): Promise<HttpResponse> {
       ...call,
       makesNode: false,
     });
+
   if (values.get("consistent") === "true") {
     const redirect = redirectToLeader(request, call);
     if (redirect !== undefined) return redirect;
   }
+
   if (values.get("wait") === "true") return watchKeys(call);
   // These releases stored U+FFFD for invalid UTF-8, but a read looked up the original bytes.
   if (isLossyPath(request.path)) return treeError({ code: 100, cause: path, index: member.index() }, call);
+
   const { event, failure } = member.read({ path, recursive, sorted, nowMs: member.nowMs() });
   if (failure !== undefined) return treeError(failure, call);
   if (request.method === "HEAD" || event === undefined) return { status: 200, headers: {}, body: "" };
@@ -76,6 +79,7 @@ function put(call: KeysCall): HttpResponse | Promise<HttpResponse> {
   const { values, traits, path } = call;
   const expiration = expirationOf(call);
   if (expiration === undefined) return parameterError(202, "Update", call);
+
   const val = values.get("value") ?? "";
   const dir = traits.knowsDirectories ? values.get("dir") === "true" : val === "";
   const prevExist = values.get("prevExist");
@@ -85,12 +89,15 @@ function put(call: KeysCall): HttpResponse | Promise<HttpResponse> {
     return dispatch(Request.create({ ...write, dir, prevExist: false }), { ...call, makesNode: true });
   if (!compares && prevExist === undefined)
     return dispatch(Request.create({ ...write, dir }), { ...call, makesNode: true });
+
   if (!compares && prevExist === "true") {
     if (val === "" && expiration === 0n) return parameterError(204, "Update", call);
     return dispatch(inTheirWay({ ...write, prevExist: true }, call), { ...call, makesNode: false });
   }
+
   const condition = conditionOf(call, "CompareAndSwap");
   if ("status" in condition) return condition;
+
   const isEmpty = condition.prevIndex === 0 && condition.prevValue === "";
   const swap = { ...write, ...condition, method: isEmpty ? v2Methods.compareAndSwap : v2Methods.put };
   return dispatch(inTheirWay(swap, call), { ...call, makesNode: false });
@@ -110,9 +117,11 @@ function remove(call: KeysCall): HttpResponse | Promise<HttpResponse> {
   const recursive = values.get("recursive") === "true";
   const parts = { ...call, makesNode: false };
   if (!traits.knowsDirectories) return dispatch(Request.create({ method: "DELETE", path, recursive }), parts);
+
   const dir = values.get("dir") === "true";
   if (!values.has("prevValue") && !values.has("prevIndex"))
     return dispatch(Request.create({ method: "DELETE", path, dir, recursive }), parts);
+
   const condition = conditionOf(call, "CompareAndDelete");
   if ("status" in condition) return condition;
   return dispatch(Request.create({ method: "DELETE", path, ...condition, dialect }), parts);
@@ -154,8 +163,10 @@ export function inTheirWay(init: Partial<Request>, { dialect }: LegacyParts): Re
 async function dispatch(request: Request, call: KeysCall & { makesNode: boolean }): Promise<HttpResponse> {
   const redirect = redirectToLeader(call.request, call);
   if (redirect !== undefined) return redirect;
+
   const { member, traits } = call;
   const isAwaited = () => !call.request.signal.aborted;
+
   const { event, failure } = await propose({ ...request, time: nanosOf(member.nowMs()) }, member, isAwaited);
   if (event !== undefined) {
     // 0.2 treated a missing old value as a missing node.
@@ -164,6 +175,7 @@ async function dispatch(request: Request, call: KeysCall & { makesNode: boolean 
     const body = call.request.method === "HEAD" ? "" : legacyEvent(event, call);
     return { status: created ? 201 : 200, headers: keysHeaders(call, event.node.modifiedIndex), body };
   }
+
   const problem = failure ?? { code: 300 as const, cause: "Empty result from raft", index: member.index() };
   // 0.2 removes directories, including the root, only with `recursive`, and its error does not name the directory.
   const isKept = request.method === "DELETE" && (problem.code === 102 || problem.code === 107);

@@ -42,6 +42,7 @@ export function createLegacyPeerHandler({
   const serve: HttpHandler = (request) => {
     const path = decodePath(request.path) ?? request.path;
     if (path === "/join") return join(request, { ...parts, activeSize });
+
     const removed = /^\/remove\/(.+)$/.exec(path)?.[1];
     if (removed !== undefined) {
       // The way to remove a machine before 0.4 added its admin API.
@@ -49,6 +50,7 @@ export function createLegacyPeerHandler({
       const remove = () => removeMachine(request, { ...parts, path, machine: machineNamed(removed, parts) });
       return whenAllowed(guard.mayAdminister(request), { serve: remove, refuse: () => accessError(parts) });
     }
+
     const page = request.method === "GET" ? showPeerPage(path, parts) : undefined;
     return page ?? (dialect === "0.4" ? guardedAdmin(request, { ...parts, path }) : undefined) ?? pageNotFound();
   };
@@ -59,6 +61,7 @@ function showPeerPage(path: string, { member }: LegacyParts): HttpResponse | und
   const own = member.members().find(({ id }) => id === member.id);
   const check = /^\/version\/(\d+)\/check$/.exec(path);
   if (check !== null) return { status: Number(check[1]) === Number(storeVersion) ? 200 : 403, headers: {}, body: "" };
+
   switch (path) {
     case "/name":
       return textResponse(own?.name ?? "");
@@ -101,6 +104,7 @@ function serveAdmin(request: HttpRequest, call: AdminCall): HttpResponse | Promi
   const { path } = call;
   if (path === "/v2/admin/config" && method === "GET") return configResponse(call);
   if (path === "/v2/admin/config" && method === "PUT") return changeConfig(request, call);
+
   if (path === "/v2/admin/machines" && method === "GET")
     return jsonResponse(
       200,
@@ -108,8 +112,10 @@ function serveAdmin(request: HttpRequest, call: AdminCall): HttpResponse | Promi
         .map((one) => formatMachine(one, call))
         .join(",")}]\n`,
     );
+
   const name = /^\/v2\/admin\/machines\/([^/]+)$/.exec(path)?.[1];
   if (name === undefined) return undefined;
+
   const machine = machineNamed(name, call);
   if (method === "GET") return jsonResponse(200, `${machine === undefined ? "null" : formatMachine(machine, call)}\n`);
   return method === "DELETE" ? removeMachine(request, { ...call, machine }) : undefined;

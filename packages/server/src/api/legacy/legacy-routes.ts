@@ -49,6 +49,7 @@ export function createLegacyHandler({
 }: LegacyOptions): HttpHandler {
   const parts = { member, dialect, guard, traits: legacyTraits[dialect] };
   const migration = dialect === "0.4" ? [createMigration(parts)] : [];
+
   const routes = [createPages(parts), createKeyRoutes(parts), ...migration, ...others];
   const serve: HttpHandler = (request) => {
     const path = decodePath(request.path) ?? request.path;
@@ -60,6 +61,7 @@ export function createLegacyHandler({
     }
     return pageNotFound();
   };
+
   const form: CorsForm = corsForms[dialect];
   return withDecodablePaths(withCors(withCleanPaths(protect?.(serve) ?? serve, bareRedirect), { origins: cors, form }));
 }
@@ -90,12 +92,15 @@ function createPages(parts: LegacyParts): LegacyRoute {
     pages.set(`${api}/stats/leader`, () => showLeaderStats(parts));
     pages.set(`${api}/stats/store`, () => showStoreStats(parts));
   }
+
   return (request, path) => {
     if (path === "/version") return request.method === "GET" ? textResponse(traits.version) : undefined;
+
     const page = pages.get(path);
     if (page === undefined || !(request.method === "GET" || (request.method === "HEAD" && traits.servesHead)))
       return undefined;
     if (request.method !== "HEAD") return page();
+
     // Go detects no content type for a body that it does not send.
     const { status, headers } = page();
     const { "Content-Type": type, ...others } = headers;
@@ -109,11 +114,13 @@ function createMigration(parts: LegacyParts): LegacyRoute {
     if (path !== "/v2/migration/snapshot" || request.method !== "GET") return undefined;
     const disk = parseForm(request).values.get("disk") ?? "";
     if (disk !== "" && disk !== "false") return plainError(400, `invalid parameter: disk=${disk}`);
+
     const serve = (): HttpResponse => ({
       status: 200,
       headers: { "Content-Type": guessedType },
       body: parts.member.keysSnapshot(),
     });
+
     return whenAllowed(parts.guard.mayAdminister(request), { serve, refuse: () => accessError(parts) });
   };
 }

@@ -99,22 +99,26 @@ export class LockModule {
     if (fields.timeout !== "" && timeout === undefined) return moduleError(205, "Acquire");
     const ttl = parseInteger(fields.ttl);
     if (ttl === undefined) return moduleError(202, "Acquire");
+
     const directory = lockPath(key);
     const places = fields.value === "" ? [] : this.#places(directory);
     const known = "code" in places ? undefined : places.find((one) => one.value === fields.value);
     const value = fields.value === "" ? "-" : fields.value;
     const path = known?.key ?? (await this.#join(directory, { value, ttl }));
     if (typeof path !== "string") return failureText(path);
+
     const place = { path, value, ttl };
     const failure = await this.#wait(directory, { place, timeout, signal: fields.signal });
     if (failure !== undefined) {
       if (known === undefined) await this.#leave(path);
       return failure;
     }
+
     if (known === undefined || this.#before(directory, path) === "none") {
       const extended = await this.#extend(place);
       if (extended.failure !== undefined) return failureText(extended.failure);
     }
+
     return textResponse(String(indexOf({ key: path })));
   }
 
@@ -133,12 +137,14 @@ export class LockModule {
   async release(key: string, fields: { index: string; value: string }): Promise<HttpResponse> {
     if (fields.index === "" && fields.value === "") return moduleError(207, "Release");
     if (fields.index !== "" && fields.value !== "") return moduleError(208, "Release");
+
     const directory = lockPath(key);
     const place =
       fields.index === ""
         ? this.#place(directory, { ...fields, cause: "Release" })
         : this.#placeAt(directory, fields.index);
     if ("status" in place) return place;
+
     const { failure } = await this.#leave(place.path);
     return failure === undefined ? textResponse("") : failureText(failure);
   }
@@ -154,8 +160,10 @@ export class LockModule {
       const { event, failure } = this.#read(place.path);
       return failure === undefined ? { ...place, value: event?.node.value ?? "" } : failureText(failure);
     }
+
     const places = this.#places(directory);
     if ("code" in places) return failureText(places);
+
     const found = places.find((one) => one.value === value);
     return found === undefined ? moduleError(100, cause) : { path: found.key, value };
   }
@@ -210,6 +218,7 @@ export class LockModule {
     const keepAlive = this.#keepAlive(place);
     const dismissal = new AbortController();
     this.#waiters.add(dismissal);
+
     try {
       for (let hasWaited = false; ; hasWaited = true) {
         if (dismissal.signal.aborted) return moduleError(110, "Insufficient credentials");
@@ -217,6 +226,7 @@ export class LockModule {
         const before = this.#before(directory, place.path);
         if (before === undefined) return plainError(500, "lock watch lookup error: the waiter's key no longer exists");
         if (before === "none" && !hasWaited) return undefined;
+
         // A client that has half-closed gets a lock that is free, but does not wait for one.
         if (signal.aborted) return plainError(500, "user interrupted");
         if (before === "none") return undefined;
@@ -243,6 +253,7 @@ export class LockModule {
   ): Promise<void> {
     const watcher = this.#member.watch({ path, recursive: false, stream: false, sinceIndex: 0, rules: "0.4" });
     if ("code" in watcher) return;
+
     const closes = signals.map((signal) => closeOnAbort(watcher, signal));
     const timer =
       deadline === undefined
@@ -257,6 +268,7 @@ export class LockModule {
   #keepAlive(place: Place): KeepAlive {
     const broken = new AbortController();
     if (place.ttl <= 0n) return { broken: broken.signal, stop() {} };
+
     const delayMs = Math.min(Math.max(Number(place.ttl) * 500, leastRenewalMs), longestRenewalMs);
     let isRunning = true;
     const renewLater = (): Timer =>
@@ -268,6 +280,7 @@ export class LockModule {
           () => broken.abort(),
         );
       });
+
     let timer = renewLater();
     return {
       broken: broken.signal,

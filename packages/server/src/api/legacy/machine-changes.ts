@@ -23,6 +23,7 @@ export async function takeIn(
 ): Promise<HttpResponse> {
   const wanted = joinRequestIn(request.body);
   if (wanted === undefined) return plainError(500, "a join request must include name, raftURL and etcdURL");
+
   const { member } = parts;
   const members = member.members();
   const own = members.find(({ peerUrls }) => peerUrls.includes(wanted.peerUrl));
@@ -30,9 +31,11 @@ export async function takeIn(
   if (own === undefined ? members.some(({ name }) => name === wanted.name) : !hasSameName) {
     return parameterError(109, wanted.clientUrl, parts);
   }
+
   const isLost = own !== undefined && wanted.replaces === own.id.toString(16);
   if (own !== undefined && !isLost) return indexResponse(member);
   if (own === undefined && members.length >= activeSize) return parameterError(103, "", parts);
+
   return told(member, async () => {
     if (isLost) await member.removeMember(own.id);
     // Record the machine before it becomes a voter, because the cluster may then lack a quorum until it has started.
@@ -89,6 +92,7 @@ function indexResponse(member: V2Member): HttpResponse {
     body[at] = (rest % 128) + 128;
     rest = Math.floor(rest / 128);
   }
+
   body[at] = rest;
   return { status: 200, headers: { "Content-Type": "application/octet-stream" }, body };
 }

@@ -44,6 +44,7 @@ export class MachineMonitor {
   async #round(): Promise<void> {
     const { member, clock, random, log, isReached } = this.#parts;
     if (member.leaderId() !== member.id) return this.#reachedMs.clear();
+
     const { activeSize, removeDelay } = readClusterConfig(member);
     const members = member.members();
     const others = members.filter(({ id }) => id !== member.id);
@@ -53,10 +54,12 @@ export class MachineMonitor {
     for (const id of this.#reachedMs.keys()) {
       if (!others.some((other) => other.id === id)) this.#reachedMs.delete(id);
     }
+
     const isLost = ({ id }: ClusterMember) => clock.nowMs() - (this.#reachedMs.get(id) ?? 0) > removeDelay * 1_000;
     const surplus = members.length > activeSize ? others[random.below(others.length)] : undefined;
     const leaving = others.find(isLost) ?? surplus;
     if (leaving === undefined) return;
+
     log.info("removing a machine from the cluster", {
       name: leaving.name,
       machines: members.length,

@@ -27,6 +27,7 @@ export function createModules({ member, clock, guard, generation, onLoginRequire
   const entry: LegacyRoute = (request, path) => (path === "/mod" ? bareRedirect("/", request.method) : undefined);
   const dashboard = createDashboard(member, generation);
   if (generation === "0.2") return [entry, dashboard];
+
   const lock = new LockModule({ member, clock });
   onLoginRequired?.(() => lock.dismissWaiters());
   const serveLock: ModuleHandler = (request, key) => lock.serve(request, key);
@@ -70,6 +71,7 @@ function createDashboard(member: V2Member, generation: "0.2" | "0.3"): LegacyRou
       const found = typeof body === "string" ? body.replace("Moved Permanently", "Found") : body;
       return { status: 302, headers, body: found };
     }
+
     if (!path.startsWith(prefix)) return undefined;
     const page = path.slice(prefix.length);
     if (pages.includes(page)) return dashboardPage(member);

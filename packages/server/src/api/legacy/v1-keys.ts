@@ -60,9 +60,11 @@ async function watch(call: KeysCall): Promise<HttpResponse> {
   const { member, path, values } = call;
   const since = request.method === "POST" ? parseUnsigned(values.get("index") ?? "") : 0n;
   if (since === undefined) return parameterError(203, "Watch From Index", call);
+
   const sinceIndex = Number(atMostSafe(since));
   const watcher = member.watch({ path, recursive: false, stream: false, sinceIndex, rules: watchRulesOf(call) });
   if ("code" in watcher) return treeError({ code: 500, cause: path, index: member.index() }, call);
+
   const close = closeOnAbort(watcher, request.signal);
   const event = await watcher.next();
   close();
@@ -90,8 +92,10 @@ function set(call: KeysCall): HttpResponse | Promise<HttpResponse> {
   const { values, path } = call;
   const val = values.get("value") ?? "";
   if (val === "") return parameterError(200, "Set", call);
+
   const expiration = expirationOf(call);
   if (expiration === undefined) return parameterError(202, "Set", call);
+
   const write = { method: "PUT", path, val, expiration };
   const prevValue = values.get("prevValue");
   if (prevValue === undefined) return dispatch(Request.create(write), { ...call, makesNode: true });
@@ -102,10 +106,12 @@ function set(call: KeysCall): HttpResponse | Promise<HttpResponse> {
 async function dispatch(request: Request, call: KeysCall & { makesNode: boolean }): Promise<HttpResponse> {
   const redirect = redirectToLeader(call.request, call);
   if (redirect !== undefined) return redirect;
+
   const { member, traits } = call;
   const isAwaited = () => !call.request.signal.aborted;
   const { event, failure } = await propose({ ...request, time: nanosOf(member.nowMs()) }, member, isAwaited);
   if (event !== undefined) return textResponse(v1Event(event, { traits, index: undefined }));
+
   const problem = failure ?? { code: 300 as const, cause: "Empty result from raft", index: member.index() };
   const isDirectory = problem.code === 102 || problem.code === 107;
   const keepsSilent = isDirectory && request.method === "DELETE" && traits.firstTexts;

@@ -52,8 +52,10 @@ function routeWith({ member, metrics, log }: HealthCheckOptions, moreReadyChecks
     const [, type = "", name, ...rest] = request.path.split("/");
     const checks = groups.get(type);
     if (checks === undefined || rest.length > 0 || (name !== undefined && !checks.has(name))) return undefined;
+
     const refusal = refuseMethod(request.method, ["GET"]);
     if (refusal !== undefined) return refusal;
+
     return answer(request, {
       names: chooseNames(request, { checks, name, log }),
       checks,
@@ -88,10 +90,12 @@ async function answer(
     if (reason !== undefined) isOk = false;
     report += reason === undefined ? `[+]${name} ok\n` : `[-]${name} failed: ${reason}\n`;
   }
+
   if (!isOk) {
     log.error("Health check error", { path: request.path, reason: report, "status-code": 503 });
     return plainError(503, report);
   }
+
   const isVerbose = new URLSearchParams(request.query).has("verbose");
   return { ...plainError(200, "ok"), body: isVerbose ? `${report}ok\n` : "ok\n" };
 }

@@ -22,6 +22,7 @@ export function createHealth({
     name: "etcd_server_health_failures",
     help: "The total number of failed health checks",
   });
+
   const respond = (reason: string | undefined): HttpResponse => {
     (reason === undefined ? success : failures).inc();
     const health = String(reason === undefined);
@@ -30,6 +31,7 @@ export function createHealth({
     log.warn("/health error", { output: body, reason, "status-code": 503 });
     return plainError(503, body);
   };
+
   return (request) => {
     if (request.path !== "/health") return undefined;
     const refusal = refuseMethod(request.method, ["GET"]);
@@ -47,9 +49,11 @@ async function whyUnhealthy(
   const alarm = member.alarms().find((name) => !excluded.includes(name));
   if (alarm !== undefined) return `ALARM ${alarm}`;
   if (!serializable && !(await member.hasLeader())) return "RAFT NO LEADER";
+
   // Liveness probes request a serializable check, and a restart does not repair the audit log.
   const auditFailure = serializable ? undefined : member.auditFailure?.();
   if (auditFailure !== undefined) return `AUDIT LOG ERROR:${auditFailure}`;
+
   const reason = await member.read({ serializable });
   return reason === undefined ? undefined : `RANGE ERROR:${reason}`;
 }

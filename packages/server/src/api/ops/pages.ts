@@ -40,6 +40,7 @@ export function createMetricsPage(options: { metrics: Metrics; text: MetricsText
       labels: { code },
     }),
   );
+
   const scrape = async (request: HttpRequest): Promise<HttpResponse> => {
     inFlight.inc();
     try {
@@ -56,6 +57,7 @@ export function createMetricsPage(options: { metrics: Metrics; text: MetricsText
       inFlight.dec();
     }
   };
+
   return (request) => (request.path === path ? scrape(request) : undefined);
 }
 

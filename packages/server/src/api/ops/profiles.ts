@@ -52,6 +52,7 @@ export function createProfiles(profiler: Profiler): HttpRoute {
     if (path !== prefix && !path.startsWith(`${prefix}/`)) return undefined;
     const refusal = refuseMethod(method, ["GET"]);
     if (refusal !== undefined) return refusal;
+
     const name = path.slice(prefix.length + 1);
     if (name === "") return text(index);
     if (name === "cmdline") return text(profiler.commandLine.join("\0"));
@@ -70,6 +71,7 @@ async function take(
   if (!(asked > 0 && asked <= secondsMax)) return plainError(400, `seconds must be between 0 and ${secondsMax}`);
   const body = await profiler.take(kind, { seconds: asked, signal });
   if (body === undefined) return plainError(503, "another profile is in progress; retry when it has finished");
+
   const headers = {
     "Content-Type": "application/json",
     "Content-Disposition": `attachment; filename="${name}.${extension}"`,

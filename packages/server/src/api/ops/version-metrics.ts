@@ -19,13 +19,16 @@ export function declareVersionMetrics(
 ): void {
   const one = (name: string, help: string, labels: Record<string, string>) =>
     metrics.gauge({ name, help, labels }).set(1);
+
   for (const { name, stage, isEnabled } of features) {
     const help = "Whether or not a feature is enabled. 1 is enabled, 0 is not.";
     metrics.gauge({ name: "etcd_server_feature_enabled", help, labels: { name, stage } }).set(isEnabled ? 1 : 0);
   }
+
   one("etcd_server_version", "Which version is running. 1 for 'server_version' label with current version.", {
     server_version: serverVersion,
   });
+
   const goHelp = "Which Go version server is running with. 1 for 'server_go_version' label with current version.";
   one("etcd_server_go_version", goHelp, { server_go_version: runtimeVersion });
   one("etcd_server_id", "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID.", {

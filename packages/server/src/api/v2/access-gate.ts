@@ -120,18 +120,22 @@ export class AccessGate {
   /** Returns the response with a body that ends before the first piece which its client may no longer read. */
   #watched(response: HttpResponse, { gated, state }: { gated: Gated; state: number }): HttpResponse {
     if (!isStream(response.body)) return response;
+
     const pieces = response.body[Symbol.asyncIterator]();
     let allowedIn = state;
+
     const end = async (): Promise<IteratorResult<Uint8Array>> => {
       await pieces.return?.();
       return { done: true, value: undefined };
     };
+
     const check = (piece: IteratorResult<Uint8Array>) => {
       const now = this.#state;
       if (piece.done === true || now === allowedIn) return piece;
       allowedIn = now;
       return Promise.resolve(this.#allows(gated)).then((is) => (is ? piece : end()), end);
     };
+
     const body = { [Symbol.asyncIterator]: () => ({ next: () => pieces.next().then(check), return: end }) };
     return { ...response, body };
   }
@@ -149,6 +153,7 @@ export class AccessGate {
         },
       );
     }
+
     const cause = "Insufficient credentials";
     return route.hasErrorCodes ? failureResponse({ code: 110, cause, index: 0 }, {}) : messageResponse(401, cause);
   }

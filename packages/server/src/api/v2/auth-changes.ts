@@ -24,6 +24,7 @@ export function changedUser(old: V2User, change: V2User, password: string): V2Us
     if (roles.has(role)) return authProblem(409, `Granting duplicate role ${role} for user ${change.user}`);
     roles.add(role);
   }
+
   for (const role of change.revoke ?? []) {
     if (!roles.delete(role)) return authProblem(409, `Revoking ungranted role ${role} for user ${change.user}`);
   }

@@ -36,11 +36,13 @@ export function createAuth(
     if (rest === "/enable") return serveSwitch(call);
     const kind = /^\/(users|roles)(?:\/|$)/.exec(rest)?.[1];
     if (kind === undefined) return undefined;
+
     const names = rest
       .split("/")
       .slice(2)
       .filter((name) => name !== "");
     if (names.length > 1) return messageResponse(400, "Invalid path");
+
     const name = names[0];
     if (name === undefined) return kind === "users" ? listUsers(call) : listRoles(call);
     return kind === "users" ? serveUser(call, name) : serveRole(call, name);
@@ -107,12 +109,14 @@ function serveUser(call: Call, name: string): Promise<HttpResponse> {
 function showUser({ store, headers }: Call, name: string): HttpResponse {
   const user = store.user(name);
   if (user === undefined) return messageResponse(404, `auth: User ${name} does not exist.`, headers);
+
   const roles: V2Role[] = [];
   for (const roleName of user.roles ?? []) {
     const role = store.role(roleName);
     if (role === undefined) return messageResponse(404, `auth: Role ${roleName} does not exist.`, headers);
     roles.push(role);
   }
+
   return jsonResponse(200, `${formatUserWithRoles(user.user, roles)}\n`, headers);
 }
 
@@ -121,9 +125,11 @@ async function putUser(call: Call, name: string): Promise<HttpResponse> {
   const user = parseUser(new TextDecoder().decode(request.body));
   if (user === undefined) return messageResponse(400, "Invalid JSON in request body.", headers);
   if (user.user !== name) return messageResponse(400, "User JSON name does not match the name in the URL", headers);
+
   const isChange = (user.grant ?? []).length > 0 || (user.revoke ?? []).length > 0;
   const hasRoles = (user.roles ?? []).length > 0;
   if (isChange && hasRoles) return messageResponse(400, "User JSON contains both roles and grant/revoke", headers);
+
   // A request with roles creates a user, who must not exist. One with only a password creates or updates.
   const creates = !isChange && (hasRoles || store.user(name) === undefined);
   const outcome = creates ? await store.createUser(user) : await store.updateUser(user);
@@ -149,9 +155,11 @@ async function putRole(call: Call, name: string): Promise<HttpResponse> {
   const role = parseRole(new TextDecoder().decode(request.body));
   if (role === undefined) return messageResponse(400, "Invalid JSON in request body.", headers);
   if (role.role !== name) return messageResponse(400, "Role JSON name does not match the name in the URL", headers);
+
   const creates = allowsNothing(role.grant) && allowsNothing(role.revoke);
   if (!creates && !allowsNothing(role.permissions))
     return messageResponse(400, "Role JSON contains both permissions and grant/revoke", headers);
+
   const outcome = creates ? await store.createRole(role) : await store.updateRole(role);
   return settle(outcome, call, (out) => jsonResponse(creates ? 201 : 200, `${formatRole(out)}\n`, headers));
 }

@@ -29,17 +29,20 @@ const falseSpellings: ReadonlySet<string> = new Set(["0", "f", "F", "FALSE", "fa
 export function parseKeysRequest(input: KeysInput): KeysRequest | V2Failure {
   const { form, method } = input;
   if (form.error !== undefined) return problem(210, form.error);
+
   const path = cleanPath(
     input.path.startsWith("/") ? namespaces.keys + input.path : `${namespaces.keys}/${input.path}`,
   );
   const tooLarge = pathProblem(path);
   if (tooLarge !== undefined) return problem(210, tooLarge);
+
   if (form.values.size === 0 || (form.values.size === 1 && form.values.has("value"))) {
     // Most requests have no conditions: there is nothing to check. Plain reads need no time in the form of the log.
     const time = method === "GET" ? 0n : nanosOf(input.nowMs);
     const val = form.values.get("value") ?? "";
     return { request: Request.create({ method, path, val, time }), noValueOnSuccess: false, prevIndexText: "" };
   }
+
   const reader = new FieldReader(form.values);
   const prevIndex = reader.index("prevIndex");
   const since = reader.index("waitIndex");
@@ -50,6 +53,7 @@ export function parseKeysRequest(input: KeysInput): KeysRequest | V2Failure {
   const quorum = reader.flag("quorum");
   const stream = reader.flag("stream");
   if (wait && method !== "GET") reader.refuse(209, '"wait" can only be used with GET requests');
+
   const prevValue = form.values.get("prevValue");
   if (prevValue === "") reader.refuse(201, '"prevValue" cannot be empty');
   const noValueOnSuccess = input.knowsNoValue && reader.flag("noValueOnSuccess");
@@ -57,6 +61,7 @@ export function parseKeysRequest(input: KeysInput): KeysRequest | V2Failure {
   const prevExist = reader.optionalFlag("prevExist");
   const refresh = reader.refresh(ttl);
   if (reader.failure !== undefined) return reader.failure;
+
   const request = Request.create({
     method,
     path,

@@ -59,9 +59,11 @@ export function createKeys(
     const { method } = request;
     const refusal = refuseMethod(method, methods);
     if (refusal !== undefined) return refusal;
+
     const form = parseForm(request);
     const parsed = parseKeysRequest({ method, path, form, nowMs: member.nowMs(), knowsNoValue: dialect.knowsNoValue });
     if (isProblem(parsed)) return refuse(parsed, parts);
+
     const allowed = guard.mayAccess(request, { path, recursive: parsed.request.recursive });
     const call = { member, dialect, guard, meter, parsed, encode };
     if (allowed === true) return serve(request, call);
@@ -81,6 +83,7 @@ function serve(http: HttpRequest, call: KeysCall): HttpResponse | Promise<HttpRe
   const { request } = parsed;
   // A quorum read does not wait for an event, regardless of its other options.
   if (request.wait && !request.quorum) return watch(request, { ...call, signal: http.signal });
+
   const asked = { call, http, ended: call.meter?.begin(request) };
   const isRead = request.method === "GET" || request.method === "HEAD";
   if (isRead && !(request.quorum && request.method === "GET")) {
@@ -88,6 +91,7 @@ function serve(http: HttpRequest, call: KeysCall): HttpResponse | Promise<HttpRe
     const { listings } = member;
     if (listings?.isLarge(request) !== true)
       return respondWithResult(member.read({ path, recursive, sorted, nowMs: member.nowMs() }), asked);
+
     return readInTurn(listings, http, () =>
       member.read({ path, recursive, sorted: false, nowMs: member.nowMs() }),
     ).then(
@@ -95,6 +99,7 @@ function serve(http: HttpRequest, call: KeysCall): HttpResponse | Promise<HttpRe
       (error: unknown) => respondWithResult(asFailure(error), asked),
     );
   }
+
   const isAwaited = () => !http.signal.aborted;
   // `asFailure` converts a rejection here and not in `propose`, which saves one promise on every write.
   return member.propose(isRead ? { ...request, method: v2Methods.quorumGet } : request, isAwaited).then(
@@ -118,6 +123,7 @@ function respondWithResult(
     ended?.(refusal.status);
     return refusal;
   }
+
   const { node, prevNode } = event;
   const estimatedBytes = event.action === v2Actions.get ? largeViewBytes(node) : undefined;
   if (member.listings !== undefined && (sorts === true || estimatedBytes !== undefined)) {
@@ -125,6 +131,7 @@ function respondWithResult(
     const body = listingBody(member.listings, event, { http, form: clientForm, sorted: sorts === true });
     return { status: 200, headers: responseHeaders(member, event.storeIndex), body, estimatedBytes };
   }
+
   const isBrief = parsed.noValueOnSuccess && writeActions.has(event.action);
   const shown = isBrief ? `{"action":"${event.action}"}` : formatEvent(inDialect(event, dialect), clientForm);
   const status = isCreated(event) ? 201 : 200;
@@ -144,6 +151,7 @@ function watch(request: Request, parts: KeysCall & { signal: ClientSignal }): Ht
   const { path, recursive, stream, since } = request;
   const watcher = member.watch({ path, recursive, stream, sinceIndex: since, rules: dialect.watchRules });
   if ("code" in watcher) return refuse(watcher, parts);
+
   return {
     status: 200,
     headers: responseHeaders(member, watcher.startIndex),
@@ -184,6 +192,7 @@ async function readInTurn(overload: Overload, http: HttpRequest, read: () => V2R
   const { scheduler, memory } = overload;
   const delay = memory.delayOf("read", "large");
   if (delay !== undefined && (await waitFor(delay, http)) !== undefined) throw etcdError("memoryLimit");
+
   return new Promise((resolve, reject) => {
     scheduler.queueSlice(http.remoteAddress, () => {
       try {

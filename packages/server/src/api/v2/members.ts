@@ -31,6 +31,7 @@ export function createMembers(parts: MembersParts): (request: HttpRequest, rest:
     if (refusal !== undefined) return refusal;
     if (request.method !== "GET" && !(await parts.guard.mayAdminister(request)))
       return messageResponse(401, "Insufficient credentials");
+
     const headers = { "X-Etcd-Cluster-Id": parts.member.clusterId.toString(16) };
     const call = { ...parts, headers, name: rest.startsWith("/") ? rest.slice(1) : rest };
     try {
@@ -114,6 +115,7 @@ function readPeerUrls(request: HttpRequest, { headers, dialect }: Call): { peerU
   const type = declared.includes(";") ? parseMediaType(declared).type : declared;
   if (type !== "application/json")
     return messageResponse(415, `Bad Content-Type ${type}, accept application/json`, headers);
+
   let fields: unknown;
   try {
     fields = JSON.parse(new TextDecoder().decode(request.body));
@@ -122,8 +124,10 @@ function readPeerUrls(request: HttpRequest, { headers, dialect }: Call): { peerU
     const why = isEmpty ? "unexpected end of JSON input" : "invalid character looking for beginning of value";
     return messageResponse(400, why, headers);
   }
+
   if (typeof fields !== "object" || fields === null)
     return messageResponse(400, "json: cannot unmarshal value into Go value of type struct", headers);
+
   const urls: unknown = (fields as Record<string, unknown>)["peerURLs"] ?? [];
   if (!Array.isArray(urls) || !urls.every((url) => typeof url === "string"))
     return messageResponse(
@@ -131,6 +135,7 @@ function readPeerUrls(request: HttpRequest, { headers, dialect }: Call): { peerU
       "json: cannot unmarshal value into Go struct field .peerURLs of type []string",
       headers,
     );
+
   const problem = checkPeerUrls(urls, dialect);
   if (problem !== undefined) return messageResponse(400, problem, headers);
   return { peerUrls: urls.map((url) => url.trim()).toSorted() };
@@ -162,6 +167,7 @@ function checkPeerUrls(urls: readonly string[], { schemes, allowsUnixUrls }: Pee
     if (!isUnix && !/^(?:[^:@]*@)?(?:\[[^\]]*\]|[^:]*):[^:]*$/.test(parts?.[2] ?? ""))
       return `URL address does not have the form "host:port": ${url}`;
     if (!isUnix && (parts?.[3] ?? "") !== "") return `URL must not contain a path: ${url}`;
+
     const parsed = parseUrl(url);
     if (!parsed.ok) return parsed.error;
     if (!canConnectTo(parsed.value)) return `invalid port: ${url}`;

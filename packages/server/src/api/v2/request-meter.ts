@@ -42,6 +42,7 @@ export class RequestMeter {
     const name = quorum && method === "GET" ? "QGET" : method;
     const series = this.#series(name);
     series.received.inc();
+
     const { clock, metrics } = this.#parts;
     const startedMs = clock.nowMs();
     return (status) => {
@@ -51,12 +52,14 @@ export class RequestMeter {
         series.seconds.observe((clock.nowMs() - startedMs) / 1000);
         return;
       }
+
       let failures = series.failed.get(status);
       if (failures === undefined) {
         const labels = { code: String(status), method: name };
         failures = metrics.counter({ name: "etcd_http_failed_total", help: helps.failed, labels });
         series.failed.set(status, failures);
       }
+
       failures.inc();
     };
   }

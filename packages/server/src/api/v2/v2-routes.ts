@@ -56,8 +56,10 @@ export function createV2Routes({ member, dialect: name, auth, meter }: V2RoutesO
     if (path === undefined || !path.startsWith("/v2/")) return undefined;
     const key = below("/v2/keys", path);
     if (key !== undefined) return keys(request, key);
+
     const memberName = below("/v2/members", path);
     if (memberName !== undefined) return members(request, memberName);
+
     const user = below("/v2/auth", path);
     if (user !== undefined) return users(request, user);
     return servePage(request, { path, member });

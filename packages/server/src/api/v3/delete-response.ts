@@ -19,6 +19,7 @@ export function respondToDelete(
   if (response.prevKvs.length <= slice.keysMax) return call.reply(raw.DeleteRangeResponseRaw.encode(response));
   const head = raw.DeleteRangeResponseRaw.encode({ ...response, prevKvs: [] });
   if (call.cancelled) return call.reply(head);
+
   function* send(): LongRead {
     if (!(yield* reportWrite(call, head))) return;
     yield reads.afterWrites;
@@ -36,8 +37,10 @@ function* sendInPieces(call: UnaryCall, head: Uint8Array, kvs: readonly Uint8Arr
       bytes += fieldBytes(kvs[to++]!.length);
     runs.push({ from, to, bytes });
   }
+
   const sizeBytes = runs.reduce((sum, { bytes }) => sum + bytes, head.length);
   if (sizeBytes > messageBytesMax) throw etcdError("answerTooLarge");
+
   const pieces = call.replyInPieces(sizeBytes);
   yield pieces.write(head) ? undefined : pieces;
   for (const { from, to, bytes } of runs)
@@ -53,5 +56,6 @@ function encodeField(kvs: readonly Uint8Array[], sizeBytes: number): Uint8Array 
     encoded[start] = prevKvsTag;
     start = end;
   }
+
   return encoded;
 }

@@ -59,6 +59,7 @@ async function campaign(
     await queue.leave(place, { ownsLease: lease === 0n }).catch(() => {});
     throw error;
   }
+
   const { key, createRevision: rev, header } = place;
   return { header, leader: { name, key, rev, lease: place.lease } };
 }

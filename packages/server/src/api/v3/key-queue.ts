@@ -105,6 +105,7 @@ export class KeyQueue {
       keysOnly: true,
       maxCreateRevision: createRevision - 1,
     });
+
     // One read for both: the earlier keys and this one may be deleted together.
     const read = { compare: [createdAt(key, createRevision)], success: [RequestOp.create({ requestRange })] };
     for (let hasWaited = false; ; hasWaited = true) {

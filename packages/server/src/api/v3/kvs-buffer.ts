@@ -89,6 +89,7 @@ export class KvsBuffer {
     this.#sizeBytes += headBytes + kv.length;
     if (!this.#isComplete) return;
     if (!this.#mayHold(kv.length)) return this.discard();
+
     const start = this.#lastFilled;
     if (start + headBytes + kv.length <= this.#last.length) {
       this.#last[start] = kvsTag;
@@ -137,6 +138,7 @@ export class KvsBuffer {
         this.#lastFilled = 0;
         this.#chunks.push(this.#last);
       }
+
       const part = bytes.subarray(at, at + chunkBytes - this.#lastFilled);
       this.#copy(part, this.#last, this.#lastFilled);
       this.#lastFilled += part.length;

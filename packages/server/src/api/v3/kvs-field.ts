@@ -25,6 +25,7 @@ export function readKvs(cursor: RangeCursor, budget: SliceBudget): Uint8Array {
     writeBytes(scratch, end, kv);
     scratch[start] = kvsTag;
   });
+
   const kvs = scratch.subarray(0, end);
   if (scratch.length > scratchBytesMax) scratch = new Uint8Array(scratchBytes);
   return kvs;

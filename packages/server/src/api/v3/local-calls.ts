@@ -37,10 +37,12 @@ export class LocalCalls {
   ): Promise<Response> {
     const handler = this.#handlers.unary.get(method.path);
     if (handler === undefined) throw unimplemented(method.path);
+
     const { path } = method;
     const message = method.request.encode(request);
     const ended = observeCall(path, caller);
     caller.observed?.observer.onMessageReceived(path);
+
     const response = await new Promise<Uint8Array>((resolve, reject) => {
       const done = (outcome: Uint8Array | GrpcStatus) => {
         const isResponse = outcome instanceof Uint8Array;

@@ -165,6 +165,7 @@ class HandlerEnd implements StreamCall {
         this.#release();
         return message;
       }
+
       if (this.#status !== undefined) return this.#status;
       await new Promise<void>((resolve) => {
         this.#reader = resolve;
@@ -212,10 +213,12 @@ class HandlerEnd implements StreamCall {
 
   sendPiece(bytes: Uint8Array): boolean {
     if (this.#status !== undefined) return false;
+
     const message = this.#incomplete!;
     const { sizeBytes, gathered } = message;
     gathered?.set(bytes, message.sentBytes);
     message.sentBytes += bytes.length;
+
     const isLast = message.sentBytes === sizeBytes;
     if (isLast) this.#incomplete = undefined;
     if (gathered === undefined) return this.#queue(new ResponsePiece(bytes, { sizeBytes, isLast }));
@@ -245,6 +248,7 @@ class HandlerEnd implements StreamCall {
       this.send(own.subarray(at + framePrefixBytes, end));
       at = end;
     }
+
     return !this.#isHeldBack;
   }
 

@@ -42,6 +42,7 @@ export async function logIn(parts: LogInParts, request: LogInRequest): Promise<A
   const { member, tokens, log } = parts;
   const local = parts.local?.isActive === true ? parts.local : undefined;
   if (local === undefined) await caughtUp(member);
+
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const { revision } = member.auth.store;
     try {
@@ -50,10 +51,12 @@ export async function logIn(parts: LogInParts, request: LogInRequest): Promise<A
       if (member.auth.store.isEnabled) log.warn("invalid authentication was requested", { user: name, error });
       throw error;
     }
+
     if (local !== undefined) {
       if (member.auth.store.revision === revision) return { header: undefined, token: local.issue(name, "local") };
       continue;
     }
+
     const prefix = tokens.prefix();
     const digest = tokens.digestOf?.(prefix);
     const secret = digest === undefined ? { simpleToken: prefix } : { password: digest };
@@ -61,6 +64,7 @@ export async function logIn(parts: LogInParts, request: LogInRequest): Promise<A
     const token = digest === undefined ? response.token : response.token.replace(digest, prefix);
     if (member.auth.store.revision === revision) return { ...response, token: await tokens.issue(name, token) };
   }
+
   throw etcdError("authOldRevision");
 }
 

@@ -61,6 +61,7 @@ export class LongReads {
     this.#scheduler = scheduler;
     this.memory = memory;
     const isLight = (connection: string) => scheduler.isLight(connection);
+
     // A slot may take a quarter of a mebibyte for sending, and four times that for reading.
     const fitting = Math.floor((memory?.budgets.connectionBytes ?? Number.POSITIVE_INFINITY) / (1024 * 1024));
     this.reading = new Places(Math.min(readingMax, Math.ceil(fitting / 4)), isLight);
@@ -70,6 +71,7 @@ export class LongReads {
       queuedMax: Number.POSITIVE_INFINITY,
       checksMemory: false,
     });
+
     // A snapshot streams in little memory, and a backup matters most when the member is in trouble. The store cannot reuse pages
     // while a snapshot reads it, so throttling one in favour of writes would make the file grow.
     this.snapshots = new Places(snapshotsMax, () => false, { checksMemory: false, isThrottled: false });
@@ -228,12 +230,14 @@ export class Places {
     else if (waiting.size < (waiting.sizeOf(connection) === 0 ? 2 : 1) * this.#queuedMax)
       waiting.add(connection, start);
     else throw etcdError("requestTooManyRequests");
+
     let isReleased = false;
     const release = (): void => {
       if (isReleased) return;
       isReleased = true;
       if (!waiting.delete(connection, start)) this.#free(connection);
     };
+
     return { release };
   }
 

@@ -36,6 +36,7 @@ export function rangeStreamHandler(
         if (isAsked) return;
         const refusal = checkRange(request) ?? checkStreamable(request);
         if (refusal !== undefined) throw etcdError(refusal.error);
+
         isAsked = true;
         whenCurrent(member, request, (error) => {
           if (isOver) return;
@@ -83,12 +84,15 @@ function* streamedRange(
       RangeStreamResponseRaw.encodeInto(response, buffer, offset);
     });
   };
+
   // The stream pins a revision and holds a slot, so disconnect a client that stops reading.
   call.limitStalls();
+
   // Sorting buffers part of every key-value, so it needs one of the scarcer reading slots.
   yield request.sortTarget === SortTarget.KEY ? reads.sending : reads.reading;
   const cursor = member.store.openRange(request);
   if (isFailure(cursor)) throw etcdError(cursor.error);
+
   try {
     let kvs = readKvs(cursor, piece);
     for (; !cursor.done; kvs = readKvs(cursor, piece)) yield kvs.length === 0 || send(kvs) ? undefined : call;
@@ -97,5 +101,6 @@ function* streamedRange(
   } finally {
     cursor.close();
   }
+
   call.end();
 }

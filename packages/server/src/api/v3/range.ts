@@ -84,8 +84,10 @@ function readInterval(from: RangeCall, request: RangeRequest): void {
       if (cursor.done && located.every((one) => one instanceof Uint8Array)) located.forEach(kvs.add);
       else begun.located = located;
     } else cursor.visit(firstSlice, kvs.add);
+
     if (cursor.done && kvs.isSmall && begun.located === undefined) return respondWhole(from, begun);
     if (from.call.cancelled) return;
+
     isHandedOver = true;
     from.call.onCancel(from.reads.run(longRange(from, request, begun), failureOf(from), from.call));
   } finally {
@@ -146,16 +148,19 @@ function* longRange(from: RangeCall, request: RangeRequest, range: OpenRange): L
       range.kvs = new KvsBuffer(memory);
       range.located &&= [];
     }
+
     const { cursor, kvs } = range;
     if (range.located !== undefined) {
       const sizeBytes = yield* collectOnThread(from.call.remoteKvs!, range);
       if (sizeBytes !== undefined) return respondFromThread(from, { cursor, sizeBytes });
       cursor.rewind();
     }
+
     while (!cursor.done) {
       cursor.visit(slice, kvs.add);
       if (!cursor.done) yield;
     }
+
     if (kvs.isSmall) return respondWhole(from, range);
     if (kvs.isComplete) cursor.close();
     yield reads.sending;
@@ -177,16 +182,19 @@ function* collectOnThread(
   while (pending.length > 0 || !cursor.done) {
     const isSample = sentCount === 0 && cursor.expectedCount > batch.keysMax;
     if (!isSample || pending.length === 0) pending.push(...cursor.locate(batch));
+
     if (pending.length === 0) {
       yield;
       continue;
     }
+
     const located = pending.splice(0, isSample ? sampleKeys : pending.length);
     const appended = yield* appendOnThread(remote, cursor, located);
     sentCount += located.length;
     if (appended === undefined || (appended / sentCount) * cursor.expectedCount > 2 * bufferBytesMax) return undefined;
     sizeBytes = appended;
   }
+
   return sizeBytes;
 }
 
@@ -203,11 +211,13 @@ function* appendOnThread(
       sizeBytes = result;
       resume();
     });
+
   try {
     yield { onWritable: append };
   } finally {
     shared?.close();
   }
+
   return sizeBytes;
 }
 
@@ -231,12 +241,15 @@ function* respondInPieces({ member, reads, call }: RangeCall, range: OpenRange):
     const message = `grpc: trying to send message larger than max (${sizeBytes} vs. ${messageBytesMax})`;
     return call.fail({ code: grpcCodes.resourceExhausted, message });
   }
+
   const pieces = call.replyInPieces(sizeBytes);
   pieces.write(head);
+
   for (const bytes of range.kvs.isComplete ? range.kvs.drain() : readAgain(range.cursor)) {
     if (call.remoteKvs !== undefined) reads.handedOver(bytes.length);
     yield pieces.write(bytes) ? undefined : pieces;
   }
+
   pieces.write(tail);
   // A no-op if all announced bytes were written.
   pieces.abort();

@@ -27,11 +27,13 @@ export interface ReadTxnParts {
 export function readTxn(parts: ReadTxnParts, request: TxnRequest): void {
   const { router, member, call } = parts;
   call.observedAs = "readonlyTxn";
+
   const evaluate = () =>
     guard(router, call, () => {
       router.callers.mustReadTxn(call, request);
       begin(parts, request);
     });
+
   if (isSerializable(request)) return evaluate();
   member.linearizableRead((error) => (error === undefined ? evaluate() : failCall(router, call, error)));
 }
@@ -49,6 +51,7 @@ function begin(parts: ReadTxnParts, request: TxnRequest): void {
     response.header = member.header(response.header?.revision ?? 0);
     call.reply(raw.TxnResponseRaw.encode(response));
   };
+
   reads.serve(call, start, fail);
 }
 

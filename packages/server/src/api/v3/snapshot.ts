@@ -38,10 +38,12 @@ export function snapshotHandler(router: V3Router, parts: SnapshotParts): Handler
   return streaming((call) => {
     let stop: (() => void) | undefined;
     const progress = { remainingBytes: undefined as number | undefined };
+
     const fail = (error: unknown) => {
       router.log.warn("failed to send a database snapshot", { error: String(error) });
       call.end(statusOf(error));
     };
+
     return {
       // Only the first request counts; Go's gRPC server also ignores later ones.
       onRequest() {
@@ -63,6 +65,7 @@ function* sentSnapshot({ member, reads, openSha256, call, log, progress }: SentS
   // The read view prevents the reuse of store pages, so disconnect a client that stops reading.
   call.limitStalls();
   yield reads.snapshots;
+
   const opening = member.stateReader.view();
   try {
     const view = yield* resolved(opening);
@@ -71,6 +74,7 @@ function* sentSnapshot({ member, reads, openSha256, call, log, progress }: SentS
     const content = { view, storageVersion, extensionPrefixes: member.snapshotPrefixes };
     const layout = yield* writeDatabase(content);
     log.info("sending database snapshot to client", { "total-bytes": layout.sizeBytes, "storage-version": version });
+
     const digest = openSha256();
     const output = new Output(call);
     let remainingBytes = layout.sizeBytes;
@@ -80,6 +84,7 @@ function* sentSnapshot({ member, reads, openSha256, call, log, progress }: SentS
       progress.remainingBytes = remainingBytes;
       output.send({ header: undefined, remainingBytes, blob, version });
     };
+
     const writing = writeDatabase(content, { layout, write });
     while (writing.next().done !== true) yield* output.room();
     output.send({ header: undefined, remainingBytes, blob: digest.finish(), version });
@@ -87,6 +92,7 @@ function* sentSnapshot({ member, reads, openSha256, call, log, progress }: SentS
   } finally {
     opening.then((view) => view.close()).catch(() => {});
   }
+
   call.end();
   log.info("successfully sent database snapshot to client");
 }

@@ -54,11 +54,13 @@ export class TxnStream {
     let { bytesMax, keysMax }: { bytesMax: number; keysMax: number } = slice;
     for (const range of this.#unmeasured) {
       if (bytesMax <= 0 || keysMax <= 0) return false;
+
       const before = range.kvsBytes;
       range.cursor.visit({ bytesMax, keysMax }, (kv) => {
         range.kvsBytes += fieldBytes(kv.length);
       });
       if (!range.cursor.done) return false;
+
       this.#unmeasured.delete(range);
       bytesMax -= range.kvsBytes - before;
       keysMax -= Math.max(1, range.cursor.count);

@@ -15,15 +15,18 @@ import { TxnStream } from "./txn-stream.ts";
 export function respondToWriteTxn({ router, member, reads, call }: ReadTxnParts, response: AppliedTxn): void {
   const header = member.header(response.header?.revision ?? 0);
   response.header = header;
+
   const { deferred } = response;
   if (response.isTooLarge === true) {
     const fail = () => failCall(router, call, etcdError("answerTooLarge"));
     const parts = deferred ?? { succeeded: response.succeeded, parts: response.responses };
     return call instanceof AdmittedUnary ? call.reportWrite(withoutRanges(parts, header), fail) : fail();
   }
+
   if (deferred === undefined) return call.reply(raw.TxnResponseRaw.encode(response));
   const summary = () => withoutRanges(deferred, header);
   if (call.cancelled) return call.reply(summary());
+
   const stream = new TxnStream(member.store, deferred, header);
   function* send(): LongRead {
     try {
@@ -41,12 +44,14 @@ export function respondToWriteTxn({ router, member, reads, call }: ReadTxnParts,
 /** Reports a write to the observers ahead of its long response. Returns false, and fails the call, if it must not be acknowledged. */
 export function* reportWrite(call: UnaryCall, summary: Uint8Array): Generator<Writable, boolean, void> {
   if (!(call instanceof AdmittedUnary)) return true;
+
   let refusal: GrpcStatus | undefined;
   const onWritable = (resume: () => void) =>
     call.reportWrite(summary, (status) => {
       refusal = status;
       resume();
     });
+
   yield { onWritable };
   if (refusal !== undefined) call.fail(refusal);
   return refusal === undefined;

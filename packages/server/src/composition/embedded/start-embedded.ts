@@ -216,6 +216,7 @@ function configOf({ flags = {}, listen, dataDir = dirInMemory }: EmbeddedOptions
   });
   if (!("ok" in parsed)) throw new Error("an embedded member does not print its version or its flags");
   if (!parsed.ok) throw new Error(parsed.error);
+
   const listens = listen !== undefined || flags["listen-client-urls"] !== undefined;
   return { ...parsed.config, listenPeerUrls: [], ...(listens ? {} : { listenClientUrls: [] }) };
 }

@@ -82,6 +82,7 @@ export function listArchive(source: ArchiveSource): Promise<ListedTimeline[]> {
       // Reports a key that is given but wrong.
       if (source.keyFile !== undefined && newest !== undefined && one === all.at(-1))
         await one.timeline.manifest(newest);
+
       const { timeline, parent, completeAtMs, heartbeat } = one;
       const standing = standingOf(one, all);
       const origin = { reason: heartbeat?.header.reason, keyId: heartbeat?.keyId || undefined };
@@ -95,6 +96,7 @@ export function listArchive(source: ArchiveSource): Promise<ListedTimeline[]> {
         ranges: await rangesOf(one),
       });
     }
+
     return listed;
   });
 }
@@ -135,12 +137,14 @@ export function restoreArchive(source: ArchiveSource, options: RestoreOptions): 
       point = replay.point;
       return point.revision;
     });
+
     if (revisionBump > 0 && point.revision + revisionBump <= plan.highestRevision) {
       parts.warn(
         `the archive reaches revision ${plan.highestRevision}, so the restored cluster reuses revisions that clients may have ` +
           `seen. To avoid that, restore again with --bump-revision ${plan.highestRevision + revisionBump}`,
       );
     }
+
     return restoredPoint(point, plan);
   });
 }
@@ -175,11 +179,13 @@ export function exportArchive(
       const measuring = writeDatabase(content);
       let measured = measuring.next();
       while (measured.done !== true) measured = measuring.next();
+
       const digest = openSha256();
       for (const piece of databasePieces(content, measured.value)) {
         digest.update(piece);
         await write(piece);
       }
+
       await write(digest.finish());
       return point;
     } finally {

@@ -45,6 +45,7 @@ export function exportDirectory(
           return { ...(await exportStore(ports, { options, backend })), dropped: readQuotaRules(backend) };
         await disk.mkdir(snapshots);
       }
+
       const { snapshotPath: path = `${snapshots}/db`, skipsWal = false } = options;
       const passwords = new BcryptPasswords({ cost: bcryptCost });
       const walEntryCount = await exportSnapshot(

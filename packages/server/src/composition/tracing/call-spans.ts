@@ -57,10 +57,12 @@ export class CallSpans implements WireObserver {
     const known = this.#streams.get(call);
     const traced = known === undefined ? this.#trace(call.metadata) : known;
     if (traced === null) return;
+
     const endedMs = this.#options.clock.nowMs();
     const work = call.message === undefined ? undefined : innerSpanOf(path, call.message);
     if (work !== undefined) this.#addInner(traced, { ...work, startedMs: call.startedMs, endedMs });
     for (const watch of traced.watches) this.#addInner(traced, { ...watch, endedMs });
+
     const { traceId, spanId, parentId } = traced;
     const name = path.slice(1);
     this.#options.exporter.add({
@@ -83,14 +85,17 @@ export class CallSpans implements WireObserver {
   onMessageReceived(path: string, call?: HandledCall, message?: Uint8Array): void {
     this.#inner.onMessageReceived(path);
     if (call === undefined || message === undefined) return;
+
     let traced = this.#streams.get(call);
     if (traced === undefined) {
       traced = this.#trace(call.metadata);
       this.#streams.set(call, traced);
     }
+
     if (traced === null) return;
     const work = innerSpanOf(path, message);
     if (work === undefined) return;
+
     const nowMs = this.#options.clock.nowMs();
     if (path !== services.Watch.Watch.path) this.#addInner(traced, { ...work, startedMs: nowMs, endedMs: nowMs });
     else if (traced.watches.length < watchesMax) traced.watches.push({ ...work, startedMs: nowMs });
@@ -108,11 +113,13 @@ export class CallSpans implements WireObserver {
   #trace(metadata: Metadata): TracedCall | null {
     const { random, exporter, samplesPerMillion } = this.#options;
     if (!exporter.hasRoom) return null;
+
     // W3C Trace Context: version, trace ID, parent span ID, flags. The lowest flag bit means sampled.
     const [, trace, parent, flags] =
       /^[0-9a-f]{2}-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})/.exec(metadata.get("traceparent") ?? "") ?? [];
     const isWanted = flags === undefined ? random.below(million) < samplesPerMillion : (Number(`0x${flags}`) & 1) === 1;
     if (!isWanted) return null;
+
     const spanId = this.#newId();
     if (trace !== undefined && parent !== undefined)
       return { traceId: fromHex(trace), spanId, parentId: fromHex(parent), watches: [] };

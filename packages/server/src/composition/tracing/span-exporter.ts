@@ -57,18 +57,22 @@ export class SpanExporter {
 
   async #send(): Promise<void> {
     if (this.#isSending || this.#waiting.length === 0) return;
+
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#isSending = true;
+
     const { log, authority, resource } = this.#options;
     const batch = this.#waiting.splice(0, batchMax);
     const failure = await this.#export(encodeSpans(resource, batch)).catch((error: Error) => error.message);
     this.#isSending = false;
+
     if (failure !== undefined && !this.#isAway)
       log.warn("failed to send traces to the collector (logged once per outage)", {
         address: authority,
         error: failure,
       });
+
     this.#isAway = failure !== undefined;
     if (this.#waiting.length > 0)
       this.#timer ??= this.#options.clock.setTimer(this.#isAway ? pauseMs : 0, () => void this.#send());

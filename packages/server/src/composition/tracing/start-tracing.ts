@@ -25,6 +25,7 @@ export function startTracing(
   { clock, log, random }: { readonly clock: Clock; readonly log: Logger; readonly random: Random },
 ): Tracing | undefined {
   if (tracing === undefined) return undefined;
+
   const { address, serviceName, instanceId, samplesPerMillion } = tracing;
   const noTls = { insecureTransport: true, insecureSkipTlsVerify: false, certFile: "", keyFile: "", caFile: "" };
   const { authority, connect } = rpcEndpoint(address, { ...noTls, dialTimeoutMs });

@@ -73,11 +73,13 @@ export class ArchiveProgress {
     const found = new ArchiveProgress(this.timeline);
     found.checkpoints = await this.timeline.checkpoints();
     found.restorable = found.checkpoints.at(-1);
+
     // A checkpoint can be ahead of the segments. Their tail is then behind an earlier one.
     for (const index of [...found.checkpoints.map((checkpoint) => checkpoint.index).reverse(), 0]) {
       for await (const segment of this.timeline.segments(index)) found.add(segment);
       if (found.tail !== undefined) break;
     }
+
     Object.assign(this, found, { isKnown: true });
     this.#listedFor = cause ?? this.#listedFor;
   }

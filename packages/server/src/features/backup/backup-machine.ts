@@ -93,6 +93,7 @@ export class BackupMachine {
     this.#mount = new MountGuard(context);
     this.lag = new BackupLag(ports.clock);
     this.#takeOverMs = 3 * options.intervalMs + ports.random.below(Math.ceil(2 * options.intervalMs));
+
     const isEmpty = store.appliedIndex === 0 && store.currentRevision === 1 && v2.index === 0;
     this.#emptyAtMs = isEmpty ? Math.floor(ports.clock.wallMs()) : undefined;
     this.#state = { name: "choosing", branch: undefined, sinceMs: ports.clock.nowMs() };
@@ -156,6 +157,7 @@ export class BackupMachine {
       if (this.#state.name === "choosing") await this.#findTimeline(this.#state, isLast);
       if (this.#state.name !== "choosing") await this.#watch(this.#state, isLast);
       if (this.#state.name === "standby") await this.#standBy(this.#state, isLast);
+
       // Taking over may have created the folder, which is protected before the backup reports success.
       if (this.#mount.isNew) await this.#checkMount();
       if (this.#state.name === "uploading") await this.#upload(this.#state, isLast);
@@ -220,6 +222,7 @@ export class BackupMachine {
     if (!isUsable(readTimelineRecord(state.v2))) {
       const isDue = member.leader.isSelf || branch !== undefined || ports.clock.nowMs() - sinceMs >= this.#takeOverMs;
       if (isLast || !isDue || this.#lacksRequiredKey()) return;
+
       await caughtUp(member);
       const found = readTimelineRecord(state.v2);
       if (!isUsable(found)) {
@@ -236,6 +239,7 @@ export class BackupMachine {
         });
       }
     }
+
     const record = readTimelineRecord(state.v2);
     if (isUsable(record)) this.#enterStandby(this.#targetOf(record));
   }
@@ -283,6 +287,7 @@ export class BackupMachine {
     const { member, options } = this.#context;
     const { ports, state } = member;
     assert(record.timeline !== undefined, "a usable record names a timeline");
+
     const timeline = new Timeline(options.store, record.timeline);
     const progress = new ArchiveProgress(timeline);
     return {
@@ -306,6 +311,7 @@ export class BackupMachine {
         (isLast || leaderId === this.#context.member.leader.id) && uploader.keyId === (this.#keys.ids[0] ?? "");
       if (!(await uploader.keepsTimeline()) || !isSame) this.#enterStandby(target);
     }
+
     const { newest } = target.heartbeats;
     if (newest === undefined || newest.incarnation === target.ownIncarnation) return;
     if (await target.writer.contradicts(newest.applied))
@@ -333,9 +339,11 @@ export class BackupMachine {
     const timelineKey = target.heartbeats.newest?.keyId;
     if (timelineKey === "" && ids.length > 0)
       return this.#leaveBecause(target, { reason: "key change", detail: "it is not encrypted" });
+
     if (timelineKey !== undefined) state.keyProblem = keyProblemOf(timelineKey, ids);
     if (ids.length === 0 && readTimelineRecord(member.v2).isEncrypted === true) state.keyProblem = missingKeyProblem;
     await this.#list(state, isLast || (member.leader.isSelf && state.keyProblem === undefined));
+
     const stalledMs = state.stalledSinceMs === undefined ? -1 : ports.clock.nowMs() - state.stalledSinceMs;
     if (state.keyProblem === undefined) {
       if (this.#shouldUpload(target, { stalledMs, isLast })) await this.#takeOver(state);
@@ -355,6 +363,7 @@ export class BackupMachine {
     const before = progress.archivedIndex;
     const isWaiting = () => this.#context.recent.lastIndex > (progress.archivedIndex ?? 0);
     const isLate = () => isWaiting() && this.lag.ms >= 1.5 * options.intervalMs;
+
     const isDue = isUrgent || state.stalledSinceMs !== undefined || (isLate() && nowMs >= state.listAtMs);
     if (!progress.isKnown || progress.isBehind(heartbeats.newest)) await progress.readAll(heartbeats.newest);
     else if (isDue) {
@@ -362,6 +371,7 @@ export class BackupMachine {
       if (isWaiting() || before !== progress.archivedIndex)
         state.listAtMs = nowMs + standbyListIntervals * options.intervalMs;
     }
+
     const isUnattended =
       heartbeats.newest === undefined ||
       heartbeats.isOverdue ||
@@ -376,6 +386,7 @@ export class BackupMachine {
     const { state } = member;
     const waiting = recent.stampOf((progress.archivedIndex ?? 0) + 1);
     if (isLast) return waiting !== undefined && progress.archivedIndex !== undefined;
+
     // After an outage, a member that has not restarted in the meantime knows the times of the waiting entries better.
     const defers =
       this.#hadOutage &&
@@ -391,6 +402,7 @@ export class BackupMachine {
     const { ports } = member;
     const { target } = state;
     const leaderId = member.leader.id;
+
     const uploader = new Uploader(this.#context, { target, keyId: this.#keys.ids[0] ?? "" });
     // If entry 1 was applied to an empty store here, later entries that memory has dropped are in the log.
     const obstacle = await uploader.begin(recent.hasSeenAll ? this.#emptyAtMs : undefined);

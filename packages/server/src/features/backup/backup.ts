@@ -48,14 +48,17 @@ export class Backup implements Service {
     const { ports, state } = this.#member;
     const index = entries.at(-1)?.index;
     if (index === undefined || index > state.store.appliedIndex) return;
+
     const phase = this.#phase;
     const revision = index === state.store.appliedIndex ? state.store.currentRevision : 0;
     const timeMs = Math.floor(ports.clock.wallMs());
     this.#recent.add(entries, { index, timeMs, revision, isLate: phase.name === "catchingUp" });
     if (!this.#member.isReadOnly) this.#machine.lag.applied(entries[0]!.index, index);
+
     // Entries that the buffer drops have to be read from the log, which costs far more than an early upload.
     const isUploading = this.#machine.isUploading && this.#failures.error === undefined;
     if (!this.#recent.isHalfFull || !isUploading || phase.name !== "waiting") return;
+
     phase.timer.cancel();
     void this.#runRound(new Promise((resolve) => ports.clock.afterTurn(resolve)));
   }
@@ -72,10 +75,12 @@ export class Backup implements Service {
     const phase = this.#phase;
     this.#phase = { name: "stopping" };
     if (phase.name === "waiting") phase.timer.cancel();
+
     const lastRound = async () => {
       if (phase.name === "inRound") await phase.round;
       await this.#machine.finish().catch((error) => this.#failures.failed(error));
     };
+
     if (phase.name === "waiting" || phase.name === "inRound") await this.#within(stopMsMax, lastRound());
     this.#machine.abort();
     this.#options.store.close();
@@ -101,12 +106,15 @@ export class Backup implements Service {
   /** Runs a round once `ready` resolves, and schedules the next. The result never rejects. */
   #runRound(ready: Promise<void>): Promise<void> {
     assert(this.#phase.name === "catchingUp" || this.#phase.name === "waiting", "backup rounds never overlap");
+
     const { clock } = this.#member.ports;
     const dueMs = clock.nowMs() + this.#options.intervalMs;
+
     const succeeded = () => {
       if (this.#failures.error !== undefined) this.#machine.resumed();
       this.#failures.succeeded();
     };
+
     const failed = (error: unknown) => {
       if (this.#phase.name === "inRound") this.#failures.failed(error);
     };

@@ -43,9 +43,11 @@ export class ChainCheck {
     const progress = this.#progress;
     const nowMs = ports.clock.nowMs();
     if (this.#base !== undefined && nowMs >= this.#listAtMs) await progress.readAll();
+
     const checkpoint = progress.checkpoints.at(-1);
     if (checkpoint === undefined) this.#base = undefined;
     if (checkpoint === undefined) return undefined;
+
     const isNew = checkpoint.name !== this.#base?.checkpoint.name;
     const base = isNew ? { checkpoint, partCount: 0, next: 0, damage: undefined } : this.#base!;
     try {
@@ -67,6 +69,7 @@ export class ChainCheck {
       this.#listAtMs = nowMs + intervalsPerList * options.intervalMs;
       await progress.readAll();
     }
+
     this.#base = base;
     return undefined;
   }

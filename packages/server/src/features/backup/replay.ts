@@ -91,12 +91,14 @@ export class Replay {
         onProgress({ phase: "snapshot", done, total });
       }
     }
+
     const index = new BoundedIndexBuilder(historyMax);
     await backend.replace(new SlicedPairs(indexed(decodeContent(content()).slices, index))).catch((error: unknown) => {
       throw error instanceof StoreContentError
         ? new ArchiveError(`object ${checkpoint.name} is damaged: ${error.message}`)
         : error;
     });
+
     const source = { backend, identity: { memberId: 0n, clusterId: 0n }, term: () => 0 };
     const state = openState(
       { ...ports, clock: withoutPauses(ports.clock) },
@@ -127,17 +129,21 @@ export class Replay {
     const { ports, backend, timeline, onProgress } = this.#parts;
     const startIndex = this.#point.index;
     if (startIndex === limits.toIndex) return true;
+
     for await (const run of timeline.entriesAfter({ index: startIndex })) {
       const isDone = this.#applyRun(run, limits);
       this.state.machine.stage();
       onProgress({ phase: "changes", done: this.#point.index - startIndex, total: endIndex - startIndex });
       if (isDone) return true;
+
       if (backend.stagedBytes >= commitBytes) await this.#startCommit();
       await this.#compactIfGrown();
       if (this.#dropper.trimIndex()) await this.#dropper.deleteRecords(backend);
+
       // Lets the commit in progress proceed.
       await endOfTurn(ports.clock);
     }
+
     return false;
   }
 
@@ -182,17 +188,20 @@ export class Replay {
       store.currentRevision !== toRevision ||
       entry.index <= keepsRevisionThrough ||
       !this.#mayEndRevision(entry, stamp);
+
     let at = 0;
     for (const stamp of stamps) {
       if (stamp.timeMs > toTimeMs && stamp.index > throughIndex) {
         if (stamp.isLate) this.#warnOfLateEntries(stamp.timeMs);
         return true;
       }
+
       const first = at;
       const lastIndex = Math.min(stamp.index, toIndex ?? stamp.index);
       while (at < entries.length && entries[at]!.index <= lastIndex && isWithinLimits(entries[at]!, stamp))
         this.#apply(entries[at++]!, segment.name);
       if (at === first) return true;
+
       const { index, term } = entries[at - 1]!;
       const revision = store.currentRevision;
       if (index === stamp.index && stamp.revision !== 0 && stamp.revision !== revision) {
@@ -200,10 +209,12 @@ export class Replay {
           `replaying object ${segment.name} gave revision ${revision}, but the cluster had ${stamp.revision}`,
         );
       }
+
       store.setApplied(index, term);
       this.#point = { index, revision, timeMs: stamp.timeMs };
       if (index < stamp.index || index === toIndex) return true;
     }
+
     return false;
   }
 
@@ -211,12 +222,14 @@ export class Replay {
   #mayEndRevision(entry: Entry, { isLate }: Stamp): boolean {
     const field = fieldOf(entry);
     if (!revisionFields.has(field)) return false;
+
     if (isLate && field !== "put") {
       this.#parts.warn(
         `the next changes were recorded after a restart or an outage, without their revisions. The last changes to users, ` +
           `leases and v2 keys at revision ${this.state.store.currentRevision} may be left out`,
       );
     }
+
     return true;
   }
 

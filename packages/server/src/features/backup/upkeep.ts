@@ -88,12 +88,15 @@ export class Upkeep {
     const { progress } = this.#target;
     const nowMs = ports.clock.nowMs();
     if (this.#isStopped) return;
+
     this.#noteCheckpoints();
     if (!this.#isPruning && nowMs >= this.#pruneAtMs && options.retentionMs !== Number.POSITIVE_INFINITY)
       void this.#prune();
     if (this.isUploading || nowMs < this.#snapshotAtMs || !this.#isDue()) return;
+
     const task = await CheckpointUpload.open(member, progress);
     if (this.#isStopped) return task.abort(new Error("the member no longer uploads"));
+
     this.#isRequested = false;
     this.#upload = { task, done: this.#run(task) };
   }
@@ -159,6 +162,7 @@ export class Upkeep {
       this.#failedNames = [...this.#failedNames.slice(1 - failedNamesMax), upload.name];
       this.#retryMs = Math.min(2 * this.#retryMs, retryMsMax);
     }
+
     this.#snapshotAtMs = ports.clock.nowMs() + this.#retryMs;
     this.#pruneAtMs = 0;
     this.#upload = undefined;
@@ -174,6 +178,7 @@ export class Upkeep {
     } = this.#target;
     this.#isPruning = true;
     this.#pruneAtMs = clock.nowMs() + Math.min(options.retentionMs / 4, pruneMsMax);
+
     try {
       const objects = await pruneTimeline(timeline, {
         ...options,
@@ -190,6 +195,7 @@ export class Upkeep {
       this.#pruneAtMs = Math.min(this.#pruneAtMs, clock.nowMs() + retryMsMax);
       this.#hasChanged = true;
     }
+
     this.#isPruning = false;
   }
 }

@@ -72,12 +72,14 @@ export async function verifyTimeline(parts: VerifyParts, overview: TimelineOverv
   for (let listings = 1; results.length === 0 && listings < listingsMax; listings++)
     results = await checkAll(parts, { ...overview, checkpoints: await timeline.checkpoints() });
   for (const { gap } of results) if (gap !== undefined) parts.warn(gap);
+
   const checkpoints = results.map(({ checkpoint }) => checkpoint);
   const faults = results.flatMap((result) => result.faults);
   const reached = results.findLast((result) => result.reached !== undefined)?.reached;
   if (checkpoints.length === 0) faults.push(`no snapshot is in ${timeline.path}/checkpoints/`);
   if (faults.length > 0 || reached === undefined)
     throw await failure(parts, { overview: { ...overview, checkpoints }, faults, reached });
+
   const { hash, compactRevision } = reached.hashes;
   const counts = { snapshotCount: results.length, comparedCount: results.filter((one) => one.isCompared).length };
   return { timeline: timeline.path, oldest: checkpoints[0]!, newest: reached.point, ...counts, hash, compactRevision };
@@ -125,6 +127,7 @@ async function check(parts: RestoreParts, { timeline, checkpoint, next, end, bef
   } finally {
     if (replay !== undefined) result.reached = await finish(replay);
   }
+
   return result;
 }
 
@@ -141,12 +144,14 @@ async function finish(replay: Replay): Promise<Reached> {
 async function hashesOf({ store, backend, auth, v2 }: MemberState) {
   const kv = await store.hashKv(0);
   assert(!isFailure(kv), "the current revision can be hashed");
+
   let leasesAndRoles = 0;
   for (const bucket of [buckets.lease, buckets.authRoles]) {
     backend.scan(bucket, (_key, value) => {
       leasesAndRoles = updateCrc32c(leasesAndRoles, value, 0, value.length);
     });
   }
+
   const { hash, hashRevision: revision, compactRevision } = kv;
   return { revision, hash, compactRevision, leasesAndRoles, authRevision: auth.store.revision, v2Index: v2.index };
 }
@@ -178,6 +183,7 @@ async function failure(parts: VerifyParts, { overview, faults, reached }: Faulty
       if (replay !== undefined && replay.point.index > newest!.index) newest = replay.point;
     });
   }
+
   const outlook =
     newest === undefined ? "No point can be restored" : `The newest restorable point is ${describePoint(newest)}`;
   return new ArchiveError(`${faults.join("\n")}\n${outlook}`);

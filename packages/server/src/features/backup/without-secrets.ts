@@ -25,6 +25,7 @@ export async function withoutSecrets(entries: readonly Entry[], hash: Passwords[
     const { type, data } = entry;
     if (type !== EntryType.normal || data.length === 0 || (data[0]! >= putTag && data[0]! <= leaseCheckpointTag))
       continue;
+
     try {
       const cleaned = clean(data, hash);
       if (cleaned !== undefined) result[at] = { ...entry, data: await cleaned };
@@ -39,16 +40,19 @@ export async function withoutSecrets(entries: readonly Entry[], hash: Passwords[
 function clean(data: Uint8Array, hash: Passwords["hash"]): Promise<Uint8Array> | Uint8Array | undefined {
   const request = readLogRequest(data);
   if ("request" in request) return undefined;
+
   const { id: headerId, field, username, authRevision } = request;
   const wrap = (raw: Uint8Array) => wrapInternalRequest({ headerId, username, authRevision, field: field!, raw });
   if (field === "authenticate") {
     const { name } = etcdserverpb.InternalAuthenticateRequest.decode(request.raw);
     return wrap(etcdserverpb.InternalAuthenticateRequest.encode({ name, password: "", simpleToken: "" }));
   }
+
   if (field !== "authUserAdd" && field !== "authUserChangePassword") return undefined;
   const codec = field === "authUserAdd" ? AuthUserAddRequest : AuthUserChangePasswordRequest;
   const user = codec.decode(request.raw);
   if (user.password === "") return undefined;
+
   const hashing = user.hashedPassword === "" ? hash(user.password).then(btoa) : Promise.resolve(user.hashedPassword);
   return hashing.then((hashedPassword) =>
     wrap(codec.encode({ ...user, password: "", hashedPassword } as AuthUserAddRequest)),

@@ -28,6 +28,7 @@ export async function clientEndpointsOf(
       failures.push((error as Error).message);
     }
   }
+
   if (found.length === 0) throw new Error(`error querying DNS SRV records: ${failures.join("; ")}`);
   return found;
 }

@@ -43,6 +43,7 @@ export class EndpointPool {
     const unweighted = equal.filter(({ weight }) => weight === 0);
     const isUnweightedTurn = unweighted.length > 0 && this.#random.below(unweightedShare) === 0;
     if (weighted.length === 0 || isUnweightedTurn) return unweighted[this.#turn++ % unweighted.length];
+
     let draw = this.#random.below(weighted.reduce((sum, { weight }) => sum + weight, 0));
     return weighted.find(({ weight }) => {
       draw -= weight;

@@ -134,6 +134,7 @@ export class GrpcKeys implements V3Keys {
 
   async #open(): Promise<Session> {
     if (this.#session?.client.isUsable) return this.#session;
+
     const { endpoints, user, password, keepAliveMs, keepAliveTimeoutMs } = this.#options;
     const { authority, scheme, connect } = endpoints[this.#next++ % endpoints.length]!;
     const keepaliveIntervalMs = keepAliveMs > 0 ? Math.max(keepAliveMs, keepAliveMsMin) : Number.POSITIVE_INFINITY;
@@ -144,6 +145,7 @@ export class GrpcKeys implements V3Keys {
     const client = new GrpcClient(stream, { clock: this.#clock, authority, scheme, limits });
     this.#session = { client, metadata: undefined };
     if (user === "") return this.#session;
+
     const login = etcdserverpb.AuthenticateRequest.create({ name: user, password });
     const { token } = await this.#ask(this.#session, services.Auth.Authenticate, login);
     this.#session = { client, metadata: Metadata.of([["token", token]]) };

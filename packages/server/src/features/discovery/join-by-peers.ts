@@ -42,6 +42,7 @@ const noMorePeers = 103;
 export async function joinByPeers(ports: JoinPorts, peers: readonly string[], self: JoiningMachine): Promise<string> {
   const others = peers.filter((peer) => peer !== self.peerUrl);
   if (others.length === 0) throw new Error(`cannot join the cluster through ${peers.join(", ")}: that is this machine`);
+
   let reason = "";
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     for (const peer of others) {
@@ -52,6 +53,7 @@ export async function joinByPeers(ports: JoinPorts, peers: readonly string[], se
     ports.log.info("waiting to join the cluster", { peers: others, reason });
     await waitMs(ports.clock, reason === takenIn ? takenInPauseMs : pauseMs);
   }
+
   throw new Error(`cannot join the cluster through ${others.join(", ")}: ${reason}`);
 }
 
@@ -65,8 +67,10 @@ async function joinThrough(
 ): Promise<{ cluster: string } | { reason: string }> {
   const known = await membersAt(ports, peer);
   if ("reason" in known) return known;
+
   const { members } = known;
   checkName(members, self);
+
   const own = members.find(({ peerUrls }) => peerUrls.includes(self.peerUrl));
   if (own !== undefined && own.name === "") {
     // A machine that has joined but not started has no name yet.
@@ -74,15 +78,18 @@ async function joinThrough(
     const entries = members.flatMap((one) => one.peerUrls.map((url) => `${nameOf(one)}=${url}`));
     return { cluster: entries.join(",") };
   }
+
   const wanted = { name: self.name, raftURL: self.peerUrl, etcdURL: self.clientUrl };
   // The member that served under this ID lost its Raft state with its disk, so a new member replaces it.
   const body = JSON.stringify(own === undefined ? wanted : { ...wanted, replaces: formatId(own.id) });
   const response = await requestPeer(ports.client, peer, { method: "POST", path: "/join", body });
   if (response.status === 200) return { reason: takenIn };
+
   if (codeOf(response) === noMorePeers) {
     const peerUrls = members.flatMap((member) => member.peerUrls.slice(0, 1));
     throw new ClusterFullError(`the cluster is full with ${members.length} machines`, peerUrls);
   }
+
   return { reason: reasonOf(peer, response) };
 }
 
@@ -93,6 +100,7 @@ function checkName(members: readonly ReadonlyMember[], { name, peerUrl }: Joinin
     const advice = "remove that machine first, or choose another name";
     throw new Error(`the cluster has a machine ${name} at ${namesake.peerUrls.join(", ")}: ${advice}`);
   }
+
   const holder = members.find((member) => member.peerUrls.includes(peerUrl));
   if (holder !== undefined && holder.name !== "" && holder.name !== name) {
     throw new Error(`${name} is not allowed to join the cluster with ${peerUrl}, the address of ${holder.name}`);

@@ -34,8 +34,10 @@ export async function clusterFromSrv(ports: SrvPorts, request: SrvQuestion): Pro
       failures.push(`error querying DNS SRV records for _${service} ${(error as Error).message}`);
     }
   }
+
   for (const failure of failures) ports.log.warn("failed to resolve during SRV discovery", { error: failure });
   if (entries.length === 0 && failures.length > 0) throw new Error(failures.join("; "));
+
   for (const node of entries) ports.log.info("got bootstrap from DNS for etcd-server", { node });
   const isNamed = entries.some((entry) => entry.startsWith(`${request.name}=`));
   if (!isNamed) throw new Error(`cannot find local etcd member ${JSON.stringify(request.name)} in SRV records`);
@@ -52,6 +54,7 @@ async function entriesOf(dns: DnsResolver, request: ServiceQuestion): Promise<st
   const records = [...(await dns.services(`_${request.service}._tcp.${request.domain}`))];
   const hosts = records.map(({ host, port }) => ({ host: host.replace(/\.$/, ""), port }));
   hosts.sort((a, b) => compareText(a.host, b.host) || a.port - b.port);
+
   const entries: string[] = [];
   let failure: Error | undefined;
   let strangers = 0;
@@ -70,6 +73,7 @@ async function entriesOf(dns: DnsResolver, request: ServiceQuestion): Promise<st
       failure = error as Error;
     }
   }
+
   if (entries.length === 0 && failure !== undefined) throw failure;
   return entries;
 }

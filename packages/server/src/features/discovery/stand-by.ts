@@ -97,6 +97,7 @@ export class StandBy {
       if (!this.#stopped) await keep(this.#info);
       return config.activeSize;
     }
+
     log.warn("standby sync failed: no cluster member is reachable", { peers: asked });
     return undefined;
   }

@@ -34,6 +34,7 @@ export async function discoverV2(ports: V2DiscoveryPorts, url: string, self: Dis
   const look = () => backoff.retry("cluster status check", () => lookAt(service, name));
   await look();
   await register({ service, backoff }, { ...self, name });
+
   let found = await look();
   while (found.entries.length < found.size) {
     log.info("found peers from discovery server; waiting for more", {
@@ -41,12 +42,15 @@ export async function discoverV2(ports: V2DiscoveryPorts, url: string, self: Dis
       "found-peers": found.entries.length,
       "needed-peers": found.size - found.entries.length,
     });
+
     const { index } = found;
     await backoff.retry("waiting for other nodes", () => service.waitForChange(index));
     found = await look();
+
     // Avoid a busy loop if the service does not support long polling.
     if (found.index <= index) await waitMs(ports.clock, pauseMs);
   }
+
   log.info("found all needed peers from discovery server", { "discovery-url": url, "found-peers": found.size });
   return clusterOf(found);
 }

@@ -37,18 +37,22 @@ export async function discoverV3(ports: V3DiscoveryPorts, token: string, self: D
   await look();
   await backoff.retry("register member itself", () => keys.put(own, self.entry));
   log.info("register member itself successfully", { memberKey: own, memberInfo: self.entry });
+
   let found = await look();
   while (found.entries.length < found.size) {
     log.info("waiting for peers from discovery service", {
       clusterSize: found.size,
       "found-peers": found.entries.length,
     });
+
     const { revision } = found;
     await backoff.retry("waiting for other members", () => registry.waitForChange(revision));
     found = await look();
+
     // Avoid a busy loop if the watch ends without a change, for example because it is refused.
     if (found.revision <= revision) await waitMs(ports.clock, pauseMs);
   }
+
   log.info("found all needed peers from discovery service", { clusterSize: found.size });
   const text = found.entries.map(({ value }) => value).join(",");
   if (!parseInitialCluster(text).ok) throw new Error("discovery: invalid peer URL");

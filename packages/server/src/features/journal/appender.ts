@@ -119,10 +119,12 @@ export class Appender {
   #sendNext(): void {
     const batch = this.#isStopped ? undefined : this.#closeBatch();
     this.#isBusy = false;
+
     if (batch === undefined) {
       if (this.#collectors.length > 0 && !this.#isStopped) this.#schedule();
       return;
     }
+
     this.#isBusy = true;
     const { clock, onAppended, onOutcome, onFatal } = this.#parts;
     const startedMs = clock.nowMs();
@@ -192,6 +194,7 @@ export class Appender {
         if (!(error instanceof JournalUnavailableError)) throw error;
         onUnavailable(error);
       }
+
       await waitMs(clock, Math.min(firstRetryMs * 2 ** retries, retryMsMax));
       if (this.#isStopped || clock.nowMs() >= deadlineMs) return "unknown";
       this.#dropAbandoned(batch);

@@ -41,6 +41,7 @@ export function encodeBatch(
   const view = new DataView(bytes.buffer);
   view.setBigUint64(0, writer);
   view.setBigUint64(8, BigInt(sequence));
+
   let at = idBytes;
   for (const { kind, term, data } of records) {
     bytes[at] = kind;
@@ -50,6 +51,7 @@ export function encodeBatch(
     bytes.set(data, at);
     at += data.length;
   }
+
   return bytes;
 }
 
@@ -65,6 +67,7 @@ export function decodeBatch(bytes: Uint8Array): JournalRecord[] {
     at = start + view.getUint32(at + 1);
     records.push({ kind, term, data: bytes.subarray(start, at) });
   }
+
   return records;
 }
 

@@ -42,5 +42,6 @@ async function* inChunks(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uin
     pieces = [];
     sizeBytes = 0;
   }
+
   if (sizeBytes > 0) yield joined(pieces);
 }

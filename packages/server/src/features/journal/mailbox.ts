@@ -81,6 +81,7 @@ export class Mailbox {
     const view = new DataView(data.buffer, data.byteOffset, data.length);
     const to = view.getBigUint64(0);
     if (to !== memberId && to !== everybody) return;
+
     const from = view.getBigUint64(8);
     const id = view.getBigUint64(16);
     const status = view.getUint16(24);
@@ -88,6 +89,7 @@ export class Mailbox {
     const body = data.subarray(bodyAt);
     if (to === everybody) return onAnnouncement(from, body);
     if (status !== 0) return this.#settle(id, { status, headers: {}, body });
+
     const [method, path = ""] = new TextDecoder().decode(data.subarray(headerBytes, bodyAt)).split(" ");
     void onRequest({ method: method as PeerRequest["method"], path, body })
       .catch((error: Error) => ({ status: 500, body: new TextEncoder().encode(error.message) }))

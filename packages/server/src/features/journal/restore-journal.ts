@@ -39,11 +39,13 @@ export async function restoreJournal(
   await database.create({ clusterId: randomId(random), hash: new Uint8Array(0), stopReason: restoringReason });
   const { clusterId } = (await checkRestorable(database))!;
   const position = { index: readAppliedIndex(backend), hash: initialHash(openDigest, clusterId) };
+
   // The members of a journal are its live servers.
   for (const { key } of backend.slice(buckets.members, { start: new Uint8Array(0), limit: 1_000 }))
     backend.delete(buckets.members, key);
   writePosition(backend, position);
   await backend.commit();
+
   const draft = await database.beginCheckpoint({ clusterId, term: 0 });
   const extent = draft && (await writeChunks(database, { draft, content: encodeContent(backend.view()) }));
   const { index, hash } = position;

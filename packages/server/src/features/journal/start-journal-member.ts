@@ -65,12 +65,14 @@ export async function startJournalServer<Created extends Member>(
   const starting = { ...start, ports, options };
   await refuseIncomplete(disk, options.dataDir);
   await disk.mkdir(memberPaths(options).member);
+
   const lock = await whenFree(ports, options.dataDir, () => disk.lockDirectory(options.dataDir));
   try {
     const kept = await readIdentity(disk, options);
     const head = await whenAvailable(starting, () => openJournal(starting, kept));
     const identity = kept ?? { clusterId: head.clusterId, memberId: randomId(random) };
     if (kept === undefined) await writeIdentity(disk, { ...options, ...identity });
+
     let member: Created | undefined;
     const headers = { identity, term: () => member?.term ?? 0, leaderId: () => member?.leaderId ?? 0n };
     const { state, membership } = await openCache(starting, headers);
@@ -81,6 +83,7 @@ export async function startJournalServer<Created extends Member>(
       "applied-index": state.store.appliedIndex,
       "last-index": head.index,
     });
+
     // etcd's request IDs have only 16 bits of the member ID, too few for many servers. These start at 56 random bits.
     const ids = new RequestIds({ memberId: random.uint64(), wallMs: clock.wallMs() + random.below(2 ** 32) * 128 });
     member = create(
@@ -126,17 +129,20 @@ async function openJournal(starting: Starting, kept: Identity | undefined): Prom
           'Check --journal-url, or restore the database. To bootstrap a new cluster there, use "new"',
       );
     }
+
     const clusterId = randomId(ports.random);
     await database.create({ clusterId, hash: initialHash(openDigest, clusterId), stopReason: undefined });
     head = await database.open();
     if (head?.clusterId === clusterId) ports.log.info("created a new journal", { journal: location });
   }
+
   if (head === undefined) {
     throw new JournalError(
       `there is no journal at ${location}, but the data directory ${options.dataDir} has been used with one. ` +
         "Check --journal-url. If the database is lost, keep this directory: it may be the only copy of the data",
     );
   }
+
   checkHead(head, { clusterId: kept?.clusterId ?? head.clusterId, location });
   return head;
 }

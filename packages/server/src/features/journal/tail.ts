@@ -139,11 +139,13 @@ export class Tail {
     const askedMs = clock.nowMs();
     const reading = await database.read(from.index);
     if (this.#isStopped) return;
+
     const { head, origin } = reading;
     this.#readOrigin = origin;
     for (const { data } of reading.batches) readBytes.inc(data.length);
     checkHead(head, { clusterId, location: database.location });
     this.#knownIndex = head.index;
+
     if (head.trimmedIndex <= from.index) {
       const batches = this.#verify(from, reading);
       const undelivered = this.#undelivered(batches);
@@ -153,6 +155,7 @@ export class Tail {
       await this.#load(head);
       this.#origin = origin;
     }
+
     if (this.#isStopped) return;
     if (this.#position.index < head.index) this.#isWanted = true;
     onHead(head, askedMs);
@@ -165,6 +168,7 @@ export class Tail {
     if (head.index < from.index) {
       throw new HistoryLostError(`has applied entry ${from.index}, but the journal ended at entry ${head.index}`);
     }
+
     let last = from;
     const verified = batches.map((batch) => {
       if (!equalBytes(sha256(openDigest, last.hash, sha256(openDigest, batch.data)), batch.hash)) throw replaced(last);
@@ -208,8 +212,10 @@ export class Tail {
   async #report(error: Error): Promise<void> {
     const { database, clusterId, serverName, appliedOrigin, onUnavailable, onFatal } = this.#parts;
     if (error instanceof JournalUnavailableError) return onUnavailable(error);
+
     this.#isStopped = true;
     if (!(error instanceof HistoryLostError)) return onFatal(error);
+
     if (!descendsFrom(this.#readOrigin, appliedOrigin())) {
       const message =
         `this server ${error.message}. Its data directory may come from another copy of the database than ${database.location}, ` +
@@ -217,6 +223,7 @@ export class Tail {
         'and follow "Recover from lost entries" in docs/journal.md';
       return onFatal(new JournalError(message));
     }
+
     const reason = `entries were lost or replaced, probably by a database failover or restore: server ${serverName} ${error.message}`;
     // If this fails, the reason is set when this server is restarted.
     await database.stopJournal(clusterId, reason).catch(() => {});

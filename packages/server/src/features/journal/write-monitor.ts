@@ -55,15 +55,18 @@ export class WriteMonitor {
     const { database, clock, timeoutMs, isAppending, appendEmptyEntry, onCommitDue, onUnavailable, onFatal } =
       this.#parts;
     if (clock.nowMs() - this.#committedMs < timeoutMs / probesPerTimeout) return;
+
     if (this.#onCommit === undefined)
       onCommitDue(
         new Promise((resolve) => {
           this.#onCommit = resolve;
         }),
       );
+
     if (this.#isProbing || isAppending()) return;
     // A probe inserts no row, so it can succeed while appends still fail.
     if (this.#hasAppendFailed) return appendEmptyEntry();
+
     this.#isProbing = true;
     void database
       .probeWrite()

@@ -92,8 +92,10 @@ export class ReplicaMachine implements ExtensionState {
     if (this.#record?.isPromoted === true) throw etcdError("notReplica");
     if (this.#record === undefined && (promote || !this.isEmpty)) throw etcdError("notReplica");
     assert(!this.blocksEntries, "a loaded checkpoint is installed before the next command");
+
     const record = this.#record ?? replicapb.ReplicaRecord.create();
     if (refresh) this.refreshCount++;
+
     if (promote) this.#promote(record, { by, bumpRevision });
     else if (run !== undefined) this.#applyRun(record, run);
     else if (part !== undefined) this.#addPart(record, part);
@@ -120,6 +122,7 @@ export class ReplicaMachine implements ExtensionState {
     const { position, source } = record;
     if (source === undefined || position === undefined || end === undefined || record.isDiverged) return;
     if (end.index - entries.length > position.index || end.index <= position.index) return;
+
     this.#primary ??= this.#createPrimary(source);
     let { index } = position;
     try {
@@ -131,6 +134,7 @@ export class ReplicaMachine implements ExtensionState {
       // An entry of a newer release stops the member. After its upgrade, the run continues from there.
       if (index < end.index) this.#store({ ...record, position: { ...position, index } });
     }
+
     const revision = this.#state.store.currentRevision;
     const isDiverged = end.revision !== 0 && end.revision !== revision;
     this.#store({ ...this.#withoutParts(record), position: { ...end, revision }, isDiverged });
@@ -149,14 +153,17 @@ export class ReplicaMachine implements ExtensionState {
     const denial = state.auth.authorizer.refusalUnlessRoot(by);
     if (denial !== undefined) throw etcdError(denial);
     if (record.source === undefined || record.position === undefined) throw etcdError("replicaLoading");
+
     const { index, revision } = record.position;
     const { timeline } = record.source;
     if (bumpRevision < 0 || revision + bumpRevision > bumpedRevisionMax) throw etcdError("invalidRevisionBump");
+
     if (bumpRevision > 0) {
       state.watchHub.flush();
       state.store.bumpRevision(bumpRevision);
       state.watchHub.restored();
     }
+
     for (const request of [...this.#ownMemberRecords(), recordBranch({ timeline, index, revision })])
       state.v2.apply(request);
     deletePrimaryBuckets(state.backend);
@@ -180,6 +187,7 @@ export class ReplicaMachine implements ExtensionState {
       .filter((path) => v2.peek(path) !== undefined)
       .map((path) => Request.create({ method: v2Methods.delete, path, recursive: true }));
     if (v2.peek(membersPath) === undefined) return deletions;
+
     return [
       ...deletions,
       ...members.flatMap((member) => [recordAddedMember(member), recordAttributes(member)]),

@@ -41,6 +41,7 @@ export class Alarms {
       if (page.length < pageEntries) break;
       start = Uint8Array.of(...page.at(-1)!.key, 0);
     }
+
     for (const gone of this.#active) this.#show(gone, 0);
     this.#active = found.sort(compareAlarms);
     for (const alarm of this.#active) this.#show(alarm, 1);

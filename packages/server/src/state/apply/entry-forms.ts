@@ -112,10 +112,12 @@ function rewriteEntries(
     const { type, data } = entries[i]!;
     const hasOneForm = data.length === 0 || (data[0]! >= putTag && data[0]! <= leaseCheckpointTag);
     if (type !== EntryType.normal || hasOneForm) continue;
+
     const request = readOrUndefined(data);
     const rewritten = request === undefined ? data : rewrite(request, data);
     if (rewritten === undefined) return undefined;
     if (rewritten === data) continue;
+
     changed ??= entries.map((entry) => ({ ...entry }));
     changed[i]!.data = rewritten;
   }
@@ -140,16 +142,19 @@ function inOldForm(
   { data, release }: { data: Uint8Array; release: string },
 ): Uint8Array | undefined {
   if ("request" in entry) return entry.isCarried === true ? Request.encode(entry.request) : undefined;
+
   const { id, field, raw } = entry;
   if (field === "clusterVersionSet") {
     const { ver } = membershippb.ClusterVersionSetRequest.decode(raw);
     return Request.encode({ ...recordClusterVersion(ver), id });
   }
+
   if (field === "clusterMemberAttrSet") {
     const { memberId, memberAttributes } = membershippb.ClusterMemberAttrSetRequest.decode(raw);
     const attributes = memberAttributes ?? { name: "", clientUrls: [] };
     return Request.encode({ ...recordAttributes({ id: memberId, ...attributes }), id });
   }
+
   if (compareMinor(release, "3.5.0") >= 0 || entry.isCarried === true) return undefined;
   return field === "authStatus" ? carry(data, id) : withPassword(entry);
 }
@@ -170,13 +175,16 @@ function withPassword({ id: headerId, username, authRevision, field, raw }: Requ
 /** Converts an entry for etcd 3.6 and later. Returns undefined if no conversion is needed. */
 function inNewForm(entry: LogRequest, data: Uint8Array): Uint8Array | undefined {
   if (!("request" in entry) || entry.isCarried === true) return undefined;
+
   const { request, id: headerId } = entry;
   const record = clusterRecordOf(request);
   if (record === undefined) return carry(data, headerId);
+
   if (record.type === "version") {
     const raw = membershippb.ClusterVersionSetRequest.encode({ ver: record.version });
     return wrapInternalRequest({ headerId, field: "clusterVersionSet", raw });
   }
+
   const { name, clientUrls } = record.attributes;
   const memberAttributes = { name, clientUrls: [...clientUrls] };
   const raw = membershippb.ClusterMemberAttrSetRequest.encode({ memberId: record.id, memberAttributes });

@@ -104,10 +104,12 @@ export class Extensions {
       const { kinds, keyPrefix } = extension;
       const overlaps = list.some((other) => other !== extension && other.keyPrefix.startsWith(keyPrefix));
       assert(keyPrefix.endsWith("/") && !overlaps, "each extension has records of its own");
+
       for (const kind of kinds) {
         assert(!this.#byKind.has(kind), "each kind of entry has one extension");
         this.#byKind.set(kind, extension);
       }
+
       const state = extension.open(core, this);
       this.#states.set(extension, state);
       this.#opened.push(state);

@@ -48,11 +48,14 @@ export function decodeCommittedChange(entry: Entry): CommittedChange {
     assert(raft !== undefined, () => `entry ${entry.index} is no membership change`);
     return { raft, id: 0n, change: undefined, legacy: false };
   }
+
   const change = decodeConfChange(entry.data);
   assert(change !== undefined, () => `entry ${entry.index} is no membership change`);
+
   const common = { raft: asConfChangeV2(change), id: change.id };
   const generation = decodeGenerationChange(change);
   if (generation !== undefined) return { ...common, change: undefined, generation, legacy: false };
+
   const witness = isWitnessChange(change) ? decodeWitnessChange(change.context) : undefined;
   if (witness === undefined) return { ...common, ...meaningOf(change) };
   return { ...common, change: undefined, witness: { change: witness, index: entry.index }, legacy: false };
@@ -63,8 +66,10 @@ function meaningOf({ type, nodeId, context }: ConfChange): { change: MembershipC
     const cause = decodeRemovalCause(context);
     return { change: { type: "remove", id: nodeId, ...(cause && { cause }) }, legacy: false };
   }
+
   const decoded = decodeConfigChangeContext(context, nodeId);
   if (!decoded.ok) throw new Error(`membership change of ${nodeId.toString(16)}: ${decoded.error}`);
+
   const { member, isPromote, legacy } = decoded.value;
   const update: MembershipChange = { type: "update", id: nodeId, peerUrls: member.peerUrls };
   if (type === ConfChangeType.updateNode) return { change: update, legacy };

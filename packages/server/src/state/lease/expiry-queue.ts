@@ -61,10 +61,12 @@ export class ExpiryQueue {
     for (let visits = 0; ids.length < limit && visits < visitsMax; visits++) {
       const lease = this.#expiries.first();
       if (lease === undefined || lease.dueMs > nowMs) break;
+
       if (lease.expiryMs > nowMs) {
         schedule(this.#expiries, lease, lease.expiryMs);
         continue;
       }
+
       lease.offered = true;
       ids.push(lease.id);
       schedule(this.#expiries, lease, nowMs + offerAgainMs);
@@ -80,6 +82,7 @@ export class ExpiryQueue {
       this.#withdrawals.delete(id);
       due.push({ id, remainingTtl: 0 });
     }
+
     for (let visits = 0; due.length < limit && visits < visitsMax; visits++) {
       const item = this.#checkpoints.first();
       if (item === undefined || item.dueMs > nowMs) break;
@@ -88,6 +91,7 @@ export class ExpiryQueue {
       if (remainingMs <= 0 || remainingMs >= fullMs(item.lease)) continue;
       due.push({ id: item.lease.id, remainingTtl: Math.ceil(remainingMs / 1000) });
     }
+
     return due;
   }
 

@@ -29,10 +29,12 @@ export class HeldKeys {
   attach(id: bigint, key: string): void {
     const before = this.#leaseOf.get(key);
     if (before === id) return;
+
     if (before !== undefined) this.#drop(before, key);
     this.#leaseOf.set(key, id);
     const held = this.#keysOf.get(id);
     if (held === undefined) return void this.#keysOf.set(id, { keys: new Set([key]), first: key, last: key });
+
     held.keys.add(key);
     if (key < held.first) held.first = key;
     else if (key > held.last) held.last = key;

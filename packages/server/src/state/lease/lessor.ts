@@ -140,16 +140,19 @@ export class Lessor {
     if (ttl > leaseTtlMax) return { outcome: "leaseTtlTooLarge" };
     if (this.#leases.has(id)) return { outcome: "leaseExists" };
     assert(BigInt.asIntN(64, id) === id, "a lease id is a signed 64-bit integer");
+
     const lease = createLease(id, { ttl: Math.max(ttl, this.#options.minTtl), remainingTtl: 0 });
     this.#leases.set(id, lease);
     this.#store(lease);
     this.#metrics.granted.inc();
     this.#metrics.ttl.observe(lease.ttl);
+
     if (this.#leading) {
       const nowMs = this.clock.nowMs();
       lease.expiryMs = nowMs + fullMs(lease);
       this.#queue.add(lease, nowMs);
     }
+
     return { outcome: "granted", ttl: lease.ttl };
   }
 
@@ -167,6 +170,7 @@ export class Lessor {
   end(id: bigint): string[] | undefined {
     const lease = this.#leases.get(id);
     if (lease === undefined) return undefined;
+
     this.#leases.delete(id);
     this.#checkpointed.delete(id);
     this.#queue.remove(lease);
@@ -333,6 +337,7 @@ function declareLeaseMetrics(metrics: Metrics): LeaseMetrics {
 function spreadExpiries(leases: Iterable<Lease>, perSecond: number): void {
   const bySecond = groupBySecond(leases);
   const seconds = [...bySecond.keys()].sort((a, b) => a - b);
+
   const waiting: Lease[] = [];
   let taken = 0;
   let next = 0;

@@ -24,12 +24,14 @@ export function parseInitialCluster(text: string): Parsed<InitialCluster> {
     const name = at < 0 ? part : part.slice(0, at);
     byName.set(name, [...(byName.get(name) ?? []), at < 0 ? "" : part.slice(at + 1)]);
   }
+
   const cluster = new Map<string, MemberUrl[]>();
   for (const [name, texts] of byName) {
     const urls = parseUrls(texts);
     if (!urls.ok) return { ok: false, error: `error setting up initial cluster: ${urls.error}` };
     cluster.set(name, urls.value);
   }
+
   return { ok: true, value: cluster };
 }
 
@@ -79,6 +81,7 @@ export function bootstrapCluster(cluster: InitialCluster, token: string): Parsed
     if (id === 0n) return { ok: false, error: "cannot use 0 as member id" };
     members.set(id, { id, name, peerUrls, clientUrls: [], isLearner: false });
   }
+
   const sorted = [...members.values()].sort((left, right) => (left.id < right.id ? -1 : 1));
   return { ok: true, value: { clusterId: computeClusterId([...members.keys()]), members: sorted } };
 }
@@ -106,8 +109,10 @@ function checkAdvertised(cluster: InitialCluster, local: LocalMember): string | 
   const unadvertised = listed.filter((url) => !advertised.includes(url)).map((url) => `${name}=${url}`);
   if (unadvertised.length > 0)
     return `--initial-cluster has ${unadvertised.join(",")} but missing from --initial-advertise-peer-urls=${advertised.join(",")}${reason}${nameAdvice(name)}`;
+
   const unlisted = advertised.filter((url) => !listed.includes(url));
   if (unlisted.length === 0) return undefined;
+
   const own = advertised.map((url) => `${name}=${url}`).join(",");
   return `--initial-advertise-peer-urls has ${unlisted.join(",")} but missing from --initial-cluster=${own}`;
 }

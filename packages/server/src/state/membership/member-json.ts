@@ -52,14 +52,17 @@ export function decodeConfigChangeContext(bytes: Uint8Array, id: bigint): Parsed
   const text = new TextDecoder().decode(bytes);
   const fields = parseObject(text);
   if (fields === undefined) return { ok: false, error: "not a JSON object" };
+
   const written = /^\s*\{\s*"id"\s*:\s*(\d+)/.exec(text)?.[1];
   if (written !== undefined && BigInt(written) !== id && BigInt(written) !== 0n)
     return { ok: false, error: `id ${written} in the value, ${id} expected` };
+
   const peerUrls = texts(fields["peerURLs"]);
   const clientUrls = texts(fields["clientURLs"]);
   const name = fields["name"] ?? "";
   if (peerUrls === undefined || clientUrls === undefined || typeof name !== "string")
     return { ok: false, error: "a field has the wrong type" };
+
   const member = { id, name, peerUrls, clientUrls, isLearner: fields["isLearner"] === true };
   const isPromote = fields["isPromote"] === true;
   const legacy = fields["legacy"] === true;

@@ -18,6 +18,7 @@ export function encodeMembers(members: readonly ReadonlyMember[]): string {
 export function decodeMembers(text: string): Parsed<ReadonlyMember[]> {
   const objects = parseObjects(text);
   if (objects === undefined) return { ok: false, error: "not a list of members" };
+
   const members: ReadonlyMember[] = [];
   for (const { id, ...fields } of objects) {
     if (typeof id !== "string") return { ok: false, error: "a member without an id" };
@@ -25,6 +26,7 @@ export function decodeMembers(text: string): Parsed<ReadonlyMember[]> {
     if (!member.ok) return member;
     members.push(member.value);
   }
+
   return { ok: true, value: members };
 }
 
@@ -45,24 +47,30 @@ export function findSelf(members: readonly ReadonlyMember[], view: OwnView): Par
   const problem = (text: string) => ({ ok: false, error: `error validating peerURLs: ${text}` }) as const;
   const { cluster, name, resolved } = view;
   if (cluster.size !== members.length) return problem("member count is unequal");
+
   const byUrls = new Map<string, string>();
   for (const [own, urls] of cluster) {
     const texts = urls.map(({ text }) => text);
     byUrls.set(meaningOf(texts, resolved), own);
   }
+
   let self: ReadonlyMember | undefined;
   for (const member of members) {
     const meaning = meaningOf(member.peerUrls, resolved);
     const match = byUrls.get(meaning);
+
     // Match each member only once, so that two members with the same URL cannot both match it.
     byUrls.delete(meaning);
+
     if (match === undefined) {
       const failure = resolved?.failure === undefined ? "" : `, last resolver error (${resolved.failure})`;
       const shown = `${formatId(member.id)}, [${member.peerUrls.join(" ")}]`;
       return problem(`PeerURLs: no match found for existing member (${shown})${failure}`);
     }
+
     if (match === name) self = member;
   }
+
   return { ok: true, value: self! };
 }
 

@@ -34,11 +34,14 @@ export async function compareResolved(
   right: readonly string[],
 ): Promise<string | undefined> {
   if (left.length !== right.length) return `len(${quoteAll(left)}) != len(${quoteAll(right)})`;
+
   const a = [...left].sort(compareText);
   const b = [...right].sort(compareText);
   if (a.every((url, i) => url === b[i])) return undefined;
+
   const { byText, failure } = await resolveUrls(ports, [...a, ...b]);
   if (failure !== undefined) return failure;
+
   const [first, second] = [a, b].map((urls) => urls.map((url) => byText.get(url) ?? url).sort(compareText));
   const at = first!.findIndex((url, i) => url !== second![i]);
   return at < 0 ? undefined : `resolved urls: ${quote(first![at]!)} != ${quote(second![at]!)}`;
@@ -58,6 +61,7 @@ export async function resolveUrls(ports: ResolvingPorts, texts: readonly string[
       failure = (error as Error).message;
     }
   };
+
   await Promise.all([...new Set(texts)].map(resolveOne));
   return { byText, failure };
 }

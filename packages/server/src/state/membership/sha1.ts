@@ -25,6 +25,7 @@ function pad(message: Uint8Array): Uint8Array<ArrayBuffer> {
 function compress(state: Int32Array, { block, words }: { block: DataView; words: Int32Array }): void {
   for (let i = 0; i < 16; i++) words[i] = block.getInt32(4 * i);
   for (let i = 16; i < 80; i++) words[i] = rotate(words[i - 3]! ^ words[i - 8]! ^ words[i - 14]! ^ words[i - 16]!, 1);
+
   let [a, b, c, d, e] = state as unknown as [number, number, number, number, number];
   for (let i = 0; i < 80; i++) {
     const next = (rotate(a, 5) + mix(i, [b, c, d]) + e + words[i]!) | 0;
@@ -34,6 +35,7 @@ function compress(state: Int32Array, { block, words }: { block: DataView; words:
     b = a;
     a = next;
   }
+
   for (const [i, value] of [a, b, c, d, e].entries()) state[i] = (state[i]! + value) | 0;
 }
 

@@ -44,15 +44,18 @@ export function parseUrls(texts: readonly string[]): Parsed<MemberUrl[]> {
 export function parseUrl(text: string): Parsed<MemberUrl> {
   const malformed = goParseError(text);
   if (malformed !== undefined) return refuse(`parse ${quote(text)}: ${malformed}`);
+
   const match = shape.exec(text);
   const scheme = match?.[1]?.toLowerCase() ?? "";
   if (match === null || !isScheme(scheme)) return refuse(`URL scheme must be http, https, unix, or unixs: ${text}`);
+
   const address = match[2]?.slice(match[2].lastIndexOf("@") + 1) ?? "";
   const parts = splitHostPort(address);
   const path = match[3] ?? "";
   const unix = scheme === "unix" || scheme === "unixs";
   if (!unix && parts === undefined) return refuse(`URL address does not have the form "host:port": ${text}`);
   if (!unix && path !== "") return refuse(`URL must not contain a path: ${text}`);
+
   const { host, port } = parts ?? { host: "", port: "" };
   const written = scheme + text.slice(scheme.length);
   const query = parseQuery(match[4] ?? "");
@@ -110,6 +113,7 @@ function goParseError(text: string): string | undefined {
   if (text.startsWith(":")) return "missing protocol scheme";
   const hasScheme = /^[a-zA-Z][a-zA-Z0-9+.-]*:/.test(text);
   if (!hasScheme && /^[^/?#]*:/.test(text)) return "first path segment in URL cannot contain colon";
+
   const address = /^[^/?#]*:\/\/(?:[^/?#]*@)?([^/?#]*)/.exec(text)?.[1] ?? "";
   const port = /^(?:\[[^\]]*\]|[^:]*)(:.*)$/.exec(address)?.[1];
   const isTcp = /^https?:/i.test(text);

@@ -20,14 +20,17 @@ const nameBytesMax = 1024;
  */
 export function canonicalLimitName(name: string): string {
   if (name === "*") return defaultLimitName;
+
   const type = Object.values(namePrefixes).find((one) => name.startsWith(one)) ?? "";
   const subject = name.slice(type.length);
   if (subject === "") throw invalid("the name is empty");
   if (new TextEncoder().encode(name).length > nameBytesMax)
     throw invalid(`the name is longer than ${nameBytesMax} bytes`);
   if (type !== "" && type !== namePrefixes.address) return name;
+
   const address = canonicalAddress(subject);
   if (address !== undefined) return type + address;
+
   const hasPortOrMask = canonicalAddress(subject.replace(/[:/]\d+$/, "")) !== undefined;
   if (hasPortOrMask || (type !== "" && subject !== "local"))
     throw invalid(`${JSON.stringify(subject)} is not a single IP address; give one without a port or a network mask`);

@@ -70,6 +70,7 @@ export class PrefixQuotas {
     const usedKeys = this.#store.countKeys(range);
     const tracked = this.get(prefix) ?? { usedBytes, usedKeys };
     assert(tracked.usedBytes === usedBytes && tracked.usedKeys === usedKeys, "a quota's use is what the store holds");
+
     this.delete(prefix);
     const quota = { prefix, maxBytes, maxKeys, usedBytes, usedKeys, parent: undefined };
     this.#quotas.splice(this.#lastAtMost(prefix) + 1, 0, quota);
@@ -101,6 +102,7 @@ export class PrefixQuotas {
     for (const { key, value, ignoreValue } of puts) {
       const innermost = this.#innermost(key);
       if (innermost === undefined) continue;
+
       const stored = this.#store.newest(key)?.bytes ?? 0;
       // What a delete removes is subtracted below.
       const before = deleted.contains(key) ? 0 : stored;
@@ -110,6 +112,7 @@ export class PrefixQuotas {
         growths.set(quota, { keys: keys + Math.sign(after) - Math.sign(before), bytes: bytes + after - before });
       }
     }
+
     for (const [quota, growth] of growths) {
       if (excessOf(quota, growth) === undefined) continue;
       for (const interval of deleted.intervals) this.#subtract(growth, overlapOf(interval, prefixRange(quota.prefix)));
@@ -119,6 +122,7 @@ export class PrefixQuotas {
       const reason = mayRead(quota.prefix) ? excess : "has no room for this request";
       return etcdError("quotaExceeded", { detail: `prefix ${quoteKey(quota.prefix)} ${reason}` });
     }
+
     return undefined;
   }
 
@@ -183,6 +187,7 @@ export class PrefixQuotas {
       if (compareBytes(quotas[middle]!.prefix, key) <= 0) low = middle + 1;
       else high = middle;
     }
+
     return low - 1;
   }
 }
@@ -201,6 +206,7 @@ function finalWrites(operations: readonly Partial<RequestOp>[]): { puts: Iterabl
     const name = keyString(requestPut.key);
     if (!puts.has(name)) puts.set(name, requestPut);
   }
+
   return { puts: puts.values(), deleted };
 }
 

@@ -39,6 +39,7 @@ export class PrefixTable {
     const bytes = this.#bytes;
     const starts = this.#starts;
     let low = 0;
+
     let high = count;
     let sharedBelow = 0;
     let sharedAbove = 0;
@@ -49,6 +50,7 @@ export class PrefixTable {
       const most = Math.min(length, key.length);
       let shared = Math.min(sharedBelow, sharedAbove);
       while (shared < most && bytes[start + shared] === key[shared]) shared++;
+
       if (shared === length || (shared < most && bytes[start + shared]! < key[shared]!)) {
         low = middle + 1;
         sharedBelow = shared;
@@ -57,6 +59,7 @@ export class PrefixTable {
         sharedAbove = shared;
       }
     }
+
     let found = low - 1;
     while (found >= 0 && starts[found + 1]! - starts[found]! > sharedBelow) found = this.#parents[found]!;
     return found;

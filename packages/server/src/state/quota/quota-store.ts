@@ -115,6 +115,7 @@ export class QuotaStore {
     else if (deleteQuota !== undefined) this.#deleteQuota(deleteQuota.prefix);
     else if (setRateLimit !== undefined) this.#setRateLimit(setRateLimit);
     else if (deleteRateLimit !== undefined) this.#deleteRateLimit(deleteRateLimit.name);
+
     // More would be cut off when the rules are loaded.
     assert(this.prefixes.size <= rulesMax && this.#rateLimits.size <= rulesMax, "the number of rules is bounded");
     this.#changeCount++;

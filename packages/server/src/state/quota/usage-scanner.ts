@@ -63,6 +63,7 @@ export class UsageScanner {
         for (let left = sliceBatchesMax; start !== undefined && left > 0 && this.#clock.nowMs() < dueMs; left--)
           start = this.#store.scanSizes({ interval: { start, end: range.end }, keysMax: batchKeys }, totals.add);
       }
+
       return totals.finish();
     });
   }
@@ -107,15 +108,18 @@ class DirectoryTotals {
     let shared = this.#prefix.length;
     while (shared < most && this.#path[shared] === bytes[start + shared]) shared++;
     while (open[this.#level]!.length > shared) this.#close();
+
     // A separator right after the queried prefix does not end a directory: in "/a/b", the first one is "/a/".
     const from = start + open[this.#level]!.length + (this.#level === 0 ? 1 : 0);
     for (let at = from; at < end && this.#level + 1 < open.length; at++)
       if (bytes[at] === this.#separator) open[++this.#level]!.length = at + 1 - start;
+
     const directory = open[this.#level]!;
     if (directory.length > this.#path.length) {
       this.#path = new Uint8Array(2 * directory.length);
       shared = 0;
     }
+
     for (let at = shared; at < directory.length; at++) this.#path[at] = bytes[start + at]!;
     if (liveBytes > 0) directory.keys++;
     directory.liveBytes += liveBytes;
@@ -136,10 +140,12 @@ class DirectoryTotals {
     parent.liveBytes += directory.liveBytes;
     parent.historyBytes += directory.historyBytes;
     this.#count++;
+
     if (sizeOf(directory) > this.#cutoffBytes) {
       this.#largest.push(rowOf(this.#path.slice(0, directory.length), directory));
       if (this.#largest.length >= 2 * this.#limit) this.#cut();
     }
+
     directory.keys = 0;
     directory.liveBytes = 0;
     directory.historyBytes = 0;

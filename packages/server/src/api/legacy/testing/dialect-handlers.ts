@@ -38,15 +38,18 @@ export interface DialectOptions {
 export function dialectHandlers(options: DialectOptions): { client: HttpHandler; peer: HttpHandler } {
   const { member, dialect, cors } = options;
   const auth = authOf(member);
+
   const { guard } = auth;
   if (dialect !== "2.3" && dialect !== "3.4")
     return {
       client: createLegacyHandler({ member, dialect, guard, cors, others: modulesOf({ ...options, guard }) }),
       peer: createLegacyPeerHandler({ member, dialect, guard, activeSize: 9 }),
     };
+
   const version = dialect === "2.3" ? "2.3.8" : "3.4.23";
   const ops = opsRoutes(version);
   const before = dialect === "2.3" ? [beforeGateway] : [];
+
   const clean = withCleanPaths(firstRoute([createV2Routes({ member, dialect, auth }), ...before, ...ops]), goRedirect);
   const peer = firstRoute([createPeerMembers(member), peerTraffic, onlyVersion(ops)]);
   if (dialect === "2.3")
@@ -54,6 +57,7 @@ export function dialectHandlers(options: DialectOptions): { client: HttpHandler;
       client: withDecodablePaths(withCors(asPagesOf23(clean), { origins: cors, form: corsForms["2.3"] })),
       peer,
     };
+
   const access = { hostWhitelist: [], cors, refusesCommonNames: () => false };
   return { client: withDecodablePaths(withAccessControl(clean, access)), peer };
 }

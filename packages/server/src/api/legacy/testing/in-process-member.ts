@@ -176,6 +176,7 @@ function bootstrapRequests(options: Omit<InProcessMemberOptions, "clock">): Requ
       recordAttributes({ id: ownId, name, clientUrls: [clientUrl] }),
       recordClusterVersion(`${dialect}.0`),
     ];
+
   const config = dialect === "0.4" ? [recordFirstClusterConfig()] : [];
   return [recordMachine({ dialect, name, peerUrl, clientUrl }), ...config];
 }

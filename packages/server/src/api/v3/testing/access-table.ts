@@ -238,6 +238,7 @@ export async function addAccessUsers(ask: Ask): Promise<void> {
     await ask(Auth.RoleAdd, { name });
     await ask(Auth.RoleGrantPermission, { name, perm });
   }
+
   for (const name of ["plain", "single", "prefix", "root"]) await ask(Auth.UserAdd, { name, password: name });
   for (const role of ["single", "prefix", "root"]) await ask(Auth.UserGrantRole, { user: role, role });
   await ask(Auth.AuthEnable, {});

@@ -76,6 +76,7 @@ export class ApiMember {
     const gone = new AbortController();
     const stream = this.calls.open(method, callerOf(identity, gone.signal));
     stream.send(method.request.create(request));
+
     const reading = stream[Symbol.asyncIterator]().next();
     const timeout = this.host.pass(300).then(() => undefined);
     try {

@@ -51,6 +51,7 @@ function parseFolder(text: string): FolderLocation {
   if (!/^0?6[046][04]$/.test(mode)) {
     throw new Error("the mode of a file URL must be 0600, 0640, 0644, 0660 or 0664, as in file:///backups?mode=0640");
   }
+
   const path = /^(?:\/\/(?:localhost)?(?=\/)|(?!\/\/))(\/.*)$/s.exec(rest)?.[1]?.replace(/\/+$/, "");
   if (path === undefined || path === "") {
     throw new Error("a file URL needs three slashes and the absolute path of a folder, as in file:///var/backups/etcd");
@@ -65,14 +66,17 @@ function parseS3(rest: string): S3Location {
         "For a proxy with a password, set HTTPS_PROXY and pass proxy=env",
     );
   }
+
   const [, bucket, path = "", query = ""] = /^([\w.-]+)(\/[^?]*)?(?:\?(.*))?$/s.exec(rest) ?? [];
   if (bucket === undefined) {
     throw new Error("an S3 URL must start with a bucket name, as in s3://bucket/prefix?endpoint=https://host:9000");
   }
+
   const parameters = new URLSearchParams(query);
   if ([...parameters.keys()].some((name) => !s3Parameters.includes(name))) {
     throw new Error(`an S3 URL accepts only the query parameters ${s3Parameters.join(", ")}`);
   }
+
   const [endpoint, region, pathStyle, proxy] = s3Parameters.map((name) => parameters.get(name) ?? undefined);
   if (endpoint !== undefined && !(/^https?:\/\/[^?#]+$/i.test(endpoint) && URL.canParse(endpoint))) {
     throw new Error("the endpoint of an S3 URL must be an HTTP or HTTPS URL, as in ?endpoint=https://host:9000");
@@ -80,11 +84,13 @@ function parseS3(rest: string): S3Location {
   if (pathStyle !== undefined && pathStyle !== "true" && pathStyle !== "false") {
     throw new Error("force-path-style in an S3 URL must be true or false");
   }
+
   if (proxy !== undefined && proxy !== "env" && !(/^http:\/\//i.test(proxy) && URL.canParse(proxy))) {
     throw new Error(
       "the proxy of an S3 URL must be an HTTP URL, as in ?proxy=http://host:3128, or env for HTTPS_PROXY",
     );
   }
+
   const folders = path.split("/").filter((folder) => folder !== "");
   return {
     kind: "s3",

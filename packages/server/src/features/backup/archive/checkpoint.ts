@@ -55,6 +55,7 @@ export async function writeCheckpoint(store: ObjectStore, upload: CheckpointUplo
     await store.put(partName(name, partCount++), part);
     contentBytes += part.length;
   }
+
   const manifest: CheckpointManifest = { parent, settings, partCount, contentBytes };
   // Another member that took over in the meantime deletes parts that have no manifest.
   await checkParts(store, { name, partCount });
@@ -71,6 +72,7 @@ async function* inParts(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
     size = 0;
     yield joined(chunks.splice(0));
   }
+
   if (size > 0) yield joined(chunks);
 }
 

@@ -48,6 +48,7 @@ async function overviewOf(timeline: Timeline): Promise<TimelineOverview | undefi
   const recent = complete.index > firstIndex ? await timeline.lastSegment(complete.index) : undefined;
   const last = recent ?? (await timeline.lastSegment(firstIndex)) ?? newest;
   if (last === undefined && heartbeat === undefined) return undefined;
+
   const end = last ?? { index: 0, revision: 1, timeMs: startOf(timeline) };
   const completeAtMs = end.index >= complete.index ? Math.max(end.timeMs, complete.timeMs) : end.timeMs;
   const origin =
@@ -76,6 +77,7 @@ export function chooseTimeline(all: readonly TimelineOverview[], wanted: string 
   const matching =
     wanted === undefined ? currentTimelines(all) : all.filter((one) => [one.timeline.path, idOf(one)].includes(wanted));
   if (matching.length === 1) return matching[0]!;
+
   const problem =
     wanted === undefined
       ? "the archive holds more than one history"
@@ -103,6 +105,7 @@ export function doubtsAbout(
     doubts.push(
       `the newest objects of timeline ${timeline.path} are missing: entries ${end.index + 1} to ${heartbeat.complete.index} were archived`,
     );
+
   if (!isDefault) return doubts;
   for (const other of all) {
     const periodMs = heartbeatPeriodMs(other.heartbeat?.intervalMs ?? 0);
@@ -115,5 +118,6 @@ export function doubtsAbout(
         `timeline ${timeline.path} branched from ${other.timeline.path}, which has no heartbeats to prove that it had ended. If the branch was a test, pass --timeline ${other.timeline.path}`,
       );
   }
+
   return doubts;
 }

@@ -27,17 +27,21 @@ export function timelineOfCluster(all: readonly TimelineOverview[], { cluster, r
   const own = all.filter(({ timeline: { path } }) =>
     cluster.timeline === undefined ? path.startsWith(`${id}/`) : path === cluster.timeline,
   );
+
   if (own.length === 0) {
     const subject = cluster.timeline === undefined ? `cluster ${id}` : `timeline ${cluster.timeline}`;
     throw new UnrelatedArchiveError(`the archive is not a backup of this cluster: it holds nothing of ${subject}`);
   }
+
   if (timeline === undefined) {
     const line = sharingRevision(own.length === 1 ? own[0]! : chooseTimeline(own, undefined), { all, revision });
     const holder = line.find(({ checkpoints }) => checkpoints.some((one) => one.revision <= revision));
     return (holder ?? line.at(-1)!).timeline.path;
   }
+
   const chosen = chooseTimeline(all, timeline);
   if (own.some((one) => sharingRevision(one, { all, revision }).includes(chosen))) return chosen.timeline.path;
+
   throw new UnrelatedArchiveError(
     `revision ${revision} of timeline ${chosen.timeline.path} is not part of this cluster's history`,
   );

@@ -143,14 +143,17 @@ export class HeartbeatWatcher {
   async poll(): Promise<Heartbeat[]> {
     const nowMs = this.#clock.nowMs();
     const isContinuous = nowMs - this.#polledMs <= quietIntervals * this.#intervalMs + 1_000;
+
     // The next number never appears if heartbeats were deleted.
     const mayBeLost = this.isOverdue && nowMs - this.#listedMs > heartbeatPeriodMs(this.#intervalMs);
+
     const found = isContinuous && !mayBeLost ? await this.#readNext() : await this.#readNewest();
     for (const heartbeat of found) {
       const { notice = this.#timeline.path } = heartbeat;
       if (isContinuous && notice !== this.#timeline.path) this.witnessed.add(notice);
       this.#note(heartbeat);
     }
+
     this.#polledMs = nowMs;
     return found;
   }

@@ -47,6 +47,7 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
     cluster === undefined
       ? target.timeline
       : timelineOfCluster(all, { cluster, revision: toRevision, timeline: target.timeline });
+
   let overview = chooseTimeline(all, wanted);
   const doubts = doubtsAbout(overview, { all, isDefault: wanted === undefined });
   for (let depth = 0; ; depth++) {
@@ -55,6 +56,7 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
     const checkpoints = (byTime ?? overview).checkpoints.filter(
       ({ revision, index }) => revision <= toRevision && index <= toIndex,
     );
+
     if (checkpoints.length > 0) {
       return {
         timeline,
@@ -66,6 +68,7 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
         highestRevision: highestRevisionOf(overview, all),
       };
     }
+
     const ancestor = all.find((other) => other.timeline.path === parent?.timeline);
     const isInherited =
       toRevision <= (parent?.revision ?? 0) || (toTimeMs !== undefined && toTimeMs < startOf(timeline));

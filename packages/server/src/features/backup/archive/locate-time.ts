@@ -32,6 +32,7 @@ export async function locateTime(overview: TimelineOverview, timeMs: number): Pr
   let points = await pointsAround(overview, timeMs);
   // A name has only the time of a segment's last entry. The target can lie in the next segment, or where the clock was stepped.
   const rough = cutAt(points, timeMs);
+
   const positions = [rough.count, ...rough.episodes.flatMap(({ first, last }) => [first, last + 1])];
   for (const segment of new Set(positions.map((at) => points.slice(at).find(isSegment)))) {
     if (segment === undefined) continue;
@@ -41,6 +42,7 @@ export async function locateTime(overview: TimelineOverview, timeMs: number): Pr
     });
     points = points.concat(content?.stamps.slice(0, -1) ?? []).sort((a, b) => a.index - b.index);
   }
+
   const { count, episodes } = cutAt(points, timeMs);
   const after = new Set(points.slice(count));
   const throughIndex = points[count - 1]?.index ?? -1;
@@ -62,12 +64,14 @@ async function pointsAround({ timeline, checkpoints, end }: TimelineOverview, ti
   const before = checkpoints.findLastIndex((checkpoint) => checkpoint.timeMs <= timeMs);
   const near = isOrdered ? checkpoints.slice(Math.max(0, before - 1), before + 3) : checkpoints;
   if (near.length === 0) return [];
+
   const lastIndex = near.at(-1) === checkpoints.at(-1) ? Number.POSITIVE_INFINITY : near.at(-1)!.index;
   const points: ArchivePoint[] = [];
   for await (const segment of timeline.segments(near[0]!.index + 1)) {
     if (segment.firstIndex > lastIndex) break;
     points.push(segment);
   }
+
   return points.concat(near).sort((a, b) => a.index - b.index);
 }
 
@@ -84,6 +88,7 @@ export function cutAt(
     for (let i = episode.first; i <= episode.last; i++) times[i]! -= episode.offsetMs;
     episodes.push(episode);
   }
+
   const count = times.findLastIndex((time) => time <= timeMs) + 1;
   return { count, episodes: episodes.filter(({ first, last }) => first <= count && count <= last + 1) };
 }
@@ -100,6 +105,7 @@ function episodeAt(times: readonly number[], { at, timeMs }: { at: number; timeM
   while (last + 1 < times.length && times[last + 1]! - times[last]! < stepMs) last++;
   const aheadMs = times[at]! - (times[first - 1] ?? Number.NEGATIVE_INFINITY);
   const behindMs = (times[last + 1] ?? Number.POSITIVE_INFINITY) - times[at - 1]!;
+
   // Without a jump, the clock was wrong from the start or until the end. The right one is that on which the target lies.
   const hasJump = first > 0 || last + 1 < times.length;
   const wasAhead = hasJump ? aheadMs <= behindMs : timeMs < times[0]! || timeMs >= times[at - 1]!;

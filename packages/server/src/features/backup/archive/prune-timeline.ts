@@ -36,6 +36,7 @@ export async function pruneTimeline(timeline: Timeline, pruning: Pruning): Promi
   const kept = checkpoints.slice(expired.length);
   let count = expired.length;
   for (const { name } of expired) await store.delete(name);
+
   for (const upload of uploads.map((folder) => parseCheckpointName(`${path}/checkpoints/${folder}.checkpoint`))) {
     if (upload === undefined || kept.some(({ name }) => name === upload.name)) continue;
     // Any other upload may be in progress on another member, which would then write a manifest for deleted parts.
@@ -44,12 +45,14 @@ export async function pruneTimeline(timeline: Timeline, pruning: Pruning): Promi
       count += await deleteFolder(store, partsFolder(upload.name));
     }
   }
+
   if (base === undefined) return count;
   for await (const { name, index } of timeline.segments()) {
     if (index >= base.index) break;
     await store.delete(name);
     count++;
   }
+
   return count;
 }
 
@@ -69,6 +72,7 @@ function beforeWindow(checkpoints: readonly CheckpointInfo[], pruning: Pruning):
         : Math.min(Math.max(0, next.timeMs - checkpoint.timeMs), snapshotIntervalMs);
     if (Math.max(knownForMs(checkpoint), Math.min(ageMs, nowMs - checkpoint.timeMs)) < retentionMs) keptFrom = at;
   }
+
   return checkpoints.slice(0, keptFrom);
 }
 
@@ -92,6 +96,7 @@ export function obsoleteTimelines(
         currentTimelines(without(one)).length === current.length,
     );
     if (next === undefined) return obsolete;
+
     obsolete.push(next);
     kept = without(next);
   }

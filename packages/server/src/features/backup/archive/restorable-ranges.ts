@@ -24,6 +24,7 @@ export async function restorableRanges({ timeline, checkpoints, end }: TimelineO
       range.end = segment;
       range.segmentCount++;
     }
+
     ranges.push({ ...range, endsInGap: range.end.index < lastIndex });
   }
   return ranges;

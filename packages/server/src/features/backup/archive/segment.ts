@@ -71,6 +71,7 @@ export function encodeSegment({ previous, entries, stamps }: Segment): Uint8Arra
   const view = new DataView(bytes.buffer);
   view.setUint32(0, header.length);
   bytes.set(header, lengthBytes);
+
   const buffer = { bytes, view };
   for (const entry of entries) at = writeEntry(buffer, at, entry);
   return bytes;
@@ -107,6 +108,7 @@ export function readEntries(bytes: Uint8Array, firstIndex: number): Entry[] | un
     entries.push({ term, index: firstIndex + entries.length, type: bytes[at] as Entry["type"], data });
     at = start + length;
   }
+
   return entries;
 }
 
@@ -115,10 +117,12 @@ export function decodeSegment({ name, firstIndex, index }: SegmentInfo, bytes: U
   const damaged = () =>
     new ArchiveError(`object ${name} is damaged: it does not hold entries ${firstIndex} to ${index}`);
   if (bytes.length < lengthBytes) throw damaged();
+
   const headerEnd = lengthBytes + new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
   const header = decodeHeader(name, bytes.subarray(lengthBytes, headerEnd)) as SegmentHeader;
   const entries = readEntries(bytes.subarray(headerEnd), firstIndex);
   if (header.firstIndex !== firstIndex || entries?.at(-1)?.index !== index) throw damaged();
+
   const stamps = header.stamps.map(([last, timeMs, revision, late]) => ({
     index: last,
     timeMs,

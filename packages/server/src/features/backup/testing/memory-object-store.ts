@@ -48,6 +48,7 @@ export class MemoryObjectStore implements ObjectStore {
     return this.#run({ kind: "get", name }, () => {
       const bytes = this.objects.get(name);
       if (bytes === undefined) throw new ObjectStoreError("missing", `object ${name} is missing`);
+
       const keyId = sealedWith.get(bytes);
       const keyIds = this.#keysFor(name);
       if (keyId === undefined ? keyIds.length > 0 : !keyIds.includes(keyId))
@@ -55,6 +56,7 @@ export class MemoryObjectStore implements ObjectStore {
           "wrongKey",
           `object ${name} needs ${keyId === undefined ? "no key" : `key ${keyId}`}`,
         );
+
       return bytes.slice();
     });
   }

@@ -22,6 +22,7 @@ async function setUp({ connect, openDigest }: JournalDatabaseSubject): Promise<F
   assert.equal(await one.open(), undefined);
   await Promise.all([one, other].map((each) => each.create({ clusterId, hash: firstHash, stopReason: undefined })));
   await Promise.all([one.open(), other.open()]);
+
   const batch = (sequence: number, rest: Partial<AppendRequest> = {}): AppendRequest => {
     const data = Uint8Array.of(0, 255, 92, sequence);
     const content = { entryCount: 2, data, digest: sha256(openDigest, data) };
@@ -36,6 +37,7 @@ async function setUp({ connect, openDigest }: JournalDatabaseSubject): Promise<F
       ...rest,
     };
   };
+
   return { one, other, batch, openDigest };
 }
 
@@ -82,6 +84,7 @@ const checks: Record<string, (fixture: Fixture) => Promise<void>> = {
         last = next;
       }
     }
+
     const { head, batches } = await one.read(40);
     assert.deepEqual([head.hash, head.appendedBytes, batches], [last.hash, 80, []]);
   },
@@ -137,10 +140,12 @@ const checks: Record<string, (fixture: Fixture) => Promise<void>> = {
     await one.append(batch(2));
     const first = await checkpointAt(one, 2);
     await first.publish();
+
     const second = await checkpointAt(one, 4);
     await one.trim();
     assert.deepEqual(await one.readChunk(first.draft.id, 0), Uint8Array.of(2));
     assert.equal((await one.read(2)).batches.length, 1);
+
     const incomplete = { checkpoint: { ...second.checkpoint, chunkCount: 2 }, trimmedIndex: 4 };
     assert.equal(await one.publishCheckpoint(second.draft, incomplete), false);
     assert.equal(await second.publish(), true);

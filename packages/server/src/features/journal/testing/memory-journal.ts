@@ -109,8 +109,10 @@ export class MemoryJournal {
     if (clusterId !== head.clusterId || head.stopReason !== undefined) return "refused";
     if (afterIndex < head.trimmedIndex || afterIndex > head.index) return "refused";
     if (claim !== undefined && claim.term !== head.term + 1) return "refused";
+
     const id = `${writer}/${sequence}`;
     if (this.tables.batches.some((batch) => batch.id === id)) return "duplicate";
+
     const { term, holder } = claim ?? head;
     const appended = {
       index: head.index + entryCount,
@@ -177,6 +179,7 @@ export class MemoryJournal {
     const fits =
       initialHash === undefined ? head.stopReason === undefined && head.index >= checkpoint.index : head.index === 0;
     if (!this.#isValid(draft) || chunkCount !== checkpoint.chunkCount || !fits) return false;
+
     this.tables.head = {
       ...head,
       checkpoint,
