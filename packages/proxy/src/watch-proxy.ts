@@ -13,7 +13,7 @@ import {
   WatchRequest,
   WatchResponse,
 } from "@etcd-ts/proto";
-import type { StreamCall } from "@etcd-ts/wire";
+import { retainable, type StreamCall } from "@etcd-ts/wire";
 import { Broadcasts, type Listener, type SharingCounts } from "./broadcast.ts";
 import { type ForwardParts, statusOf } from "./forward.ts";
 import type { Identity } from "./identities.ts";
@@ -68,7 +68,8 @@ class ProxiedStream {
   receive(message: Uint8Array): void {
     let request: WatchRequest;
     try {
-      request = WatchRequest.decode(message);
+      // The keys are views of the message, and stay for as long as the watch.
+      request = WatchRequest.decode(retainable(message));
     } catch (error) {
       this.close();
       return this.#call.end(statusOf(error));

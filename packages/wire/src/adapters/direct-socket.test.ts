@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { connect as connectTls, createServer as createTlsServer } from "node:tls";
-import { DirectWriter, readDirectly } from "./direct-socket.ts";
+import { DirectWriter, readDirectly, writeToStream } from "./direct-socket.ts";
 
 const file = (name: string) => readFileSync(new URL(`../../src/adapters/testdata/${name}`, import.meta.url));
 /** More bytes than the kernel buffers for a connection. */
@@ -133,4 +133,15 @@ test("a socket whose handle lacks the expected internals is read and written thr
   new DirectWriter(ours).write(Buffer.from("word"));
   assert.equal(String(await once(theirs, "data")), "word");
   assert.equal(ours.bytesWritten, 4);
+});
+
+test("a small chunk that waits behind an unfinished write does not keep its slab alive", async (t) => {
+  const { ours } = await connected(t, "TCP");
+  const write = t.mock.method(ours, "write");
+
+  writeToStream(ours, much);
+  writeToStream(ours, new Uint8Array(64 * 1024).subarray(0, 100));
+
+  const queued = write.mock.calls[1]?.arguments[0] as Uint8Array;
+  assert.equal(queued.buffer.byteLength, 100);
 });

@@ -10,6 +10,7 @@
 import { writeSync } from "node:fs";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
+import { retainable } from "../lib/index.ts";
 
 /** The native (libuv) handle of a socket. */
 interface Handle {
@@ -70,8 +71,12 @@ export class DirectWriter {
  */
 export function writeToStream(socket: Socket, bytes: Uint8Array): boolean {
   if (!socket.writable) return true;
+
+  // Behind an unfinished write, the socket queues the chunk for as long as the peer does not read.
+  const chunk = socket.writableLength > 0 ? retainable(bytes) : bytes;
+
   // Node counts the chunk against the high-water mark even if the kernel accepted all of it synchronously.
-  return socket.write(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)) || socket.writableLength === 0;
+  return socket.write(Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length)) || socket.writableLength === 0;
 }
 
 /**

@@ -1,5 +1,5 @@
 export { type ConnectOptions, connect, SocketTransport } from "./connect.ts";
-export { DirectWriter } from "./direct-socket.ts";
+export { DirectWriter, writeToStream } from "./direct-socket.ts";
 export { gzipCodec } from "./gzip-codec.ts";
 export { type ListenOptions, listen, type WireListener } from "./listen.ts";
 export { NodeByteStream, remoteAddressOf } from "./node-byte-stream.ts";

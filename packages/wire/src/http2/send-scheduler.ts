@@ -4,6 +4,7 @@
  * window is exhausted leaves the ready queue until the peer extends it.
  */
 
+import { retainable } from "../lib/index.ts";
 import { putFrameHeader, typeAndFlags } from "./frame-writer.ts";
 import { Flag, FrameType, frameHeaderSize, initialWindowSizeBytes, windowSizeMax } from "./frames.ts";
 import type { Http2Stream, StreamConnection } from "./stream.ts";
@@ -35,10 +36,10 @@ export class SendScheduler {
     return this.#head < this.#ready.length;
   }
 
-  /** Queues bytes of a stream; they must not change until they are sent. */
+  /** Queues bytes of a stream; they must not change until they are sent. A small part of a large buffer is copied. */
   enqueue(stream: Http2Stream, bytes: Uint8Array): void {
     stream.queue ??= [];
-    if (bytes.length > 0) stream.queue.push(bytes);
+    if (bytes.length > 0) stream.queue.push(retainable(bytes));
     stream.queuedBytes += bytes.length;
     this.ready(stream);
   }
@@ -101,7 +102,7 @@ export class SendScheduler {
   }
 }
 
-/** Moves the first `size` queued bytes of a stream into `target`. */
+/** Moves the first `size` queued bytes of a stream into `target`. Call it before debiting the stream's window. */
 function takeQueued(stream: Http2Stream, size: number, target: Uint8Array): void {
   const queue = stream.queue!;
   let at = 0;
@@ -116,4 +117,7 @@ function takeQueued(stream: Http2Stream, size: number, target: Uint8Array): void
   }
   if (used > 0) queue.splice(0, used);
   stream.queuedBytes -= size;
+
+  // The peer may never extend the window, and the rest of a chunk would keep all of it alive.
+  if (size === stream.sendWindow && queue[0] !== undefined) queue[0] = retainable(queue[0]);
 }

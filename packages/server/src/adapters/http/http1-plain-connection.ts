@@ -8,6 +8,7 @@
  * owner of the connection enforces the timeouts, and disconnects a client that does not read its response.
  */
 import type { Socket } from "node:net";
+import { writeToStream } from "@etcd-ts/wire/node";
 import type { Clock, HttpHandler, HttpResponse, Logger } from "../../ports/index.ts";
 import { Http1PlainReader } from "./http1-plain-reader.ts";
 import type { Http1Request } from "./http1-request.ts";
@@ -209,7 +210,7 @@ export class Http1PlainConnection {
 
   #write(piece: string | Uint8Array): void {
     if (typeof piece === "string") this.#socket.write(piece, "latin1");
-    else this.#socket.write(piece);
+    else writeToStream(this.#socket, piece);
   }
 
   /** Flushes, and resolves when the output has drained or the client has disconnected. */

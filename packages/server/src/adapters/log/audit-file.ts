@@ -139,7 +139,9 @@ export class AuditFile implements AuditSink {
   }
 
   #enqueue(lines: string): void {
-    const bytes = Buffer.from(lines);
+    // Not from Node's Buffer pool: while the destination fails, each queued line would keep a slab of it alive.
+    const bytes = Buffer.allocUnsafeSlow(Buffer.byteLength(lines));
+    bytes.write(lines);
     this.#queue.push(bytes);
     this.#queuedBytes += bytes.length;
   }

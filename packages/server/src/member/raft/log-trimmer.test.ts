@@ -92,3 +92,17 @@ test("a member that is behind the trimmed log of a new leader catches up from a 
   await cluster.until(() => behind!.member?.store.currentRevision === 12);
   assert.equal(sends.mock.callCount(), 1);
 });
+
+test("small applied entries do not keep the buffers alive that they arrived in", () => {
+  const raftLog = new MemoryStorage();
+  const parts = { replicatedIndex: () => 0, storeBytes: () => 0, isSnapshotting: () => false };
+  const trimmer = new LogTrimmer({ raftLog, bytesMax: mebibyte, ...parts });
+
+  for (let index = 1; index <= 256; index++) {
+    raftLog.append([{ type: EntryType.normal, term: 1, index, data: data.subarray(0, 100) }]);
+    trimmer.applied(index);
+  }
+
+  const entries = raftLog.entries(1, 257, Number.POSITIVE_INFINITY);
+  assert.ok(typeof entries !== "string" && entries.every((entry) => entry.data.buffer !== data.buffer));
+});

@@ -6,6 +6,7 @@
  * the store, as the cost of a snapshot does. The WAL is not affected.
  */
 import { type MemoryStorage, noBytes } from "@etcd-ts/raft";
+import { EntryPacker } from "./entry-packer.ts";
 
 const mebibyte = 1024 * 1024;
 /** Minimum size of a span, the group of entries that is trimmed from the log at once. */
@@ -38,6 +39,7 @@ export class LogTrimmer {
   readonly #parts: LogTrimmerParts;
   /** The spans that the log still holds, oldest first. */
   readonly #spans: Span[] = [];
+  readonly #packer = new EntryPacker();
   #spansBytes = 0;
   /** Size of the applied entries after the last span. */
   #openBytes = 0;
@@ -55,7 +57,9 @@ export class LogTrimmer {
     this.#appliedIndex = index;
     if (typeof entries === "string") return 0;
     let bytes = 0;
-    for (const { data, index: lastIndex } of entries) {
+    for (const entry of entries) {
+      this.#packer.add(entry);
+      const { data, index: lastIndex } = entry;
       bytes += data.length;
       this.#openBytes += data.length + entryOverheadBytes;
       if (this.#openBytes < spanBytes) continue;

@@ -65,9 +65,12 @@ export class NamedRecords<T extends { readonly name: Uint8Array }> {
   /** Adds or replaces the record of its name. */
   put(record: T): void {
     const name = nameOf(record);
-    const key = this.#stored.get(name)?.key ?? this.#freeKey(record.name);
-    this.#stored.set(name, { key, record });
-    this.#backend.put(this.#bucket, key.slice(), this.#codec.encode(record));
+    const key = this.#stored.get(name)?.key ?? this.#freeKey(new Uint8Array(record.name));
+    const encoded = this.#codec.encode(record);
+
+    // The fields of `record` are views of log entries, and would keep their buffers alive.
+    this.#stored.set(name, { key, record: this.#codec.decode(new Uint8Array(encoded)) });
+    this.#backend.put(this.#bucket, key.slice(), encoded);
   }
 
   delete(name: string): void {

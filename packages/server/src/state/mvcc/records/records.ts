@@ -3,6 +3,7 @@
  * out as they are stored and must not be changed; they may be kept.
  */
 import { etcdError, KeyValue } from "@etcd-ts/proto";
+import { retainable } from "@etcd-ts/wire";
 import { type Backend, buckets, type LocatedRecord } from "../../../ports/index.ts";
 import type { Revision } from "../key-index/key-index.ts";
 import { RecordCache } from "./record-cache.ts";
@@ -46,8 +47,8 @@ export class Records {
   readonly #backend: Backend;
   readonly #cache: RecordCache;
   readonly #slab = new RecordSlab();
-  /** Apart from the records, which would keep these short-lived keys alive. */
-  readonly #keySlab = new RecordSlab();
+  /** For keys and tombstones. They are not cached, and the cached records in their slab would keep them alive. */
+  readonly #uncachedSlab = new RecordSlab();
   /** The key of the last read; each read overwrites it. */
   readonly #lookup = new Uint8Array(17);
   #isRetired = false;
@@ -69,7 +70,9 @@ export class Records {
   at(revision: Revision): Uint8Array {
     const cached = this.#cache.get(revision.main, revision.sub);
     if (cached !== undefined) return cached;
-    const record = this.#read(revision);
+
+    // The backend puts small records into slabs, together with those of scans.
+    const record = retainable(this.#read(revision));
     this.#cache.set(revision.main, revision.sub, record);
     return record;
   }
@@ -102,7 +105,7 @@ export class Records {
     const cached = this.#cache.get(main, sub);
     if (cached !== undefined) return cached;
     if (this.#cache.isScannedAgain(main, sub, unreadRecordBytes)) return this.peek(revision).slice();
-    const key = this.#keySlab.take(this.#lookup.length);
+    const key = this.#uncachedSlab.take(this.#lookup.length);
     writeRevision(key, main, sub);
     return this.sharing!.staged(buckets.key, key) ?? { storedAt: key };
   }
@@ -117,13 +120,13 @@ export class Records {
 
   /** Stages a tombstone, which holds the key alone. */
   bury({ main, sub }: Revision, key: Uint8Array): void {
-    const tombstone = this.#slab.encode(tombstoneOf(key, 0));
+    const tombstone = this.#uncachedSlab.encode(tombstoneOf(key, 0));
     this.#backend.put(buckets.key, encodeRevisionKey({ main, sub, tombstone: true }), tombstone);
   }
 
   /** Returns the encoded KeyValue of a delete event: key and mod revision. */
   deletionOf(key: Uint8Array, modRevision: number): Uint8Array {
-    return this.#slab.encode(tombstoneOf(key, modRevision));
+    return this.#uncachedSlab.encode(tombstoneOf(key, modRevision));
   }
 
   #read({ main, sub }: Revision, { isLent = false } = {}): Uint8Array {

@@ -5,6 +5,7 @@
  *   5a len { 08 01 (only of a deletion) | 12 len kv | 1a len prev_kv }
  */
 import { sizeOfVarint32, writeBytes, writeVarint32 } from "@etcd-ts/proto";
+import { retainable } from "@etcd-ts/wire";
 import { assert } from "../../../lib/assert.ts";
 import { type EventType, eventTypes, type StoredEvent } from "../stored-event.ts";
 import type { WatchHistory } from "./watch-history.ts";
@@ -69,7 +70,13 @@ export class SharedEvent {
     return 1 + sizeOfVarint32(size) + size;
   }
 
-  /** Drops the bytes, for too many events wait. */
+  /** Copies its records out of the slabs that they share with others. Call it if the event has to wait for a paused stream. */
+  detach(): void {
+    this.#kv = retainable(this.#kv);
+    if (this.#prevKv) this.#prevKv = retainable(this.#prevKv);
+  }
+
+  /** Drops the bytes, because too many events are waiting. */
   evict(): void {
     this.#evicted = true;
     this.#kv = noBytes;

@@ -182,6 +182,7 @@ export class WatchHub {
       for (const stream of touched) stream.drain();
     }
     if (this.#pending.count === 0) this.#recent.clear();
+    else this.#recent.detach();
   }
 
   /**
@@ -312,6 +313,8 @@ class RecentEvents {
   #sizes: number[] = [];
   #head = 0;
   #bytes = 0;
+  /** Number of events at the end that `detach` has not seen. */
+  #newCount = 0;
 
   /** Adds the newest event, and evicts the oldest ones that there is no room for then. */
   add(event: SharedEvent): void {
@@ -319,6 +322,7 @@ class RecentEvents {
     this.#events.push(event);
     this.#sizes.push(size);
     this.#bytes += size;
+    this.#newCount++;
     while (this.#bytes > bytesMax || this.#events.length - this.#head > eventsMax) {
       this.#events[this.#head]!.evict();
       this.#bytes -= this.#sizes[this.#head]!;
@@ -330,6 +334,13 @@ class RecentEvents {
     this.#head = 0;
   }
 
+  /** Detaches the events that were added since the last call, so that they take about as much memory as they count for. */
+  detach(): void {
+    const events = this.#events;
+    for (let at = Math.max(this.#head, events.length - this.#newCount); at < events.length; at++) events[at]!.detach();
+    this.#newCount = 0;
+  }
+
   /** Drops all events, when no watcher is waiting for them. */
   clear(): void {
     if (this.#events.length === 0) return;
@@ -337,5 +348,6 @@ class RecentEvents {
     this.#sizes = [];
     this.#head = 0;
     this.#bytes = 0;
+    this.#newCount = 0;
   }
 }

@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type Entry, EntryType } from "@etcd-ts/raft";
+import { EntryPacker } from "./entry-packer.ts";
+
+const slabBytes = 16 * 1024;
+
+/** Returns entries of `dataBytes` each, which lie `strideBytes` apart in slabs. */
+function entriesInSlabs({ dataBytes, strideBytes }: { dataBytes: number; strideBytes: number }): Entry[] {
+  let slab = new Uint8Array(0);
+
+  return Array.from({ length: 1024 }, (_, index) => {
+    if (slab.length < strideBytes) slab = new Uint8Array(slabBytes);
+    const data = slab.subarray(strideBytes - dataBytes, strideBytes).fill(index % 251);
+    slab = slab.subarray(strideBytes);
+    return { type: EntryType.normal, term: 1, index, data };
+  });
+}
+
+test("entries between much other data end up in buffers of their own size, unchanged", () => {
+  for (const dataBytes of [30, 300, 3000]) {
+    const entries = entriesInSlabs({ dataBytes, strideBytes: slabBytes });
+    const before = entries.map(({ data }) => data.slice());
+
+    const packer = new EntryPacker();
+    for (const entry of entries) packer.add(entry);
+
+    const buffers = [...new Set(entries.map(({ data }) => data.buffer))];
+    const retainedBytes = buffers.reduce((sum, buffer) => sum + buffer.byteLength, 0);
+    assert.equal(retainedBytes, entries.length * dataBytes);
+    for (const [at, { data }] of entries.entries()) assert.deepEqual(data, before[at]);
+  }
+});
+
+test("entries that fill their slabs are not copied", () => {
+  const entries = entriesInSlabs({ dataBytes: 500, strideBytes: 512 });
+  const before = entries.map(({ data }) => data);
+
+  const packer = new EntryPacker();
+  for (const entry of entries) packer.add(entry);
+
+  assert.ok(entries.every(({ data }, at) => data === before[at]));
+});

@@ -1,0 +1,59 @@
+/**
+ * Keeps the memory of the in-memory Raft log close to the size of its entries. An entry's data is usually a view of an encoder's slab
+ * or of a socket's read buffer. When writes are rare, that buffer is mostly responses and heartbeats, which the entry keeps alive.
+ * When writes are frequent, it is mostly other entries, and nothing is copied.
+ */
+import type { Entry } from "@etcd-ts/raft";
+
+/** Number of entries that are examined together. It bounds the buffers that unexamined entries keep alive. */
+const groupEntries = 128;
+/** A group is packed if its buffers are larger than this multiple of its data. */
+const wasteFactorMax = 1.5;
+/** Larger data has a buffer of its own, or shares it with little else. */
+const sharedBytesMax = 64 * 1024;
+/** V8 stores an array up to this size on its own heap, and reading its `buffer` would move it off that heap. */
+const heapArrayBytesMax = 64;
+
+/** Moves the data of applied entries out of buffers that mostly hold something else. */
+export class EntryPacker {
+  #group: Entry[] = [];
+  #dataBytes = 0;
+  #bufferBytes = 0;
+  #lastBuffer: ArrayBufferLike | undefined;
+
+  /** Adds the next entry. This call or a later one may replace its `data` with an equal copy. */
+  add(entry: Entry): void {
+    const { data } = entry;
+    if (data.length > sharedBytesMax || (data.length <= heapArrayBytesMax && data.byteOffset === 0)) return;
+
+    const { buffer } = data;
+    if (buffer.byteLength === data.length) return;
+
+    if (buffer !== this.#lastBuffer) this.#bufferBytes += buffer.byteLength;
+    this.#lastBuffer = buffer;
+    this.#dataBytes += data.length;
+    if (this.#group.push(entry) === groupEntries) this.#endGroup();
+  }
+
+  #endGroup(): void {
+    if (this.#bufferBytes > wasteFactorMax * this.#dataBytes) pack(this.#group, this.#dataBytes);
+
+    this.#group = [];
+    this.#dataBytes = 0;
+    this.#bufferBytes = 0;
+    this.#lastBuffer = undefined;
+  }
+}
+
+/** Copies the data of the entries into one new buffer of `sizeBytes`. */
+function pack(entries: readonly Entry[], sizeBytes: number): void {
+  const packed = new Uint8Array(sizeBytes);
+  let at = 0;
+
+  for (const entry of entries) {
+    const end = at + entry.data.length;
+    packed.set(entry.data, at);
+    entry.data = packed.subarray(at, end);
+    at = end;
+  }
+}

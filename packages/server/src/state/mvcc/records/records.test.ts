@@ -1,0 +1,27 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { KeyValue } from "@etcd-ts/proto";
+import { MemoryBackend } from "../../../testing/index.ts";
+import { Records } from "./records.ts";
+
+const cacheBytesMax = 1024 * 1024;
+const kv = KeyValue.create({ key: Uint8Array.of(1), value: new Uint8Array(100) });
+const revision = { main: 2, sub: 0 };
+
+test("a record that is cached on a read does not keep the backend's slab alive", (t) => {
+  const backend = new MemoryBackend();
+  const inSlab = new Uint8Array(4096).subarray(0, 100);
+  t.mock.method(backend, "get", () => inSlab);
+
+  const record = new Records(backend, cacheBytesMax).at(revision);
+
+  assert.equal(record.buffer.byteLength, inSlab.length);
+});
+
+test("a record that is cached on a write does not share its slab with deletions", () => {
+  const records = new Records(new MemoryBackend(), cacheBytesMax);
+
+  const record = records.put(revision, kv);
+
+  assert.notEqual(records.deletionOf(kv.key, 3).buffer, record.buffer);
+});

@@ -1,0 +1,27 @@
+/** The memory of events that wait for a paused stream. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { changeOf, WatchFixture } from "./testing/watch-fixture.ts";
+
+test("an event that waits for a paused stream no longer refers to the slab of its record", () => {
+  const fixture = new WatchFixture();
+  const client = fixture.client();
+  client.room = 1;
+  client.create("a");
+  client.take();
+
+  const slab = new Uint8Array(64 * 1024);
+  for (const change of ["a=1", "a=2"]) {
+    const written = fixture.history.write([changeOf(change)]);
+    assert.ok(written?.events[0] !== undefined);
+    const [event] = written.events;
+    slab.set(event.kvRaw);
+    fixture.hub.notify(written.revision, [{ ...event, kvRaw: slab.subarray(0, event.kvRaw.length) }]);
+    fixture.hub.flush();
+    // An event that still referred to the slab would change with it.
+    slab.fill(0);
+  }
+
+  client.resume(Number.POSITIVE_INFINITY);
+  assert.deepEqual(client.seen(), [{ rev: 3, events: ["2:a=1", "3:a=2"] }]);
+});
