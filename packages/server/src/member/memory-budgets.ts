@@ -18,6 +18,8 @@ export interface MemoryBudgets {
   readonly stagedBytes: number;
   /** Applied entries in the in-memory Raft log. */
   readonly logBytes: number;
+  /** Entries in the WAL after the last Raft snapshot, which a restart reads into memory. */
+  readonly replayBytes: number;
 }
 
 /** Returns the budgets for a memory limit; without one, all but `waitingBytes` are infinite. */
@@ -30,5 +32,6 @@ export function memoryBudgets(limitBytes = Number.POSITIVE_INFINITY): MemoryBudg
     waitingBytes: Math.min(waitingBytesMax, limitBytes / 6),
     stagedBytes: limitBytes / 64,
     logBytes: limitBytes / 12,
+    replayBytes: limitBytes / 6,
   };
 }

@@ -211,6 +211,7 @@ function createSnapshotter(local: LocalState, { storage }: RaftResources, isSend
       onFatal: events.failed.emit,
       reader: local.stateReader,
       durationSeconds: counters.snapshotSaveSeconds,
+      replayBytesMax: memoryBudgets(ports.memory?.limitBytes).replayBytes,
       storeIndex: () => state.store.appliedIndex,
       isSending,
     },

@@ -19,6 +19,7 @@ import {
   recordIndexMarker,
   recordsOfRequests,
   type SnapshotRecords,
+  snapshotHistoryBytesMax,
   snapshotRecords,
   storedSnapshotPieces,
 } from "../../state/v2/index.ts";
@@ -55,7 +56,8 @@ export interface EtcdSnapshot {
 export async function encodeEtcdSnapshot(sent: SentState): Promise<EtcdSnapshot> {
   const { view, clock, release, clusterVersion } = sent;
   const throttle = { clock, afterPause() {}, onWorked() {} };
-  const data = await collected(throttled(storedSnapshotPieces(view, { release }), throttle));
+  const tree = storedSnapshotPieces(view, { release, historyBytesMax: snapshotHistoryBytesMax });
+  const data = await collected(throttled(tree, throttle));
   const database = { view, storageVersion: storageVersionOf(clusterVersion), extensionPrefixes: [] };
   // The sizing pass yields no data, so the first result is its return value.
   const measured = await throttled(writeDatabase(database), throttle).next();

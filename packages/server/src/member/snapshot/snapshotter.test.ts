@@ -14,7 +14,7 @@ async function* noTree(): AsyncGenerator<Uint8Array> {}
 function fixture(
   commit: () => Promise<void>,
   tree: (afterPause: () => void) => AsyncGenerator<Uint8Array> = noTree,
-  workedMs = 0,
+  { workedMs = 0, replayBytesMax = Number.POSITIVE_INFINITY } = {},
 ) {
   const seen: string[] = [];
   const clock = new FakeClock();
@@ -43,6 +43,7 @@ function fixture(
       log: silentLogger,
       onFatal,
       reader,
+      replayBytesMax,
       storeIndex: () => 10,
       wal: {
         saveSnapshot: async () => void seen.push("recorded"),
@@ -90,7 +91,7 @@ test("a snapshot that lacks a resource is put off and retried; any other failure
 });
 
 test("after a tree that took long the log may grow, so that trees do not take all the time; up to a bound", async () => {
-  const { seen, snapshotter, clock } = fixture(async () => {}, noTree, 100);
+  const { seen, snapshotter, clock } = fixture(async () => {}, noTree, { workedMs: 100 });
   const filesAfter = async (index: number) => {
     snapshotter.applied(index, confState);
     await snapshotter.idle();
@@ -107,8 +108,27 @@ test("after a tree that took long the log may grow, so that trees do not take al
   assert.equal(await filesAfter(15), 3);
 });
 
+test("a snapshot is due at half of what a restart may read, and a slow tree does not postpone it beyond that", async () => {
+  const replayBytesMax = 1_000_000;
+  const { seen, snapshotter, clock } = fixture(async () => {}, noTree, { workedMs: 100, replayBytesMax });
+  const filesAfter = async (bytes: number) => {
+    snapshotter.countBytes(bytes);
+    snapshotter.applied(10, confState);
+    await snapshotter.idle();
+    return seen.filter((each) => each === "file").length;
+  };
+  assert.equal(await filesAfter(0), 1);
+
+  assert.equal(await filesAfter(replayBytesMax - 1), 1);
+  assert.equal(await filesAfter(1), 2);
+
+  clock.advance(60_000);
+  assert.equal(await filesAfter(replayBytesMax / 2 - 1), 2);
+  assert.equal(await filesAfter(1), 3);
+});
+
 test("small trees follow each other at once, as etcd's do, until they add up", async () => {
-  const { seen, snapshotter, clock } = fixture(async () => {}, noTree, 7);
+  const { seen, snapshotter, clock } = fixture(async () => {}, noTree, { workedMs: 7 });
   const filesAfter = async (count: number) => {
     for (let n = 0; n < count; n++) {
       snapshotter.applied(15, confState);

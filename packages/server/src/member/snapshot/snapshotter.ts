@@ -1,5 +1,5 @@
 /**
- * Takes a Raft snapshot every `snapshotCount` applied entries or `snapshotBytes` (less often if the v2 tree is large), and compacts the
+ * Takes a Raft snapshot every `snapshotCount` applied entries or `snapshotBytes` (more often under a small memory limit, less often if the v2 tree is large), and compacts the
  * log before it. A member recovers its state from the store, not from the `.snap` file. That file holds the index, the term, the membership
  * and the v2 tree, which etcd 2 and 3 tools expect there.
  *
@@ -24,6 +24,8 @@ export interface SnapshotterParts {
   readonly clock: Clock;
   readonly durationSeconds: Histogram;
   readonly log: Logger;
+  /** The size of entries that a restart may read into memory. A snapshot is due at half of it, and is not postponed beyond it. */
+  readonly replayBytesMax: number;
   /** Returns the store's applied index, which is ahead of the applier's while the log is replayed at startup. */
   storeIndex(): number;
   /** Returns whether a snapshot is being sent to a peer, which will need the entries that follow it. */
@@ -100,14 +102,20 @@ export class Snapshotter {
 
   /** Starts a snapshot if one is due. Call it after applying entries, with the applied index and its ConfState. */
   applied(index: number, confState: () => ConfState): void {
-    const { snapshotCount } = this.#options;
-    const entries = index - this.#lastIndex;
-    if (this.#running !== undefined || (entries < snapshotCount && this.#bytes < snapshotBytes)) return;
-    if (entries < snapshotCount * waitFactorMax && this.#parts.clock.nowMs() < this.#paidMs - treeAheadMs) return;
+    if (this.#running !== undefined || !this.#isDue(index - this.#lastIndex)) return;
     if (index < this.#parts.storeIndex() || this.#parts.clock.nowMs() < this.#retryAtMs) return;
     const known = confState();
     this.#bytes = 0;
     this.#run(() => this.#snapshot(known));
+  }
+
+  #isDue(entryCount: number): boolean {
+    const { snapshotCount } = this.#options;
+    const { clock, replayBytesMax } = this.#parts;
+    if (entryCount < snapshotCount && this.#bytes < Math.min(snapshotBytes, replayBytesMax / 2)) return false;
+
+    const isOverdue = entryCount >= snapshotCount * waitFactorMax || this.#bytes >= replayBytesMax;
+    return isOverdue || clock.nowMs() >= this.#paidMs - treeAheadMs;
   }
 
   /**

@@ -11,7 +11,7 @@ import { Semaphore } from "../../lib/semaphore.ts";
 import { waitMs } from "../../lib/wait.ts";
 import type { Backend, BackendView, Clock, Histogram } from "../../ports/index.ts";
 import { readAppliedIndex, readAppliedTerm } from "../../state/mvcc/index.ts";
-import { storedKeysPieces, storedSnapshotPieces, type V2Store } from "../../state/v2/index.ts";
+import { snapshotHistoryBytesMax, storedKeysPieces, storedSnapshotPieces, type V2Store } from "../../state/v2/index.ts";
 import type { CommitScheduler } from "../requests/commit-scheduler.ts";
 import { readConfState } from "../requests/conf-state-record.ts";
 
@@ -73,7 +73,10 @@ export class StateReader {
       index: readAppliedIndex(view),
       term: readAppliedTerm(view),
       confState: readConfState(view),
-      tree: (afterPause) => throttled(storedSnapshotPieces(view, { stats: v2.stats }), { clock, afterPause, onWorked }),
+      tree: (afterPause) => {
+        const pieces = storedSnapshotPieces(view, { stats: v2.stats, historyBytesMax: snapshotHistoryBytesMax });
+        return throttled(pieces, { clock, afterPause, onWorked });
+      },
       close: () => view.close(),
     };
   }

@@ -5,6 +5,7 @@
  */
 import { assert } from "../../lib/assert.ts";
 import { type V2Event, type V2Failure, v2Actions } from "./event.ts";
+import { withoutLargeValues, withValuesOf } from "./history-values.ts";
 
 /** How many events are kept. */
 export const historyEventsMax = 1000;
@@ -26,11 +27,19 @@ export interface WatchScope {
   readonly rules: WatchRules;
 }
 
-/** The last events, in a ring. */
+/** The last events, in a ring. Large values stay in memory only until `markStored`. */
 export class EventHistory {
   readonly #events: (V2Event | undefined)[] = [];
+  readonly #readStored: (index: number) => V2Event;
+  /** The last event whose values were read back, because many watchers tend to ask for the same one. */
+  #lastRead: V2Event | undefined;
   #firstIndex = 0;
   #lastIndex = 0;
+
+  /** `readStored` returns the event of an index from the backend. It is called only for events that were marked as stored. */
+  constructor(readStored: (index: number) => V2Event) {
+    this.#readStored = readStored;
+  }
 
   /** The oldest index kept; 0 while nothing is. */
   get firstIndex(): number {
@@ -52,8 +61,22 @@ export class EventHistory {
     this.#lastIndex = index;
   }
 
-  /** Returns the event of an index that is kept. */
+  /** Records that the backend has the event of an index, so that its large values can leave memory. */
+  markStored(index: number): void {
+    this.#events[index % historyEventsMax] = withoutLargeValues(this.#resident(index));
+  }
+
+  /** Returns the event of an index that is kept, with its values. */
   at(index: number): V2Event {
+    const event = this.#resident(index);
+    if (event.lacksValues !== true) return event;
+
+    if (this.#lastRead?.node.modifiedIndex !== index) this.#lastRead = withValuesOf(event, this.#readStored(index));
+    return this.#lastRead;
+  }
+
+  /** Returns the event of an index as it is in memory, where it may lack its values. */
+  #resident(index: number): V2Event {
     const event = this.#events[index % historyEventsMax];
     assert(event !== undefined && event.node.modifiedIndex === index, "v2: the history holds every index it claims");
     return event;
@@ -71,9 +94,9 @@ export class EventHistory {
     if (this.#lastIndex === 0) return undefined;
     let isFirst = true;
     for (let next = Math.max(index, this.#firstIndex); next <= this.#lastIndex; next++) {
-      const event = this.at(next);
+      const event = this.#resident(next);
       if (event.refresh) continue;
-      if (concerns(event, { ...scope, isFirst })) return event;
+      if (concerns(event, { ...scope, isFirst })) return this.at(next);
       isFirst = false;
     }
     return undefined;

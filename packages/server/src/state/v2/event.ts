@@ -27,6 +27,8 @@ export interface V2Event {
   readonly refresh: boolean;
   /** A file's value stayed although it was updated: only an update in the way of 0.2 does that. Not stored. */
   readonly keptValue?: boolean;
+  /** Set only inside `EventHistory`, where the event's values are left in the backend. */
+  readonly lacksValues?: true;
   /** The index of the tree behind the operation: of a change its own, of a read the latest. */
   readonly storeIndex: number;
 }

@@ -25,7 +25,13 @@ export { cleanPath, nameOf, namespaces, parentPath } from "./paths.ts";
 export { isReadAlike } from "./read-alike.ts";
 export { recordsOfRequests, type SnapshotRecords, snapshotRecords } from "./snapshot-records.ts";
 export type { V2Stats } from "./stats.ts";
-export { storedKeysPieces, storedSnapshotPieces, type TreeReader, type TreeView } from "./stored-tree.ts";
+export {
+  snapshotHistoryBytesMax,
+  storedKeysPieces,
+  storedSnapshotPieces,
+  type TreeReader,
+  type TreeView,
+} from "./stored-tree.ts";
 export { type CountedV2, declareV2Metrics } from "./v2-metrics.ts";
 export { V2CorruptError } from "./v2-records.ts";
 export type { ReadOptions } from "./v2-store.ts";

@@ -49,7 +49,9 @@ function recordsOf(fill: (tree: V2Tree) => void, events: Iterable<V2Event>): Sna
   return {
     peek: (path) => tree.peek(path, 0n),
     *pairs() {
-      const history = new EventHistory();
+      const history = new EventHistory(() => {
+        throw new Error("v2: events are only written here");
+      });
       for (const event of events) history.add(event);
       bucket.rewrite(tree.root, tree.index);
       for (let isDone = false; !isDone; ) {

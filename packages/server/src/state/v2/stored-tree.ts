@@ -7,16 +7,15 @@ import { assert } from "../../lib/assert.ts";
 import { successor } from "../../lib/bytes.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
 import { quote } from "../../lib/go-json.ts";
-import { type BackendView, buckets, isCutSlice } from "../../ports/index.ts";
+import { buckets, isCutSlice } from "../../ports/index.ts";
 import { type NodeForm, storedForm } from "./event-json.ts";
 import { nameOf, namespaces } from "./paths.ts";
-import { breath, type SnapshotNode, type SnapshotSource, snapshotPieces } from "./snapshot-pieces.ts";
+import { breath, type SnapshotNode, snapshotPieces } from "./snapshot-pieces.ts";
 import { createStats, type V2Stats } from "./stats.ts";
+import { storedHistory, type TreeView } from "./stored-history.ts";
 import {
-  decodeEvent,
   decodeIndex,
-  eventRecord,
-  eventText,
+  indexKey,
   nodeIdOf,
   nodeKey,
   nodeTexts,
@@ -25,8 +24,13 @@ import {
   V2CorruptError,
 } from "./v2-records.ts";
 
-/** The part of a backend that is read: a view, so that it stays as it is between pieces. */
-export type TreeView = Pick<BackendView, "get" | "slice">;
+export type { TreeView };
+
+/**
+ * Size of the newest events in a snapshot that is taken often or held in memory. Its reader reports older ones as cleared, as it
+ * does for those beyond the last 1,000.
+ */
+export const snapshotHistoryBytesMax: number = 32 * 1024 * 1024;
 
 /** Records read at a time, fewer when they are large. */
 const slice = { limit: 200, bytesMax: 256 * 1024 };
@@ -38,6 +42,8 @@ export interface TreeReader {
   readonly stats?: V2Stats;
   /** Release that will read it; absent: any that knows v2. */
   readonly release?: string | undefined;
+  /** Size of the newest events to write; absent: all. */
+  readonly historyBytesMax?: number;
 }
 
 /**
@@ -45,10 +51,17 @@ export interface TreeReader {
  * reader would not start from: a cluster's version beyond its own, which it takes for a downgrade, and from 3.6 on the keys of clients.
  */
 export function* storedSnapshotPieces(view: TreeView, reader: TreeReader = {}): Generator<Uint8Array> {
-  const { stats = createStats(), release = newestVersion } = reader;
+  const { stats = createStats(), release = newestVersion, historyBytesMax = Number.POSITIVE_INFINITY } = reader;
   const tree = new StoredTree(view);
   yield* tree.load();
-  yield* snapshotPieces({ ...tree.history(), root: readableBy(release, tree.root()), stats });
+  const history = yield* storedHistory(view, { bytesMax: historyBytesMax });
+
+  yield* snapshotPieces({
+    index: history.lastIndex || tree.restoredIndex,
+    history,
+    root: readableBy(release, tree.root()),
+    stats,
+  });
 }
 
 /** The tree of releases before 2.0 had no namespaces. */
@@ -58,8 +71,15 @@ const keysForm: NodeForm = { ...storedForm, keyStart: namespaces.keys.length };
 export function* storedKeysPieces(view: TreeView, stats?: V2Stats): Generator<Uint8Array> {
   const tree = new StoredTree(view);
   yield* tree.load();
+  const history = yield* storedHistory(view, { bytesMax: Number.POSITIVE_INFINITY, form: keysForm });
+
   const root = childNamed(tree.root(), nameJsonOf(namespaces.keys));
-  yield* snapshotPieces({ ...tree.history(keysForm), root, stats: stats ?? createStats() });
+  yield* snapshotPieces({
+    index: history.lastIndex || tree.restoredIndex,
+    history,
+    root,
+    stats: stats ?? createStats(),
+  });
 }
 
 /** The last release that knows v2. */
@@ -111,51 +131,34 @@ class StoredTree {
   #lastChild = new Int32Array(initialNodes);
   #nextSibling = new Int32Array(initialNodes);
   #count = 0;
-  /** Of the events kept, with the keys of their records. */
-  readonly #events: { readonly index: number; readonly key: Uint8Array }[] = [];
-  #restoredIndex = 0;
+  /** The index of the tree if it has no event. */
+  restoredIndex = 0;
 
   constructor(view: TreeView) {
     this.#view = view;
   }
 
-  /** Notes every node and event; yields pauses. */
+  /** Notes every node; yields pauses. */
   *load(): Generator<Uint8Array> {
-    let start: Uint8Array = new Uint8Array(0);
+    // The records of events come before this key.
+    let start: Uint8Array = indexKey;
     for (;;) {
       const range = { start, ...slice };
       const entries = this.#view.slice(buckets.v2, range);
       for (const { key, value } of entries) {
         if (key[0] === recordTags.node) this.#noteNode(nodeIdOf(key), parentIdOf(key, value));
-        else if (key[0] !== recordTags.event) this.#restoredIndex = decodeIndex(key, value);
-        else this.#events.push({ index: eventText(key, value).index, key: key.slice() });
+        else this.restoredIndex = decodeIndex(key, value);
       }
       if (!isCutSlice(entries, range)) break;
       start = successor(entries.at(-1)!.key);
       yield breath;
     }
-    this.#events.sort((left, right) => left.index - right.index);
-  }
-
-  /** Returns the index and the history that goes with it, in another form than it is stored if one is given. */
-  history(form?: NodeForm): Pick<SnapshotSource, "index" | "history"> {
-    const firstIndex = this.#events[0]?.index ?? 0;
-    const lastIndex = this.#events.at(-1)?.index ?? 0;
-    const index = this.#events.length === 0 ? this.#restoredIndex : lastIndex;
-    return { index, history: { firstIndex, lastIndex, events: this.#readEvents(form) } };
   }
 
   /** Returns the root, once everything is noted. */
   root(): SnapshotNode {
     assert(this.#count > 0, "v2: the store holds no tree");
     return this.#node(0);
-  }
-
-  *#readEvents(form: NodeForm | undefined): Generator<string> {
-    for (const { key } of this.#events) {
-      const record = this.#view.get(buckets.v2, key)!;
-      yield form === undefined ? eventText(key, record).text : eventRecord(decodeEvent(key, record), form);
-    }
   }
 
   #noteNode(id: number, parentId: number): void {

@@ -3,10 +3,11 @@
  * the commit: a node that changed a hundred times is written once, events that the history has dropped are not written at all,
  * and nodes in the order of their ids are staged for a fraction of what the order of changes costs. Until then the log has them.
  */
-import { successor } from "../../lib/bytes.ts";
+import { assert } from "../../lib/assert.ts";
 import { type Backend, buckets } from "../../ports/index.ts";
 import type { V2Event } from "./event.ts";
 import { type EventHistory, historyEventsMax } from "./event-history.ts";
+import { withoutLargeValues } from "./history-values.ts";
 import type { TreeNode } from "./node.ts";
 import { RecordBytes } from "./record-bytes.ts";
 import type { StoredNode, TreeObserver } from "./tree.ts";
@@ -25,6 +26,7 @@ import {
 /** The key space as a live store holds it. */
 export interface LoadedV2 {
   readonly nodes: StoredNode[];
+  /** Oldest first, and without large values. */
   readonly events: V2Event[];
   readonly index: number;
 }
@@ -152,11 +154,11 @@ export class V2Bucket implements TreeObserver {
   }
 
   #stageEvents(history: EventHistory): void {
-    for (let index = firstAfter(this.#stagedIndex, history); index <= history.lastIndex; index++)
+    for (let index = firstAfter(this.#stagedIndex, history); index <= history.lastIndex; index++) {
       this.#backend.put(buckets.v2, eventKey(index), this.#bytes.of(eventRecord(history.at(index))));
-    this.#stagedIndex = history.lastIndex;
-    this.#charsOfEvents.fill(0);
-    this.#eventChars = 0;
+      history.markStored(index);
+    }
+    this.loaded(history.lastIndex);
   }
 
   /** Notes that events up to an index are in the bucket already. */
@@ -206,21 +208,26 @@ export function loadV2Bucket(backend: Backend): LoadedV2 | undefined {
   const events: V2Event[] = [];
   const directories = new Map<number, string>();
   let restoredIndex = 0;
-  let start: Uint8Array = new Uint8Array(0);
-  for (;;) {
-    const page = backend.slice(buckets.v2, { start, limit: pageEntries });
-    for (const { key, value } of page) {
-      if (key[0] === recordTags.node) nodes.push(decodeNode(key, value, directories));
-      else if (key[0] === recordTags.event) events.push(decodeEvent(key, value));
-      else restoredIndex = decodeIndex(key, value);
-    }
-    const last = page.at(-1);
-    if (last === undefined || page.length < pageEntries) break;
-    start = successor(last.key);
-  }
+
+  // Record by record: the events may be larger than the memory of the process.
+  backend.scan(buckets.v2, (key, value) => {
+    if (key[0] === recordTags.node) nodes.push(decodeNode(key, value, directories));
+    else if (key[0] === recordTags.event) events.push(withoutLargeValues(decodeEvent(key, value)));
+    else restoredIndex = decodeIndex(key, value);
+  });
   if (nodes.length === 0) return undefined;
   events.sort((left, right) => left.node.modifiedIndex - right.node.modifiedIndex);
   return { nodes, events, index: events.at(-1)?.node.modifiedIndex ?? restoredIndex };
+}
+
+/** Reads the event of an index that was staged or committed, and that the history still holds. */
+export function readStoredEvent(backend: Pick<Backend, "peek">, index: number): V2Event {
+  const key = eventKey(index);
+  const record = backend.peek(buckets.v2, key);
+  const event = record && decodeEvent(key, record);
+
+  assert(event?.node.modifiedIndex === index, "v2: the backend holds every event whose values left memory");
+  return event;
 }
 
 /** Returns the first event after an index that the history still holds; an index beyond its last when there is none. */

@@ -16,7 +16,7 @@ import { cleanPath, namespaces } from "./paths.ts";
 import { liveNode, snapshotPieces } from "./snapshot-pieces.ts";
 import { count, createStats, type V2Stats } from "./stats.ts";
 import { isV2Failure, type StoredNode, type TreeChange, V2Tree } from "./tree.ts";
-import { loadV2Bucket, V2Bucket } from "./v2-bucket.ts";
+import { loadV2Bucket, readStoredEvent, V2Bucket } from "./v2-bucket.ts";
 import { eventRecord } from "./v2-records.ts";
 import { HubWatcher, type V2Watcher, V2WatchHub, type WatchOptions } from "./v2-watch-hub.ts";
 
@@ -52,7 +52,7 @@ export class V2Store {
     this.#backend = backend;
     this.#bucket = new V2Bucket(backend);
     this.#tree = new V2Tree(this.#bucket);
-    this.#history = new EventHistory();
+    this.#history = this.#emptyHistory();
     backend.beforeCommit(() => this.#bucket.stageForCommit(this.#history));
   }
 
@@ -68,8 +68,12 @@ export class V2Store {
     this.#hub.endAll();
     this.#bucket.forget();
     this.#tree = new V2Tree(this.#bucket);
-    this.#history = new EventHistory();
+    this.#history = this.#emptyHistory();
     this.#load();
+  }
+
+  #emptyHistory(): EventHistory {
+    return new EventHistory((index) => readStoredEvent(this.#backend, index));
   }
 
   #load(): void {
@@ -203,7 +207,7 @@ export class V2Store {
 
   #replace({ nodes, index, events }: { nodes: Iterable<StoredNode>; index: number; events: Iterable<V2Event> }): void {
     this.#tree.load(nodes, index);
-    this.#history = new EventHistory();
+    this.#history = this.#emptyHistory();
     for (const event of events) this.#history.add(event);
     this.#bucket.loaded(this.#history.lastIndex);
   }

@@ -1,0 +1,32 @@
+/**
+ * Bounds the memory of the event history. An event with large values stays in memory without them once its record is in the
+ * backend, and they are read from there when a watch asks for that event.
+ */
+import type { V2Event } from "./event.ts";
+import type { NodeView } from "./node.ts";
+
+/** Most characters in the values of an event that stay in memory. The whole history then has at most 4 million. */
+const residentCharsMax = 4096;
+
+/** Returns the event itself if its values are small, and otherwise a copy that lacks them. */
+export function withoutLargeValues(event: V2Event): V2Event {
+  const { node, prevNode } = event;
+  if ((node.value?.length ?? 0) + (prevNode?.value?.length ?? 0) <= residentCharsMax) return event;
+
+  return { ...event, node: withValue(node), prevNode: prevNode && withValue(prevNode), lacksValues: true };
+}
+
+/** Returns an event that lacks its values, with those of its record. The other fields stay, because not all are stored. */
+export function withValuesOf(event: V2Event, stored: V2Event): V2Event {
+  const { lacksValues: _, node, prevNode, ...rest } = event;
+
+  return {
+    ...rest,
+    node: withValue(node, stored.node.value),
+    prevNode: prevNode && withValue(prevNode, stored.prevNode?.value),
+  };
+}
+
+function withValue(node: NodeView, value?: string): NodeView {
+  return { ...node, value };
+}
