@@ -42,6 +42,9 @@ const { metafile } = await build({
   format: "cjs",
   target: "node20",
   logLevel: "warning",
+  // V8 keeps the source in memory, at two bytes per character if a single comment has one beyond Latin-1. Names stay, for stack traces.
+  minifyWhitespace: true,
+  lineLimit: 160,
   outdir: folder,
   outExtension: { ".js": ".cjs" },
   metafile: true,

@@ -1,7 +1,7 @@
 /** `bin/launch.cjs` around a program of one line. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { bin, runProgram } from "../harness/index.ts";
@@ -49,4 +49,12 @@ test("a copy of the archive's launcher runs an installation of its own release, 
 test("the image's entry point accepts a command that starts with the program", async () => {
   assert.match((await runProgram(bin("etcd"), ["etcd", "-version"])).stdout, /^etcd Version/);
   assert.match((await runProgram(bin("etcd"), ["/usr/local/bin/etcd", "grpc-proxy", "-h"])).stdout, /--resolver-ttl/);
+});
+
+test("the bundles of a server are Latin-1, which V8 keeps in one byte per character", () => {
+  for (const name of ["etcd", "io-thread", "grpc-proxy"]) {
+    const source = readFileSync(new URL(`../../../dist/${name}.cjs`, import.meta.url), "utf8");
+
+    assert.equal(/[\u0100-\uffff].{0,80}/.exec(source)?.[0], undefined, name);
+  }
 });
