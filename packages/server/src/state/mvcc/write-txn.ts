@@ -82,6 +82,7 @@ export class WriteTxn {
     const { createRevision, version } = found;
     const modRevision = revision.main;
     const kvRaw = records.put(revision, { key, createRevision, modRevision, version, value, lease });
+    if (found.replaced !== undefined) records.superseded(found.replaced, found.bytesBefore);
 
     if (lease !== 0n) leases.attach(lease, key);
     else if (found.wasLeased) leases.detach(key);

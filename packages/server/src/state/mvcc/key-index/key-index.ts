@@ -33,6 +33,8 @@ export interface PutOutcome {
   readonly wasLeased: boolean;
   /** Size of the version before; 0 if the key did not exist. */
   readonly bytesBefore: number;
+  /** Revision of the version before, or of its tombstone; undefined if the index did not know the key. */
+  readonly replaced: Revision | undefined;
 }
 
 /** The bounds of one slice of a compaction. */
@@ -132,14 +134,15 @@ export class KeyIndex {
     if (position < 0) {
       const state = { createRevision: main, modRevision: main, sub, version: 1, dead: false, leased, bytes };
       this.#insert(leaf, ~position, { key, state });
-      return { createRevision: main, version: 1, wasLeased: false, bytesBefore: 0 };
+      return { createRevision: main, version: 1, wasLeased: false, bytesBefore: 0, replaced: undefined };
     }
     const slot = leaf.order[position]!;
     const before = leaf.state(slot);
     const createRevision = before.dead ? main : before.createRevision;
     const version = before.dead ? 1 : before.version + 1;
     this.#replace(leaf, slot, { createRevision, modRevision: main, sub, version, dead: false, leased, bytes });
-    return { createRevision, version, wasLeased: before.leased, bytesBefore: before.dead ? 0 : before.bytes };
+    const replaced = { main: before.modRevision, sub: before.sub };
+    return { createRevision, version, wasLeased: before.leased, bytesBefore: before.dead ? 0 : before.bytes, replaced };
   }
 
   /** Records the deletion of a live key, and describes its last version. */

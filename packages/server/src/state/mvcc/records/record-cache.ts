@@ -10,6 +10,8 @@ const typicalRecordBytes = 350;
 const placesFirst = 512;
 /** Places of the table that remembers what scans have read. */
 const scannedPlaces = 8192;
+/** Number of expired records that stay: watchers read the previous version of a key after its batch of writes is applied. */
+const expiringMax = 256;
 
 /** Keeps records as they are: they go in and come out without a copy. */
 export class RecordCache {
@@ -25,6 +27,9 @@ export class RecordCache {
   #scannedBytes = 0;
   /** For each place, a pair: the revision that a scan read last, and `#scannedBytes` at that time. */
   #scanned: Float64Array | undefined;
+  /** A ring of pairs: the main and sub revision of the records that expired last. */
+  readonly #expiring = new Float64Array(2 * expiringMax);
+  #expiringAt = 0;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
@@ -59,6 +64,18 @@ export class RecordCache {
       this.#clear(this.#hand);
       this.#hand = (this.#hand + 1) & this.#mask;
     }
+  }
+
+  /** Drops the record of a revision once `expiringMax` others have expired, so that rewriting a few keys does not fill the cache. */
+  expire(main: number, sub: number): void {
+    const at = this.#expiringAt;
+    const oldMain = this.#expiring[at]!;
+    const oldSub = this.#expiring[at + 1]!;
+    if (this.get(oldMain, oldSub) !== undefined) this.#clear(this.#placeOf(oldMain, oldSub));
+
+    this.#expiring[at] = main;
+    this.#expiring[at + 1] = sub;
+    this.#expiringAt = (at + 2) % this.#expiring.length;
   }
 
   /**

@@ -25,3 +25,20 @@ test("a record that is cached on a write does not share its slab with deletions"
 
   assert.notEqual(records.deletionOf(kv.key, 3).buffer, record.buffer);
 });
+
+test("rewriting a large key keeps only its recent versions in the cache", (t) => {
+  const backend = new MemoryBackend();
+  const records = new Records(backend, 16 * cacheBytesMax);
+  const large = { ...kv, value: new Uint8Array(2048) };
+  for (let main = 2; main <= 1000; main++) {
+    records.put({ main, sub: 0 }, large);
+    if (main > 2) records.superseded({ main: main - 1, sub: 0 }, large.value.length);
+  }
+  const get = t.mock.method(backend, "get");
+
+  for (let main = 800; main <= 1000; main++) records.oneOfMany({ main, sub: 0 });
+  assert.equal(get.mock.callCount(), 0);
+
+  for (let main = 2; main < 702; main++) records.oneOfMany({ main, sub: 0 });
+  assert.equal(get.mock.callCount(), 700);
+});

@@ -12,7 +12,7 @@ import { encodeRevisionKey, writeRevision } from "./revision-key.ts";
 /** The size that the cache assumes for a record which another thread reads. */
 const unreadRecordBytes = 4 * 1024;
 const slabBytes = 64 * 1024;
-const slabRecordBytesMax = 4 * 1024;
+const slabRecordBytesMax = 1024;
 
 /**
  * Encodes small records one behind the other into shared slabs: one allocation for hundreds of records, and one memory address for
@@ -25,8 +25,7 @@ class RecordSlab {
   /** Returns the encoded KeyValue, which copies what it is given. */
   encode(kv: KeyValue): Uint8Array {
     const size = KeyValue.sizeOf(kv);
-    if (size > slabRecordBytesMax) return KeyValue.encode(kv);
-    const record = this.take(size);
+    const record = size > slabRecordBytesMax ? new Uint8Array(size) : this.take(size);
     KeyValue.encodeInto(kv, record, 0);
     return record;
   }
@@ -116,6 +115,12 @@ export class Records {
     this.#backend.put(buckets.key, encodeRevisionKey({ main, sub, tombstone: false }), record);
     this.#cache.set(main, sub, record);
     return record;
+  }
+
+  /** Reports that a put has replaced a version whose key and value have this size, so that the cache can soon drop it. */
+  superseded({ main, sub }: Revision, bytes: number): void {
+    // Dropping a record in a slab would free nothing.
+    if (bytes > slabRecordBytesMax) this.#cache.expire(main, sub);
   }
 
   /** Stages a tombstone, which holds the key alone. */
