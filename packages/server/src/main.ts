@@ -16,9 +16,10 @@ import {
   PinoLogger,
   PromMetrics,
   parseYaml,
-  releaseMemoryWhenIdle,
+  releaseMemoryByLoad,
   retainNativeLibraries,
   type ServiceState,
+  sizeYoungGenerationByLoad,
   watchDescriptors,
 } from "./adapters/index.ts";
 import {
@@ -159,7 +160,10 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
   }
   tell("READY=1");
   watchDescriptors({ clock, log });
-  if (ports.memory !== undefined) releaseMemoryWhenIdle({ clock, memory: ports.memory });
+  if (ports.memory !== undefined) {
+    releaseMemoryByLoad({ clock, memory: ports.memory });
+    sizeYoungGenerationByLoad(ports.memory);
+  }
   // `bin/launch.cjs` tunes V8 for a long-running process on this event.
   clock.setTimer(settledMs, () => (process as EventEmitter).emit("settled"));
 }

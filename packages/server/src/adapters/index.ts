@@ -31,7 +31,7 @@ export { TcpGateway, type TcpGatewayOptions } from "./net/tcp-gateway.ts";
 export { handleDaemonSignals } from "./os/daemon-signals.ts";
 export { watchDescriptors } from "./os/descriptor-watch.ts";
 export { tryLockDescriptor } from "./os/file-lock.ts";
-export { releaseMemoryWhenIdle } from "./os/idle-release.ts";
+export { releaseMemoryByLoad, releaseMemoryWhenIdle } from "./os/memory-release.ts";
 export { retainNativeLibraries } from "./os/native-libraries.ts";
 export { NodeClock } from "./os/node-clock.ts";
 export { NodeDisk } from "./os/node-disk.ts";
@@ -42,6 +42,7 @@ export { parseYaml } from "./os/parse-yaml.ts";
 export { rewriteBoltFile } from "./os/rewrite-bolt-file.ts";
 export { notifyServiceManager, type ServiceState } from "./os/service-manager.ts";
 export { readStatefulSetSize, runProgram } from "./os/statefulset.ts";
+export { sizeYoungGenerationByLoad } from "./os/young-generation.ts";
 export { PostgresJournal } from "./postgres/postgres-journal.ts";
 export {
   IoThreads,

@@ -2,30 +2,52 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { FakeClock } from "../../ports/testing/index.ts";
-import { releaseMemoryWhenIdle } from "./idle-release.ts";
+import { releaseMemoryByLoad } from "./memory-release.ts";
 
-test("memory is released once after growth, and only while the process is idle", async () => {
+const mebibyte = 1024 * 1024;
+
+/** Returns a function that runs a process for a second at a size and a share of a core, and returns the collections so far. */
+function watchedProcess() {
   const clock = new FakeClock();
-  const now = { anonymousBytes: 50e6, activeMs: 0, collections: 0 };
-  releaseMemoryWhenIdle({
+  let anonymousBytes = 60 * mebibyte;
+  let workedMs = 0;
+  let collections = 0;
+  releaseMemoryByLoad({
     clock,
-    activeMs: () => now.activeMs,
+    activeMs: () => workedMs,
+    cpuMs: () => workedMs,
     memory: {
-      measure: () => ({ anonymousBytes: now.anonymousBytes, mappedBytes: 0, bufferBytes: 0, heapShare: 0 }),
-      collectIncrementally: () => Promise.resolve(void now.collections++),
+      measure: () => ({ anonymousBytes, mappedBytes: 0, bufferBytes: 0, heapShare: 0 }),
+      collectIncrementally: () => Promise.resolve(void collections++),
     },
   });
-  const collectionsAfter = async (change: Partial<typeof now>): Promise<number> => {
-    Object.assign(now, change);
-    clock.advance(500);
+
+  return async ({ mebibytes, load }: { mebibytes: number; load: number }): Promise<number> => {
+    anonymousBytes = mebibytes * mebibyte;
+    workedMs += 1000 * load;
+    clock.advance(1000);
     await Promise.resolve();
-    return now.collections;
+    return collections;
   };
-  assert.equal(await collectionsAfter({ anonymousBytes: 70e6 }), 0);
-  assert.equal(await collectionsAfter({ anonymousBytes: 200e6, activeMs: 100 }), 0);
-  assert.equal(await collectionsAfter({}), 1);
-  assert.equal(await collectionsAfter({}), 1);
-  assert.equal(await collectionsAfter({ anonymousBytes: 240e6 }), 2);
+}
+
+test("memory is released once after growth, and not while the process is busy", async () => {
+  const collectionsAfter = watchedProcess();
+
+  assert.equal(await collectionsAfter({ mebibytes: 67, load: 0 }), 0);
+  assert.equal(await collectionsAfter({ mebibytes: 200, load: 0.5 }), 0);
+  assert.equal(await collectionsAfter({ mebibytes: 200, load: 0 }), 1);
+  assert.equal(await collectionsAfter({ mebibytes: 200, load: 0 }), 1);
+  assert.equal(await collectionsAfter({ mebibytes: 208, load: 0 }), 2);
+});
+
+test("under light load, the pause between collections grows with the size of the process", async () => {
+  const collectionsAfter = watchedProcess();
+  assert.equal(await collectionsAfter({ mebibytes: 100, load: 0.15 }), 1);
+
+  for (let second = 1; second < 5; second++) assert.equal(await collectionsAfter({ mebibytes: 120, load: 0.15 }), 1);
+
+  assert.equal(await collectionsAfter({ mebibytes: 120, load: 0.15 }), 2);
 });
 
 test("an incremental collection frees garbage, keeps optimized code, and prints no warning", () => {

@@ -1,42 +1,77 @@
 /**
- * Returns memory to the operating system after a burst of load. V8 frees dead buffers only when 64 MB more have been allocated, and glibc
- * keeps what was freed, so an idle process would otherwise stay at its peak.
+ * Returns memory to the operating system unless the process is busy. V8 frees dead buffers only when 64 MB more have been allocated, and
+ * glibc keeps what was freed, so a lightly loaded process would otherwise grow to the size of a saturated one, and stay there.
  */
 import { performance } from "node:perf_hooks";
 import type { Clock } from "../../ports/index.ts";
 import type { NodeMemory } from "./node-memory.ts";
 
-const intervalMs = 500;
-/** Share of an interval that the event loop may be active in an idle process. */
-const idleShareMax = 0.05;
+const mebibyte = 1024 * 1024;
+const intervalMs = 1_000;
 /** Less growth since the last release is not worth a collection. */
-const growthBytesMin = 32 * 1024 * 1024;
+const growthBytesMin = 8 * mebibyte;
+/** Share of an interval that the event loop may be active in an idle process, which collects without a pause. */
+const idleShareMax = 0.05;
+/** Share of a core from which a process is busy. It would reuse the memory at once, and V8 collects often enough by itself. */
+const busyShareMin = 0.5;
+/** Pause between collections under load. A collection takes under 0.5 ms per MiB of the process, so at most 1 % of the time. */
+const pauseMsPerMebibyte = 50;
 
-/** The clock, memory and load that `releaseMemoryWhenIdle` watches. */
-export interface IdleReleaseParts {
+/** The clock, memory and load that `releaseMemoryByLoad` watches. */
+export interface MemoryReleaseParts {
   readonly clock: Clock;
   readonly memory: Pick<NodeMemory, "measure" | "collectIncrementally">;
   /** Returns the time that the event loop has been active so far. Default: that of this process. */
   readonly activeMs?: () => number;
+  /** Returns the CPU time of all threads so far. Default: that of this process. */
+  readonly cpuMs?: () => number;
 }
 
-const ownActiveMs = (): number => performance.eventLoopUtilization().active;
-
-/** Collects garbage and trims the C heap whenever the process has grown and is idle, until the process exits. */
-export function releaseMemoryWhenIdle({ clock, memory, activeMs = ownActiveMs }: IdleReleaseParts): void {
+/** Collects garbage and trims the C heap whenever the process has grown and is not busy, until the process exits. */
+export function releaseMemoryByLoad({
+  clock,
+  memory,
+  activeMs = ownActiveMs,
+  cpuMs = ownCpuMs,
+}: MemoryReleaseParts): void {
   let lowBytes = memory.measure().anonymousBytes;
+  let pauseEndMs = 0;
+
+  const release = async (): Promise<void> => {
+    await memory.collectIncrementally();
+    lowBytes = memory.measure().anonymousBytes;
+    pauseEndMs = clock.nowMs() + (pauseMsPerMebibyte * lowBytes) / mebibyte;
+    checkLater();
+  };
+
   const checkLater = (): void => {
     const activeBeforeMs = activeMs();
+    const cpuBeforeMs = cpuMs();
+
     clock.setTimer(intervalMs, () => {
-      if (activeMs() - activeBeforeMs > idleShareMax * intervalMs) return checkLater();
+      const isIdle = activeMs() - activeBeforeMs <= idleShareMax * intervalMs;
+      const isBusy = cpuMs() - cpuBeforeMs >= busyShareMin * intervalMs;
+      if (isBusy || (!isIdle && clock.nowMs() < pauseEndMs)) return checkLater();
+
       const { anonymousBytes } = memory.measure();
       lowBytes = Math.min(lowBytes, anonymousBytes);
       if (anonymousBytes - lowBytes < growthBytesMin) return checkLater();
-      void memory.collectIncrementally().then(() => {
-        lowBytes = memory.measure().anonymousBytes;
-        checkLater();
-      });
+
+      void release();
     });
   };
+
   checkLater();
+}
+
+/** @deprecated The earlier name of `releaseMemoryByLoad`. */
+export const releaseMemoryWhenIdle: (parts: MemoryReleaseParts) => void = releaseMemoryByLoad;
+
+function ownActiveMs(): number {
+  return performance.eventLoopUtilization().active;
+}
+
+function ownCpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
 }

@@ -64,7 +64,10 @@ export class NodeMemory implements ProcessMemory {
   readonly #status = openStatus();
   readonly #text = Buffer.alloc(8192);
   readonly #functions = new Map<string, NativeFunction | undefined>();
+  /** Whether the young generation has reached its share of the limit. */
   #isYoungFull = false;
+  #isYoungGrowthAllowed = true;
+  #youngGrowthFactor = 2;
 
   constructor(limitBytes: number) {
     this.limitBytes = limitBytes;
@@ -109,6 +112,12 @@ export class NodeMemory implements ProcessMemory {
     this.#trim();
   }
 
+  /** Sets whether V8 may enlarge the young generation. It never grows beyond its share of the limit. */
+  allowYoungGrowth(isAllowed: boolean): void {
+    this.#isYoungGrowthAllowed = isAllowed;
+    this.#setYoungGrowthFactor();
+  }
+
   releaseMappedPages(): void {
     const madvise = this.#native("int madvise(uintptr_t address, size_t length, int advice)");
     // Only shared, read-only mappings: their pages are unchanged copies of the file. Only this thread unmaps them.
@@ -123,9 +132,14 @@ export class NodeMemory implements ProcessMemory {
 
   #limitYoungGeneration(youngBytes: number): void {
     const shareBytes = youngShare * this.limitBytes;
-    const isFull = shareBytes < youngBytesMax / 2 && youngBytes >= 0.9 * shareBytes;
-    if (isFull !== this.#isYoungFull) setFlagsFromString(`--semi-space-growth-factor=${isFull ? 1 : 2}`);
-    this.#isYoungFull = isFull;
+    this.#isYoungFull = shareBytes < youngBytesMax / 2 && youngBytes >= 0.9 * shareBytes;
+    this.#setYoungGrowthFactor();
+  }
+
+  #setYoungGrowthFactor(): void {
+    const factor = this.#isYoungGrowthAllowed && !this.#isYoungFull ? 2 : 1;
+    if (factor !== this.#youngGrowthFactor) setFlagsFromString(`--semi-space-growth-factor=${factor}`);
+    this.#youngGrowthFactor = factor;
   }
 
   #readStatus(): string {

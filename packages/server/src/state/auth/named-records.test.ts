@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { authpb } from "@etcd-ts/proto";
 import { buckets } from "../../ports/index.ts";
-import { MemoryBackend } from "../../testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { NamedRecords } from "./named-records.ts";
 
 test("a record does not keep the buffer of its log entry alive", () => {

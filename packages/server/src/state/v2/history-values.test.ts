@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
 import { joined } from "../../lib/bytes.ts";
-import { MemoryBackend } from "../../testing/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { decodeV2Snapshot } from "./etcd-snapshot.ts";
 import type { V2Event } from "./event.ts";
 import { storedSnapshotPieces } from "./stored-tree.ts";

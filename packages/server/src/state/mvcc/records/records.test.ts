@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KeyValue } from "@etcd-ts/proto";
-import { MemoryBackend } from "../../../testing/index.ts";
+import { MemoryBackend } from "../../../storage/backend/testing/index.ts";
 import { Records } from "./records.ts";
 
 const cacheBytesMax = 1024 * 1024;
