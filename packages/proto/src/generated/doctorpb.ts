@@ -331,6 +331,7 @@ export interface MemberReport {
   isReadOnly: boolean;
   backupKeyFile: string;
   targetVoters: number;
+  security: Security | undefined;
 }
 
 export function createMemberReport(init: Partial<MemberReport> = {}): MemberReport {
@@ -366,6 +367,7 @@ export function createMemberReport(init: Partial<MemberReport> = {}): MemberRepo
     isReadOnly: init.isReadOnly ?? false,
     backupKeyFile: init.backupKeyFile ?? "",
     targetVoters: init.targetVoters ?? 0,
+    security: init.security,
   };
 }
 
@@ -402,11 +404,13 @@ export function sizeMemberReport(message: MemberReport): number {
   { const v = message.isReadOnly; if (v) { size += 2 + 1; } }
   { const v = message.backupKeyFile; if (v.length > 0) { const n = sizeOfUtf8(v); size += 2 + sizeOfVarint32(n) + n; } }
   { const v = message.targetVoters; if (v !== 0) { size += 2 + sizeOfVarint32(v); } }
+  { const v = message.security; if (v !== undefined) { const n = sizeSecurity(v); size += 2 + sizeOfVarint32(n) + n; } }
   return size;
 }
 
 export function writeMemberReport(message: MemberReport, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.security; if (v !== undefined) { const q = p; p = writeSecurity(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 2; bytes[--p] = 130; } }
   { const v = message.targetVoters; if (v !== 0) { p = writeVarint32(bytes, p, v); bytes[--p] = 1; bytes[--p] = 248; } }
   { const v = message.backupKeyFile; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 1; bytes[--p] = 242; } }
   { const v = message.isReadOnly; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 1; bytes[--p] = 232; } }
@@ -473,6 +477,7 @@ export function readMemberReport(r: Reader, end: number, base?: MemberReport): M
   let isReadOnly: boolean = base === undefined ? false : base.isReadOnly;
   let backupKeyFile: string = base === undefined ? "" : base.backupKeyFile;
   let targetVoters: number = base === undefined ? 0 : base.targetVoters;
+  let security: Security | undefined = base?.security;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -507,10 +512,11 @@ export function readMemberReport(r: Reader, end: number, base?: MemberReport): M
       case 232: isReadOnly = readBool(r, end); break;
       case 242: backupKeyFile = readString(r, end); break;
       case 248: targetVoters = readUint32(r, end); break;
+      case 258: security = readSecurity(r, enter(r, end), security); leave(r); break;
       default: skipField(r, tag, { end, type: MemberReport });
     }
   }
-  return { clusterId, memberId, startedMs, finishedMs, leaderId, isCurrent, commitIndex, appliedIndex, revision, links, alarms, settings, certificates, fsyncMs, space, backup, backupIntervalMs, problems, unchecked, witness, version, ownVersion, runId, generation, dataDir, walDir, compactRevision, rejoinObstacles, isReadOnly, backupKeyFile, targetVoters, };
+  return { clusterId, memberId, startedMs, finishedMs, leaderId, isCurrent, commitIndex, appliedIndex, revision, links, alarms, settings, certificates, fsyncMs, space, backup, backupIntervalMs, problems, unchecked, witness, version, ownVersion, runId, generation, dataDir, walDir, compactRevision, rejoinObstacles, isReadOnly, backupKeyFile, targetVoters, security, };
 }
 
 /** Codec of doctorpb.MemberReport. */
@@ -546,7 +552,123 @@ export const MemberReport: Codec<MemberReport> = defineMessage<MemberReport>("do
   { number: 29, protoName: "is_read_only", localName: "isReadOnly", goName: "IsReadOnly", type: "bool", repeated: false, packed: false, presence: "implicit" },
   { number: 30, protoName: "backup_key_file", localName: "backupKeyFile", goName: "BackupKeyFile", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 31, protoName: "target_voters", localName: "targetVoters", goName: "TargetVoters", type: "uint32", repeated: false, packed: false, presence: "implicit" },
+  { number: 32, protoName: "security", localName: "security", goName: "Security", type: "message", repeated: false, packed: false, presence: "implicit", message: () => Security },
 ], { create: createMemberReport, size: sizeMemberReport, write: writeMemberReport, read: readMemberReport });
+
+/** Message doctorpb.Security. */
+export interface Security {
+  isAuthEnabled: boolean;
+  clients: Listener[];
+  peers: Listener[];
+  peersTrustClientCa: boolean;
+}
+
+export function createSecurity(init: Partial<Security> = {}): Security {
+  return {
+    isAuthEnabled: init.isAuthEnabled ?? false,
+    clients: init.clients ?? [],
+    peers: init.peers ?? [],
+    peersTrustClientCa: init.peersTrustClientCa ?? false,
+  };
+}
+
+export function sizeSecurity(message: Security): number {
+  let size = 0;
+  { const v = message.isAuthEnabled; if (v) { size += 1 + 1; } }
+  for (const v of message.clients) { const n = sizeListener(v); size += 1 + sizeOfVarint32(n) + n; }
+  for (const v of message.peers) { const n = sizeListener(v); size += 1 + sizeOfVarint32(n) + n; }
+  { const v = message.peersTrustClientCa; if (v) { size += 1 + 1; } }
+  return size;
+}
+
+export function writeSecurity(message: Security, bytes: Uint8Array, end: number): number {
+  let p = end;
+  { const v = message.peersTrustClientCa; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 32; } }
+  for (let i = message.peers.length - 1; i >= 0; i--) { const v = message.peers[i]!; const q = p; p = writeListener(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 26; }
+  for (let i = message.clients.length - 1; i >= 0; i--) { const v = message.clients[i]!; const q = p; p = writeListener(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 18; }
+  { const v = message.isAuthEnabled; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 8; } }
+  return p;
+}
+
+export function readSecurity(r: Reader, end: number, base?: Security): Security {
+  let isAuthEnabled: boolean = base === undefined ? false : base.isAuthEnabled;
+  const clients: Listener[] = base === undefined ? [] : base.clients;
+  const peers: Listener[] = base === undefined ? [] : base.peers;
+  let peersTrustClientCa: boolean = base === undefined ? false : base.peersTrustClientCa;
+  while (r.pos < end) {
+    const tag = readTag(r, end);
+    switch (tag) {
+      case 8: isAuthEnabled = readBool(r, end); break;
+      case 18: clients.push(readListener(r, enter(r, end))); leave(r); break;
+      case 26: peers.push(readListener(r, enter(r, end))); leave(r); break;
+      case 32: peersTrustClientCa = readBool(r, end); break;
+      default: skipField(r, tag, { end, type: Security });
+    }
+  }
+  return { isAuthEnabled, clients, peers, peersTrustClientCa, };
+}
+
+/** Codec of doctorpb.Security. */
+export const Security: Codec<Security> = defineMessage<Security>("doctorpb.Security", [
+  { number: 1, protoName: "is_auth_enabled", localName: "isAuthEnabled", goName: "IsAuthEnabled", type: "bool", repeated: false, packed: false, presence: "implicit" },
+  { number: 2, protoName: "clients", localName: "clients", goName: "Clients", type: "message", repeated: true, packed: false, presence: "implicit", message: () => Listener },
+  { number: 3, protoName: "peers", localName: "peers", goName: "Peers", type: "message", repeated: true, packed: false, presence: "implicit", message: () => Listener },
+  { number: 4, protoName: "peers_trust_client_ca", localName: "peersTrustClientCa", goName: "PeersTrustClientCa", type: "bool", repeated: false, packed: false, presence: "implicit" },
+], { create: createSecurity, size: sizeSecurity, write: writeSecurity, read: readSecurity });
+
+/** Message doctorpb.Listener. */
+export interface Listener {
+  hasTls: boolean;
+  verifiesClients: boolean;
+  trustsSystemCas: boolean;
+}
+
+export function createListener(init: Partial<Listener> = {}): Listener {
+  return {
+    hasTls: init.hasTls ?? false,
+    verifiesClients: init.verifiesClients ?? false,
+    trustsSystemCas: init.trustsSystemCas ?? false,
+  };
+}
+
+export function sizeListener(message: Listener): number {
+  let size = 0;
+  { const v = message.hasTls; if (v) { size += 1 + 1; } }
+  { const v = message.verifiesClients; if (v) { size += 1 + 1; } }
+  { const v = message.trustsSystemCas; if (v) { size += 1 + 1; } }
+  return size;
+}
+
+export function writeListener(message: Listener, bytes: Uint8Array, end: number): number {
+  let p = end;
+  { const v = message.trustsSystemCas; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 24; } }
+  { const v = message.verifiesClients; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 16; } }
+  { const v = message.hasTls; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 8; } }
+  return p;
+}
+
+export function readListener(r: Reader, end: number): Listener {
+  let hasTls: boolean = false;
+  let verifiesClients: boolean = false;
+  let trustsSystemCas: boolean = false;
+  while (r.pos < end) {
+    const tag = readTag(r, end);
+    switch (tag) {
+      case 8: hasTls = readBool(r, end); break;
+      case 16: verifiesClients = readBool(r, end); break;
+      case 24: trustsSystemCas = readBool(r, end); break;
+      default: skipField(r, tag, { end, type: Listener });
+    }
+  }
+  return { hasTls, verifiesClients, trustsSystemCas, };
+}
+
+/** Codec of doctorpb.Listener. */
+export const Listener: Codec<Listener> = defineMessage<Listener>("doctorpb.Listener", [
+  { number: 1, protoName: "has_tls", localName: "hasTls", goName: "HasTls", type: "bool", repeated: false, packed: false, presence: "implicit" },
+  { number: 2, protoName: "verifies_clients", localName: "verifiesClients", goName: "VerifiesClients", type: "bool", repeated: false, packed: false, presence: "implicit" },
+  { number: 3, protoName: "trusts_system_cas", localName: "trustsSystemCas", goName: "TrustsSystemCas", type: "bool", repeated: false, packed: false, presence: "implicit" },
+], { create: createListener, size: sizeListener, write: writeListener, read: readListener });
 
 /** Message doctorpb.PeerLink. */
 export interface PeerLink {

@@ -34,6 +34,8 @@ export const messageTypes: readonly MessageType<unknown>[] = [
   doctorpb.ExaminedMember,
   doctorpb.ClockOffset,
   doctorpb.MemberReport,
+  doctorpb.Security,
+  doctorpb.Listener,
   doctorpb.PeerLink,
   doctorpb.ActiveAlarm,
   doctorpb.Setting,

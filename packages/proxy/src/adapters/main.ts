@@ -180,7 +180,13 @@ function openDialer(flags: ProxyFlags, log: Logger): TlsDialer {
     keyFile: flags.key,
     caFile: flags.cacert,
     insecureSkipVerify: flags["insecure-skip-tls-verify"],
-    checkOwnCertificate: (certificate) => refuseCommonName(certificate, flags.cert),
+    checkOwnCertificate: (certificate) => {
+      refuseCommonName(certificate, flags.cert);
+      if (/(?:^|, )URI:spiffe:/.test(certificate.subjectAltName ?? ""))
+        log.warn(
+          "the proxy's certificate has a SPIFFE ID: with --client-cert-spiffe, members take every client without a token for that user",
+        );
+    },
     onReloadFailure: (error) => {
       if (error.message !== lastFailure)
         log.warn("failed to reload certificates; keeping the previous ones", { error });

@@ -4,7 +4,7 @@ export { withScratchDirectory } from "./archive/scratch-directory.ts";
 export { BcryptPasswords } from "./auth/bcrypt-passwords.ts";
 export { JwtSigner } from "./auth/jwt-signer.ts";
 export { PasswordChecks } from "./auth/password-checks.ts";
-export { readPasswordFile } from "./auth/read-password-file.ts";
+export { passwordBytesMax, readPasswordFile } from "./auth/read-password-file.ts";
 export { installedPage } from "./http/built-page.ts";
 export { ClientListener, type ClientListenerOptions } from "./http/client-listener.ts";
 export { HttpPeerConnector } from "./http/http-peer-connector.ts";
@@ -52,6 +52,7 @@ export {
   usableCores,
 } from "./threads/io-threads.ts";
 export { certificateExpiries } from "./tls/certificate-expiry.ts";
+export { haveCommonCa } from "./tls/common-ca.ts";
 export { openPeerTls, type PeerTlsConfig, PeerTlsMaterial } from "./tls/peer-tls-material.ts";
 export { provesDomain } from "./tls/secure-endpoint.ts";
 export type { CertificateFiles, SelfSignedOptions } from "./tls/self-signed-cert.ts";

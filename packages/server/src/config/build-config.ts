@@ -137,6 +137,7 @@ function readMember(settings: Settings, { warn }: BuildOptions) {
     enablePprof: settings.switch("enable-pprof"),
     enableDashboard: settings.switch("enable-dashboard"),
     dashboardReadOnly: settings.switch("dashboard-read-only"),
+    clientCertSpiffe: settings.switch("client-cert-spiffe"),
     unsafeAuthV3Only: settings.switch("unsafe-auth-v3-only"),
     unsafeNoFsync: settings.switch("unsafe-no-fsync"),
   };
@@ -302,6 +303,7 @@ function readTls(settings: Settings, { side, dataDir }: { side: "client" | "peer
     clientCertAuth: settings.switch(`${prefix}client-cert-auth`),
     allowedHostnames: settings.list(`${side}-cert-allowed-hostname`),
     allowedCommonNames: settings.list(`${side}-cert-allowed-cn`),
+    allowedUris: settings.list(`${side}-cert-allowed-uri`),
     autoTls: settings.switch(`${prefix}auto-tls`),
     selfSignedValidityYears: settings.number("self-signed-cert-validity"),
     cipherSuites: settings.list("cipher-suites").flatMap((name) => openSslCipherName(name) || []),

@@ -64,6 +64,7 @@ const checks: readonly Check[] = [
   },
   (settings) => checkClientIdentity(settings, { prefix: "", side: "client" }),
   (settings) => checkClientIdentity(settings, { prefix: "peer-", side: "peer" }),
+  checkWorkloadIdentities,
   checkSecureUrls,
 ];
 
@@ -160,9 +161,22 @@ function checkClientIdentity(
   const needs = `needs --${prefix}client-cert-auth or --${prefix}trusted-ca-file`;
   if (settings.text(`${side}-crl-file`) !== "") return `--${side}-crl-file ${needs}`;
   if (settings.list(`${side}-cert-allowed-hostname`).length > 0) return `--${side}-cert-allowed-hostname ${needs}`;
+  if (settings.list(`${side}-cert-allowed-uri`).length > 0) return `--${side}-cert-allowed-uri ${needs}`;
   // The names of members count where this one connects as well.
   if (side === "client" && settings.list("client-cert-allowed-cn").length > 0)
     return `--client-cert-allowed-cn ${needs}`;
+  return undefined;
+}
+
+function checkWorkloadIdentities(settings: Settings): string | undefined {
+  if (settings.switch("client-cert-spiffe") && !settings.switch("client-cert-auth"))
+    return "--client-cert-spiffe needs --client-cert-auth";
+
+  for (const flag of ["client-cert-allowed-uri", "peer-cert-allowed-uri"]) {
+    const bad = settings.list(flag).find((uri) => !/^[a-z][a-z0-9+.-]*:[^\s*]+$/i.test(uri));
+    if (bad !== undefined)
+      return `--${flag} takes whole URIs without wildcards, such as spiffe://example.org/etcd, not ${quote(bad)}`;
+  }
   return undefined;
 }
 

@@ -484,6 +484,20 @@ const security: FlagGroup = {
       inClientTls("allowed-cn"),
     ),
     row(
+      "client-cert-allowed-uri",
+      "list",
+      "",
+      "Allowed URIs, such as SPIFFE IDs: the only URI SAN of a client certificate must be one of them.",
+      inClientTls("allowed-uri"),
+    ),
+    row(
+      "client-cert-spiffe",
+      "switch",
+      "false",
+      "Use the SPIFFE ID in a client certificate as its user name, in place of the common name. Needs --client-cert-auth.",
+      inClientTls("spiffe"),
+    ),
+    row(
       "trusted-ca-file",
       "text",
       "",
@@ -534,6 +548,13 @@ const security: FlagGroup = {
       {
         ...inPeerTls("allowed-hostname"),
       },
+    ),
+    row(
+      "peer-cert-allowed-uri",
+      "list",
+      "",
+      "Allowed URIs, such as SPIFFE IDs: the only URI SAN of a peer certificate must be one of them.",
+      inPeerTls("allowed-uri"),
     ),
     row("peer-auto-tls", "switch", "false", "Use a generated, self-signed certificate for peer TLS.", {
       ...inPeerTls("auto-tls"),

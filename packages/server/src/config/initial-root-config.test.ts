@@ -30,6 +30,9 @@ test("settings with which root could not log in are refused", () => {
   assert.match(String(read([byCertificate])), /needs --client-cert-auth/);
   assert.match(String(read([byCertificate, "--client-cert-auth"])), /needs an https URL/);
   assert.match(String(read([byCertificate, ...mutualTls, "--client-cert-allowed-cn=app"])), /needs root in/);
+
+  const onlyWorkloads = ["--client-cert-spiffe", "--client-cert-allowed-uri=spiffe://example.org/app"];
+  assert.match(String(read([byCertificate, ...mutualTls, ...onlyWorkloads])), /none as root/);
 });
 
 test("a replica ignores the flags, because it has the users of its primary", () => {

@@ -4,8 +4,10 @@ import type { Settings } from "./settings.ts";
 
 /** The root user of a new cluster. */
 export interface InitialRootConfig {
-  /** The file with its password. If undefined, root has none, and only a certificate identifies it. */
+  /** The file with its password. Without a password, only a certificate identifies root. */
   readonly passwordFile: string | undefined;
+  /** Returns the password from the secret of a Helm release, in place of a file. */
+  readonly podPassword?: () => string;
 }
 
 /** Returns the root user of a new cluster, or undefined if it starts without authentication. */
@@ -43,5 +45,10 @@ function certificateLockout(settings: Settings, hasPassword: boolean): string | 
   const allowedNames = settings.list("client-cert-allowed-cn");
   if (allowedNames.length > 0 && !allowedNames.includes("root"))
     return "needs root in --client-cert-allowed-cn: otherwise, root's certificate would be rejected";
+
+  const allowedUris = settings.list("client-cert-allowed-uri");
+  const allowsOnlyWorkloads = allowedUris.length > 0 && allowedUris.every((uri) => uri.startsWith("spiffe:"));
+  if (settings.switch("client-cert-spiffe") && allowsOnlyWorkloads)
+    return "needs --initial-root-password-file here: with these --client-cert-allowed-uri, every certificate logs in by its SPIFFE ID, and none as root";
   return undefined;
 }

@@ -433,6 +433,7 @@ test("TLS flags are parsed separately for clients and peers", () => {
     clientCertAuth: true,
     allowedHostnames: ["a", "b"],
     allowedCommonNames: ["e"],
+    allowedUris: [],
     autoTls: false,
     selfSignedValidityYears: 1,
     cipherSuites: ["AES128-SHA"],

@@ -9,6 +9,8 @@ export interface PodConfig {
   peerUrlOf(ordinal: number): string;
   /** The arguments of `etcdutl snapshot restore`, if a new cluster starts from a backup. */
   readonly restoreArgs: readonly string[] | undefined;
+  /** Returns the password of root in a new cluster; undefined if it gets none. A function, so that no dump of the configuration has it. */
+  readonly rootPassword: (() => string) | undefined;
   /** The URL of the StatefulSet's scale subresource. */
   readonly scaleUrl: string;
   /** The directory with the service account's `token` and `ca.crt`. */
@@ -51,7 +53,9 @@ export function readPodConfig(env: Readonly<Record<string, string | undefined>>)
   const path = `apis/apps/v1/namespaces/${value("POD_NAMESPACE")}/statefulsets/${statefulSet}/scale`;
   const scaleUrl = `https://${host}:${value("KUBERNETES_SERVICE_PORT")}/${path}`;
   const serviceAccountDir = value("SERVICE_ACCOUNT_DIR");
-  return { ok: true, value: { ordinal, flags, peerUrlOf, restoreArgs, scaleUrl, serviceAccountDir } };
+  const password = env["INITIAL_ROOT_PASSWORD"];
+  const rootPassword = password === undefined ? undefined : () => password;
+  return { ok: true, value: { ordinal, flags, peerUrlOf, restoreArgs, rootPassword, scaleUrl, serviceAccountDir } };
 }
 
 function parseWords(json: string): string[] {

@@ -141,6 +141,8 @@ export interface ServerConfig {
   readonly replica: ReplicaConfig | undefined;
   /** The witness that a cluster gets if it has never had one. */
   readonly witnessUrl: string | undefined;
+  /** Whether a SPIFFE ID in a client certificate is the user name, in place of the common name. */
+  readonly clientCertSpiffe: boolean;
   /** The root user of a new cluster; undefined if it starts without authentication. */
   readonly initialRoot: InitialRootConfig | undefined;
   /** Undefined if there is no audit log. */

@@ -45,6 +45,8 @@ export interface ClientSignal {
 export interface HttpTls {
   /** Common name of the verified client certificate; empty when there is none. */
   readonly clientCommonName: string;
+  /** Its subject alternative names (SANs) of type URI. */
+  readonly clientUris?: readonly string[] | undefined;
 }
 
 /** An HTTP response. The transport adds `Content-Length` and `Date`. */

@@ -15,6 +15,8 @@ export interface TlsConfig {
   readonly clientCertAuth: boolean;
   readonly allowedHostnames: readonly string[];
   readonly allowedCommonNames: readonly string[];
+  /** If not empty, a certificate must have exactly one URI SAN, which is one of these. */
+  readonly allowedUris?: readonly string[] | undefined;
   /** Whether to generate a self-signed certificate if none is configured. */
   readonly autoTls: boolean;
   readonly selfSignedValidityYears: number;

@@ -133,7 +133,7 @@ export function certificateOf(commonName: string | string[] | undefined, names: 
  */
 function splitNames(names: string): [kind: string, value: string][] {
   const found: [string, string][] = [];
-  const pattern = /(DNS|IP Address|URI|email|othername|Registered ID|DirName):(?:"((?:[^"\\]|\\.)*)"|([^,]*))(?:, |$)/y;
+  const pattern = /([^:,]+):(?:"((?:[^"\\]|\\.)*)"|([^,]*))(?:, |$)/y;
   for (let match = pattern.exec(names); match !== null; match = pattern.exec(names)) {
     found.push([match[1]!, match[2] === undefined ? match[3]! : (JSON.parse(`"${match[2]}"`) as string)]);
   }

@@ -30,11 +30,15 @@ With authentication enabled, run it as a user with the role root.
 The checks are: ${checkNames.join(", ")}.
 
 The exit code is 0 if the cluster is healthy, 1 for warnings, 2 for a critical problem, and 3 if no problem was found but some
-checks could not run, as on Go etcd.`,
+checks could not run, as on Go etcd. The security check changes the exit code only with --require-security.`,
   group: helpTitles.cluster,
   flags: [
     { name: "skip", kind: "stringSlice", preset: "", usage: "checks to leave out" },
     switchFlag("allow-unchecked", "exit with 0 instead of 3 if no problem was found but some checks could not run"),
+    switchFlag(
+      "require-security",
+      "count the findings of the security check as warnings, instead of printing them as notes",
+    ),
     {
       name: "cert-expiry-warning",
       kind: "duration",
@@ -60,13 +64,14 @@ checks could not run, as on Go etcd.`,
 
 async function diagnoseCluster(session: Session, skipped: readonly string[]): Promise<Diagnosis> {
   const certificateWarningMs = session.flags.durationMs("cert-expiry-warning");
+  const requiresSecurity = session.flags.isOn("require-security");
   const access = await accessOf(session);
 
   try {
     const first = await examineEndpoints(session);
     // A leader change during the examination also shows two leaders, but only once.
     const results = findSplit(first) === undefined ? first : await examineEndpoints(session);
-    return diagnoseEndpoints(results, { skipped, certificateWarningMs, access });
+    return diagnoseEndpoints(results, { skipped, certificateWarningMs, requiresSecurity, access });
   } catch (error) {
     if (!(error instanceof NoExaminationError)) throw error;
     return bareDiagnosis(error.status, error.message);

@@ -2,8 +2,8 @@
 import { createReadStream } from "node:fs";
 import { buffer } from "node:stream/consumers";
 
-/** The limit of bcrypt. */
-const passwordBytesMax = 72;
+/** The longest password that bcrypt accepts. */
+export const passwordBytesMax = 72;
 const fileBytesMax = 4096;
 
 /**

@@ -4,7 +4,7 @@ import { TLSSocket } from "node:tls";
 import { remoteAddressOf } from "@etcd-ts/wire/node";
 import type { ClientSignal, HttpRequest, HttpTls } from "../../ports/index.ts";
 import { RelayedSocket } from "../threads/relayed-socket.ts";
-import { commonNameOf } from "../tls/tls-identity.ts";
+import { httpTlsOf, httpTlsOfSocket } from "../tls/tls-identity.ts";
 import { LeaveSignal } from "./leave-signal.ts";
 
 /** Header values, keyed by lower-case name. */
@@ -49,9 +49,9 @@ export class Http1Request implements HttpRequest {
     const socket = this.#socket;
     if (socket instanceof RelayedSocket) {
       const { tls } = socket.peer;
-      return tls && { clientCommonName: tls.isVerified ? (tls.certificate?.commonName ?? "") : "" };
+      return tls && httpTlsOf(tls);
     }
-    return socket instanceof TLSSocket ? { clientCommonName: commonNameOf(socket) } : undefined;
+    return socket instanceof TLSSocket ? httpTlsOfSocket(socket) : undefined;
   }
 
   get remoteAddress(): string {

@@ -5,6 +5,7 @@
  */
 import { HeaderField, type HttpExchange, type HttpService, type OutgoingField } from "@etcd-ts/wire";
 import type { ClientSignal, HttpRequest, HttpResponse, HttpTls } from "../../ports/index.ts";
+import { httpTlsOf } from "../tls/tls-identity.ts";
 import { splitTarget } from "./http1-request.ts";
 import { dateOf, hasBody, isSendable } from "./http1-response.ts";
 import { type Http1ServerOptions, http1Limits } from "./http1-server.ts";
@@ -103,9 +104,7 @@ function requestOf(exchange: HttpExchange, body: Uint8Array): HttpRequest {
     headers,
     body,
     get tls(): HttpTls | undefined {
-      if (peer.tls === undefined) return undefined;
-      const { isVerified, certificate } = peer.tls;
-      return { clientCommonName: (isVerified && certificate?.commonName) || "" };
+      return peer.tls && httpTlsOf(peer.tls);
     },
     remoteAddress: peer.address,
     get signal(): ClientSignal {

@@ -12,7 +12,7 @@ import type { Clock, Logger, Timer } from "../../ports/index.ts";
 import { verificationErrorOf } from "./client-verification.ts";
 import { RejectionLog } from "./rejection-log.ts";
 import type { TlsContext } from "./tls-context.ts";
-import { alternativeNamesOf, commonNameIn, verifiedCertificate } from "./tls-identity.ts";
+import { alternativeNamesOf, commonNameIn, urisIn, verifiedCertificate } from "./tls-identity.ts";
 
 /** TLS material, certificate checks and connection handler of a `TlsAcceptor`. */
 export interface TlsAcceptorOptions {
@@ -126,11 +126,13 @@ export class TlsAcceptor {
     const certificate = socket.getPeerCertificate();
     const isShown = certificate && Object.keys(certificate).length > 0;
     const names = isShown ? alternativeNamesOf(certificate) : undefined;
+    const uris = isShown ? urisIn(certificate) : [];
     const fields = {
       "remote-addr": address === "" ? "" : `${host}:${port}`,
       "server-name": (socket as { servername?: string | false }).servername || "",
       ...(isShown && { "common-name": commonNameIn(certificate) }),
       ...(names && { "ip-addresses": names.addresses, "dns-names": names.hosts }),
+      ...(uris.length > 0 && { uris }),
       error: reason,
     };
     // A client that merely disconnects does not warrant a warning.

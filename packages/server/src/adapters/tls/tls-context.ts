@@ -4,7 +4,7 @@ import { createSecureContext, type SecureContext, type SecureContextOptions, typ
 import { type Verdict, verifyRemote } from "@etcd-ts/wire/node";
 import type { Clock } from "../../ports/index.ts";
 import { serialOf } from "./revocation-list.ts";
-import { type AllowedNames, bearsAllowedName } from "./tls-identity.ts";
+import { type AllowedNames, bearsAllowedName, namesNoHost } from "./tls-identity.ts";
 
 /** All that a `TlsContext` consists of, in a form that can be sent to another thread. */
 export interface TlsSnapshot extends AllowedNames {
@@ -46,9 +46,14 @@ export class TlsContext {
   }
 
   #judge(socket: TLSSocket, verdict: Verdict): string | undefined {
-    const { authorities, revoked } = this.snapshot;
+    const { authorities, revoked, allowedUris = [] } = this.snapshot;
     const trust = { authorities: () => authorities, wallMs: this.#clock.wallMs() };
-    const remote = verifyRemote(socket, { ...verdict, ...trust, needsChain: revoked.size > 0 });
+    // A certificate that names no host cannot match the one that was dialed. Its URI, which is checked below, identifies it instead.
+    const { error, purpose } = verdict;
+    const isKnownByUri = allowedUris.length > 0 && namesNoHost(socket.getPeerCertificate());
+    const wanted = isKnownByUri ? { error, purpose } : verdict;
+
+    const remote = verifyRemote(socket, { ...wanted, ...trust, needsChain: revoked.size > 0 });
     if (!("names" in remote)) return remote.message;
 
     if (!bearsAllowedName(remote.names, this.snapshot)) return "client certificate authentication failed";

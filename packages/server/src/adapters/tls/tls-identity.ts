@@ -1,7 +1,9 @@
 /** Extracts and checks the identity of a TLS client from its verified certificate. */
 import type { PeerCertificate, TLSSocket } from "node:tls";
-import { hasAlternativeName } from "@etcd-ts/wire/node";
+import type { TlsPeer } from "@etcd-ts/wire";
+import { certificateOf, hasAlternativeName } from "@etcd-ts/wire/node";
 import type { CertificateNames } from "../../peer/index.ts";
+import type { HttpTls } from "../../ports/index.ts";
 
 /** Returns the common name (CN) of the client certificate; empty if there is no verified certificate. */
 export function commonNameOf(socket: TLSSocket): string {
@@ -16,22 +18,54 @@ export function commonNameIn(certificate: PeerCertificate): string {
   return typeof name === "string" ? name : "";
 }
 
+/** Returns a certificate's subject alternative names (SANs) of type URI. */
+export function urisIn({ subjectaltname }: PeerCertificate): readonly string[] {
+  return certificateOf(undefined, subjectaltname).uris;
+}
+
+/** Returns the identity of an HTTP client from the result of its handshake. An unverified certificate gives none. */
+export function httpTlsOf({ isVerified, certificate }: TlsPeer): HttpTls {
+  if (!isVerified || certificate === undefined) return { clientCommonName: "" };
+  return { clientCommonName: certificate.commonName, clientUris: certificate.uris };
+}
+
+/** Like `httpTlsOf`, for a socket of this thread. */
+export function httpTlsOfSocket(socket: TLSSocket): HttpTls {
+  const certificate = verifiedCertificate(socket);
+  if (certificate === undefined) return { clientCommonName: "" };
+  return { clientCommonName: commonNameIn(certificate), clientUris: urisIn(certificate) };
+}
+
 /** Allowlists for a certificate, which must match one entry of each non-empty list. */
 export interface AllowedNames {
   readonly allowedHostnames: readonly string[];
   readonly allowedCommonNames: readonly string[];
+  readonly allowedUris?: readonly string[] | undefined;
 }
 
-/** Returns true if a verified certificate satisfies both allowlists. */
+/** Returns true if a verified certificate satisfies all allowlists. */
 export function bearsAllowedName(
   certificate: PeerCertificate,
-  { allowedHostnames, allowedCommonNames }: AllowedNames,
+  { allowedHostnames, allowedCommonNames, allowedUris = [] }: AllowedNames,
 ): boolean {
   const carries = (name: string) => hasAlternativeName(certificate, name);
   return (
     (allowedHostnames.length === 0 || allowedHostnames.some(carries)) &&
-    (allowedCommonNames.length === 0 || allowedCommonNames.includes(commonNameIn(certificate)))
+    (allowedCommonNames.length === 0 || allowedCommonNames.includes(commonNameIn(certificate))) &&
+    (allowedUris.length === 0 || hasAllowedUri(certificate, allowedUris))
   );
+}
+
+/** A certificate with several URIs has no single identity, so SPIFFE requires it to be rejected. */
+function hasAllowedUri(certificate: PeerCertificate, allowedUris: readonly string[]): boolean {
+  const uris = urisIn(certificate);
+  return uris.length === 1 && uris.every((uri) => allowedUris.includes(uri));
+}
+
+/** Returns whether a certificate names no host and no address, as is usual for a workload's certificate. */
+export function namesNoHost(certificate: PeerCertificate): boolean {
+  const { addresses, hosts } = alternativeNamesOf(certificate);
+  return addresses.length === 0 && hosts.length === 0;
 }
 
 /**

@@ -161,6 +161,7 @@ export class TlsMaterial {
       revoked: this.#revoked.value,
       allowedHostnames: config.allowedHostnames,
       allowedCommonNames: config.allowedCommonNames,
+      allowedUris: config.allowedUris,
     };
     return new TlsContext(snapshot, clock);
   }

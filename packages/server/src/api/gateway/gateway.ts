@@ -192,8 +192,12 @@ export function gatewayCallerOf(
     if (name === "authorization") metadata.add(name, value);
     else if (/^grpc-metadata-[0-9a-z_.-]+$/.test(name)) metadata.addWire(name.slice("grpc-metadata-".length), value);
   }
-  // As in etcd, a certificate does not authenticate a gateway client; only the token does.
-  const gateway = { commonName: tls?.clientCommonName ?? "", hasLeft: () => request.signal.aborted };
+  // As in etcd, a certificate's common name does not authenticate a gateway client.
+  const gateway = {
+    commonName: tls?.clientCommonName ?? "",
+    uris: tls?.clientUris,
+    hasLeft: () => request.signal.aborted,
+  };
   return { metadata: metadata.seal(), peer: { address: remoteAddress, tls: undefined, gateway } };
 }
 

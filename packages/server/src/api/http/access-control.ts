@@ -3,7 +3,7 @@
  * without TLS), the refusal of certificate identities on the gateway (CVE-2018-16886), CORS headers, and OPTIONS.
  * Texts and order are etcd's.
  */
-import type { HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.ts";
+import type { HttpHandler, HttpRequest, HttpResponse, HttpTls } from "../../ports/index.ts";
 import { isForeign } from "./foreign-sites.ts";
 import { plainError } from "./responses.ts";
 
@@ -18,8 +18,8 @@ export interface HostWhitelistOptions {
 export interface AccessControlOptions extends HostWhitelistOptions {
   /** The allowed origins. `*` allows all, and an empty list allows only pages from this machine. */
   readonly cors: readonly string[];
-  /** Whether a certificate's common name must not be taken for the gateway's user: client certificates and auth are on. */
-  readonly refusesCommonNames: () => boolean;
+  /** Whether the gateway rejects this certificate if it has a common name, which its client might expect to be a login. */
+  readonly refusesCommonNames: (tls: HttpTls) => boolean;
 }
 
 /** Returns the handler behind the check of hosts alone: for releases that knew no other, but are as open to DNS rebinding. */
@@ -78,7 +78,7 @@ This requirement has been added to help prevent "DNS Rebinding" attacks (CVE-201
 
 function refuseCommonName(request: HttpRequest, options: AccessControlOptions): HttpResponse | undefined {
   if (request.tls === undefined || !/^\/v3(beta)?\//.test(request.path)) return undefined;
-  if (request.tls.clientCommonName === "" || !options.refusesCommonNames()) return undefined;
+  if (request.tls.clientCommonName === "" || !options.refusesCommonNames(request.tls)) return undefined;
   return plainError(
     400,
     "CommonName of client sending a request against gateway will be ignored and not used as expected",

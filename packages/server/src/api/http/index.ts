@@ -1,6 +1,7 @@
 export type { AccessControlOptions, HostWhitelistOptions } from "./access-control.ts";
 export { withAccessControl, withHostWhitelist } from "./access-control.ts";
 export { type BasicCredentials, parseBasicCredentials } from "./basic-credentials.ts";
+export { certificateName, certificateNameOf, spiffeIdIn } from "./certificate-name.ts";
 export type { CorsForm } from "./cors.ts";
 export { corsForms, withCors } from "./cors.ts";
 export { firstRoute } from "./first-route.ts";

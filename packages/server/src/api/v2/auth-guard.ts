@@ -3,7 +3,7 @@
  * another keeps out. Without credentials one is a guest; with wrong ones, nobody.
  */
 import type { HttpRequest, Passwords } from "../../ports/index.ts";
-import { parseBasicCredentials } from "../http/index.ts";
+import { certificateNameOf, parseBasicCredentials } from "../http/index.ts";
 import { allowsNothing, guestRole, rootRole, type V2Role, type V2User } from "./auth-records.ts";
 import type { V2AuthStore } from "./auth-store.ts";
 
@@ -23,13 +23,18 @@ const rememberedMax = 1000;
 export class V2AuthGuard {
   readonly #store: V2AuthStore;
   readonly #passwords: Passwords;
-  readonly #trustsCertificates: boolean;
+  readonly #certifiedUserOf: (request: HttpRequest) => string;
   readonly #remembered = new Set<string>();
 
-  constructor(parts: { store: V2AuthStore; passwords: Passwords; trustsCertificates: boolean }) {
+  constructor(parts: {
+    store: V2AuthStore;
+    passwords: Passwords;
+    trustsCertificates: boolean;
+    usesSpiffe?: boolean | undefined;
+  }) {
     this.#store = parts.store;
     this.#passwords = parts.passwords;
-    this.#trustsCertificates = parts.trustsCertificates;
+    this.#certifiedUserOf = (request) => (parts.trustsCertificates ? certificateNameOf(request, parts.usesSpiffe) : "");
   }
 
   /** Whether auth is on: otherwise everybody may do everything. */
@@ -60,7 +65,7 @@ export class V2AuthGuard {
     if (!this.#store.isEnabled) return "";
     const header = request.headers["authorization"];
     if (header === undefined) {
-      const name = this.#trustsCertificates ? (request.tls?.clientCommonName ?? "") : "";
+      const name = this.#certifiedUserOf(request);
       return name !== "" && this.#store.user(name) !== undefined ? name : "";
     }
     const { name = "", password = "" } = parseBasicCredentials(header) ?? {};
@@ -81,7 +86,7 @@ export class V2AuthGuard {
   async #userOf(request: HttpRequest): Promise<V2User | undefined> {
     const header = request.headers["authorization"];
     if (header === undefined) {
-      const name = this.#trustsCertificates ? (request.tls?.clientCommonName ?? "") : "";
+      const name = this.#certifiedUserOf(request);
       return name === "" ? undefined : this.#store.user(name);
     }
     const credentials = parseBasicCredentials(header);

@@ -4,6 +4,7 @@ import type { ClientTraffic } from "../../features/limits/index.ts";
 import { type Admission, type ClientRequest, clientAddressOf, isDelay, type Refusal } from "../../member/index.ts";
 import type { HttpHandler, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import {
+  certificateNameOf,
   decodePath,
   failureBody,
   jsonResponse,
@@ -20,6 +21,8 @@ export interface HttpAdmissionParts {
   readonly admission: Admission;
   readonly watches: ClientTraffic["watches"];
   readonly rules: readonly RouteRule[];
+  /** Whether a SPIFFE ID in a client certificate takes the place of its common name. */
+  readonly usesSpiffe?: boolean | undefined;
   /** Returns the user of a request if that needs no password hash to be computed, and otherwise "". */
   userOf(request: HttpRequest): string;
 }
@@ -32,7 +35,7 @@ export function withAdmission(handler: HttpHandler, parts: HttpAdmissionParts): 
   return (http) => {
     const route = routeRuleOf(rules, decodePath(http.path) ?? http.path);
     if (route.read === "v3") return handler(http);
-    const commonName = http.tls?.clientCommonName ?? "";
+    const commonName = certificateNameOf(http, parts.usesSpiffe);
     const client = { user: userOf(http), commonName, address: clientAddressOf(http.remoteAddress) };
     const method = `${http.method} ${route.path}`;
     const kind = kindOf(http, route);

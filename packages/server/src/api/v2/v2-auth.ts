@@ -17,6 +17,8 @@ export function createV2Auth(
     readonly passwords: Passwords;
     /** Whether the common name of a client's certificate names a user. */
     readonly trustsCertificates: boolean;
+    /** Whether a SPIFFE ID in a client certificate takes the place of its common name. */
+    readonly usesSpiffe?: boolean | undefined;
   },
 ): V2Auth {
   const store = new V2AuthStore({ member, passwords: options.passwords });

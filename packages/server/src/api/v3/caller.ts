@@ -10,9 +10,10 @@ export interface CallObserver {
 
 /** The connection of a call, and how an in-process call came about. */
 export interface CallPeer extends PeerInfo {
-  /** Set for a call from the JSON gateway. A certificate does not authenticate there, so it is passed here and not in `tls`. */
+  /** Set for a call from the JSON gateway. A common name does not authenticate there, so the certificate is passed here and not in `tls`. */
   readonly gateway?: {
     readonly commonName: string;
+    readonly uris?: readonly string[] | undefined;
     /** Returns whether the client has closed at least its half of the connection, which by itself does not cancel the call. */
     hasLeft?(): boolean;
   };

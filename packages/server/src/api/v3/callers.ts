@@ -1,6 +1,6 @@
 /**
- * Authentication and authorization of calls. The caller is identified by the token in the metadata, or by the common
- * name of the client certificate. Reads are authorized here, just before they are served. Writes carry the caller's
+ * Authentication and authorization of calls. The caller is identified by the token in the metadata, or by the name
+ * in the client certificate. Reads are authorized here, just before they are served. Writes carry the caller's
  * identity into the Raft log and are authorized when they are applied.
  *
  * While authentication is disabled, every call is allowed and tokens are ignored.
@@ -9,6 +9,7 @@ import { etcdError, services, type TxnRequest } from "@etcd-ts/proto";
 import type { Metadata, ServerCall } from "@etcd-ts/wire";
 import { type Client, clientAddressOf } from "../../member/index.ts";
 import { type Auth, type AuthRefusal, type NamedKeys, nobody, type Requester } from "../../state/auth/index.ts";
+import { certificateName, spiffeIdIn } from "../http/index.ts";
 import type { CallPeer } from "./caller.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
 import type { LocalLogins } from "./local-logins.ts";
@@ -21,6 +22,8 @@ export interface CallersOptions {
   readonly tokens: CallerTokens;
   readonly local?: LocalLogins | undefined;
   readonly trustsCertificates: boolean;
+  /** Whether a SPIFFE ID in a client certificate takes the place of its common name. */
+  readonly usesSpiffe?: boolean | undefined;
 }
 
 /** Identifies and authorizes callers. The `must…` methods throw an `EtcdError` if the caller is not authorized. */
@@ -29,6 +32,7 @@ export class Callers {
   readonly local: LocalLogins | undefined;
   readonly #auth: Auth;
   readonly #trustsCertificates: boolean;
+  readonly #usesSpiffe: boolean;
   /** The client that each connection was last used by. */
   readonly #clients = new WeakMap<CallPeer, Client>();
 
@@ -37,6 +41,7 @@ export class Callers {
     this.#auth = auth;
     this.tokens = options.tokens;
     this.#trustsCertificates = options.trustsCertificates;
+    this.#usesSpiffe = options.usesSpiffe === true;
   }
 
   /** Whether authentication is currently enabled. */
@@ -68,7 +73,7 @@ export class Callers {
     if (known?.user === user) return known;
     const certified = peer.tls?.isVerified === true ? peer.tls.certificate : peer.gateway;
     const address = known?.address ?? clientAddressOf(peer.address);
-    const client = { user, commonName: certified?.commonName ?? "", address };
+    const client = { user, commonName: certified ? certificateName(certified, this.#usesSpiffe) : "", address };
     this.#clients.set(peer, client);
     return client;
   }
@@ -124,11 +129,21 @@ export class Callers {
     if (by !== nobody && by.authRevision !== this.#auth.store.revision) refuse("authOldRevision");
   }
 
-  /** Identifies a caller by client certificate, except for JSON gateway requests: there the certificate is the gateway's own. */
+  /** Identifies a caller by client certificate. */
   #certified({ metadata, peer }: Calling): Requester {
-    if (!this.#trustsCertificates || peer.tls?.isVerified !== true) return nobody;
-    if (metadata.get("grpcgateway-accept") !== undefined) return nobody;
-    return { username: peer.tls.certificate?.commonName ?? "", authRevision: this.#auth.store.revision };
+    if (!this.#trustsCertificates) return nobody;
+    const { tls, gateway }: CallPeer = peer;
+    const authRevision = this.#auth.store.revision;
+
+    // As in etcd, a common name is no login on the JSON gateway. A SPIFFE ID is, because a workload has no password.
+    if (gateway !== undefined) {
+      const username = this.#usesSpiffe ? spiffeIdIn(gateway.uris) : "";
+      return username === "" ? nobody : { username, authRevision };
+    }
+
+    // A separate gateway presents its own certificate, not its client's.
+    if (tls?.isVerified !== true || metadata.get("grpcgateway-accept") !== undefined) return nobody;
+    return { username: tls.certificate ? certificateName(tls.certificate, this.#usesSpiffe) : "", authRevision };
   }
 }
 

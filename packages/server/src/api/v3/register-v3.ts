@@ -35,6 +35,8 @@ export interface LoginParts {
   readonly clock: Clock;
   /** Whether the common name of a client certificate authenticates a user. */
   readonly trustsCertificates: boolean;
+  /** Whether a SPIFFE ID in a client certificate takes the place of its common name. */
+  readonly usesSpiffe?: boolean | undefined;
   /** Signs JWTs; if absent, simple tokens are used. */
   readonly signer?: TokenSigner | undefined;
 }
@@ -112,7 +114,8 @@ function methodsOf34(server: V3Methods): V3Methods {
 export function createCallers(member: V3Member, login: LoginParts | undefined): Callers {
   const tokens = tokensOf(member, login);
   const local = login && new LocalLogins(member, login);
-  return new Callers(member.auth, { tokens, local, trustsCertificates: login?.trustsCertificates ?? false });
+  const { trustsCertificates = false, usesSpiffe } = login ?? {};
+  return new Callers(member.auth, { tokens, local, trustsCertificates, usesSpiffe });
 }
 
 /** Returns the member's token provider: JWTs if there is a signer, otherwise simple tokens. */

@@ -1,12 +1,12 @@
 /**
  * Checks whether an HTTP request outside the v3 API comes from a v3 user with the role `root`. The user is identified
- * by basic authentication, by a token or, without an `Authorization` header, by the common name of a verified client
+ * by basic authentication, by a token or, without an `Authorization` header, by the name in a verified client
  * certificate.
  */
 
 import type { HttpRequest, Passwords } from "../../ports/index.ts";
 import type { Auth } from "../../state/auth/index.ts";
-import { type BasicCredentials, parseBasicCredentials } from "../http/index.ts";
+import { type BasicCredentials, certificateNameOf, parseBasicCredentials } from "../http/index.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
 
 /** The auth store and the supported authentication methods. */
@@ -17,6 +17,8 @@ export interface RootLoginParts {
   readonly passwords: Passwords;
   /** Whether the common name of a client certificate authenticates a user. */
   readonly trustsCertificates: boolean;
+  /** Whether a SPIFFE ID in a client certificate takes the place of its common name. */
+  readonly usesSpiffe?: boolean | undefined;
 }
 
 const decoder = new TextDecoder();
@@ -49,8 +51,7 @@ export class RootLogin {
   /** Resolves with whether the request comes from a user with the role `root`. Rejects with `PasswordsBusyError` under overload. */
   async isRoot(request: HttpRequest): Promise<boolean> {
     const header = request.headers["authorization"];
-    if (header === undefined)
-      return this.#parts.trustsCertificates && this.#hasRootRole(request.tls?.clientCommonName ?? "");
+    if (header === undefined) return this.#hasRootRole(this.#certifiedUserOf(request));
     const basic = parseBasicCredentials(header);
     return basic === undefined
       ? this.#isRootToken(header.replace(/^Bearer /i, ""))
@@ -61,11 +62,16 @@ export class RootLogin {
   knownUserOf(request: HttpRequest): string {
     if (!this.isEnabled) return "";
     const header = request.headers["authorization"];
-    if (header === undefined) return this.#parts.trustsCertificates ? (request.tls?.clientCommonName ?? "") : "";
+    if (header === undefined) return this.#certifiedUserOf(request);
     const basic = parseBasicCredentials(header);
     if (basic === undefined) return this.#parts.tokens.requesterOf(header.replace(/^Bearer /i, ""))?.username ?? "";
     const verified = this.#verified.get(basic.name);
     return verified?.password === basic.password && verified.hash === this.#rootHashOf(basic.name) ? basic.name : "";
+  }
+
+  #certifiedUserOf(request: HttpRequest): string {
+    const { trustsCertificates, usesSpiffe } = this.#parts;
+    return trustsCertificates ? certificateNameOf(request, usesSpiffe) : "";
   }
 
   async #isRootToken(token: string): Promise<boolean> {

@@ -31,7 +31,7 @@ import {
   withBusyResponse,
 } from "../../api/v2/index.ts";
 import type { Dialect, ServerConfig } from "../../config/index.ts";
-import type { Clock, HttpHandler, HttpRoute, Logger } from "../../ports/index.ts";
+import type { Clock, HttpHandler, HttpRoute, HttpTls, Logger } from "../../ports/index.ts";
 import type { RouteProtection } from "./http-access.ts";
 
 /** Configuration, member APIs and dependencies for the HTTP routes, shared by all client listeners. */
@@ -45,7 +45,7 @@ export interface ClientPagesParts {
   /** The JSON gateway, unless it is disabled. */
   readonly gateway?: HttpRoute | undefined;
   /** Whether the gateway rejects client certificates with a common name, which it cannot use for authentication. */
-  readonly refusesCommonNames?: () => boolean;
+  readonly refusesCommonNames?: (tls: HttpTls) => boolean;
   readonly clock: Clock;
   readonly log: Logger;
   /** Metrics for v2 key requests, shared by all listeners. */

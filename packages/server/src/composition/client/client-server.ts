@@ -29,6 +29,7 @@ import {
   clientRouteRules,
   firstRoute,
   pageNotFound,
+  spiffeIdIn,
   withCleanPaths,
   withDecodablePaths,
 } from "../../api/http/index.ts";
@@ -37,7 +38,16 @@ import { createV2Routes, RequestMeter, type V2Auth, type V2Member } from "../../
 import { type AuditSearch, createCallers, type LoginParts, registerV3 } from "../../api/v3/index.ts";
 import type { Dialect, ServerConfig } from "../../config/index.ts";
 import type { FullMember } from "../../features/index.ts";
-import type { Clock, HttpHandler, HttpRoute, Logger, Metrics, MetricsReader, PeerClient } from "../../ports/index.ts";
+import type {
+  Clock,
+  HttpHandler,
+  HttpRoute,
+  HttpTls,
+  Logger,
+  Metrics,
+  MetricsReader,
+  PeerClient,
+} from "../../ports/index.ts";
 import { describeRequest } from "../../state/apply/index.ts";
 import { startTracing, type Tracing } from "../tracing/start-tracing.ts";
 import { type ClientTargets, openClientListeners } from "./client-listeners.ts";
@@ -118,8 +128,11 @@ export class ClientServer {
     const gatewayAs = (dialect: GatewayDialect) =>
       config.enableGrpcGateway ? createGateway({ calls, log, observed: { observer, clock }, dialect }) : undefined;
     const gateway = gatewayAs(config.compat === "3.7" ? gatewayOf37 : gatewayOf34);
-    const refusesCommonNames = () =>
-      gateway !== undefined && config.clientTls.clientCertAuth && member.auth.store.isEnabled;
+    const refusesCommonNames = ({ clientUris }: HttpTls) =>
+      gateway !== undefined &&
+      config.clientTls.clientCertAuth &&
+      member.auth.store.isEnabled &&
+      !(config.clientCertSpiffe && spiffeIdIn(clientUris) !== "");
     const meter = new RequestMeter(ports);
     const offered = {
       // The dashboard always uses the current gateway, whichever release is emulated.

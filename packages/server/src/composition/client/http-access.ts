@@ -48,7 +48,7 @@ export class HttpAccess {
     const { member, v2Auth, login, tokens, clock, log } = parts;
     this.#parts = parts;
     const passwords = new PasswordChecks(login.passwords, basicAuthLine);
-    const v3 = new RootLogin({ auth: member.auth, tokens, passwords, trustsCertificates: login.trustsCertificates });
+    const v3 = new RootLogin({ ...login, auth: member.auth, tokens, passwords });
     const barrier = new AuthBarrier({
       clock,
       isAlone: () => member.membership.members.length === 1,
@@ -70,6 +70,7 @@ export class HttpAccess {
       watches: member.traffic.watches,
       rules: routes.rules,
       userOf: this.#userOf,
+      usesSpiffe: this.#parts.login.usesSpiffe,
     });
   }
 

@@ -6,6 +6,7 @@ import { backupStatusResponse } from "../../features/backup/index.ts";
 import { shellWord } from "../../features/doctor/index.ts";
 import type { FullMember } from "../../features/index.ts";
 import { formatGoDuration } from "../../lib/go-duration.ts";
+import { securityFacts } from "./security-facts.ts";
 
 /** The sources of the facts, other than the configuration. */
 export interface FactSources {
@@ -29,6 +30,7 @@ export function localFacts(config: ServerConfig, sources: FactSources): Partial<
   return {
     settings: Object.entries(settings).map(([name, value]) => ({ name, value: String(value) })),
     certificates: [...certificateExpiries(config.clientTls, ""), ...certificateExpiries(config.peerTls, "peer-")],
+    security: securityFacts(config, sources.member.auth.store.isEnabled),
     // A replica starts its backup when it is promoted.
     backup: backupStatusResponse(sources.member.isReadOnly ? undefined : backup),
     backupIntervalMs: Math.round(config.backup?.intervalMs ?? 0),
@@ -58,6 +60,7 @@ function settingsOf(config: ServerConfig): Record<string, string | number | bool
     "max-txn-ops": config.maxTxnOps,
     "auth-token": config.authToken.kind,
     "client-cert-auth": config.clientTls.clientCertAuth,
+    "client-cert-spiffe": config.clientCertSpiffe,
     "dead-member-timeout": formatGoDuration(autopilot.deadMemberMs),
     "target-voters": autopilot.targetVoters ?? "",
     "min-voters": autopilot.minVoters,

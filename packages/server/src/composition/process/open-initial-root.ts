@@ -1,5 +1,5 @@
 /** Prepares the root user of a new cluster from the configuration. */
-import { readPasswordFile } from "../../adapters/index.ts";
+import { passwordBytesMax, readPasswordFile } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 import type { InitialRoot } from "../../features/initial-auth/index.ts";
 import { memberPaths } from "../../member/index.ts";
@@ -14,7 +14,8 @@ export async function openInitialRoot(
   { disk, passwords }: { readonly disk: Disk; readonly passwords: Passwords },
 ): Promise<InitialRoot | undefined> {
   if (config.initialRoot === undefined) return undefined;
-  const { passwordFile } = config.initialRoot;
+  const { passwordFile, podPassword } = config.initialRoot;
+  if (podPassword !== undefined) return { hashPassword: async () => passwords.hash(checked(podPassword())) };
   if (passwordFile === undefined) return {};
 
   const read = () =>
@@ -25,4 +26,9 @@ export async function openInitialRoot(
   const isFirstStart = (await disk.stat(wal)) === undefined && (await disk.stat(store)) === undefined;
   const password = isFirstStart ? await read() : undefined;
   return { hashPassword: async () => passwords.hash(password ?? (await read())) };
+}
+
+function checked(password: string): string {
+  if (password !== "" && new TextEncoder().encode(password).length <= passwordBytesMax) return password;
+  throw new Error(`the password in the chart's rootPasswordSecret must have 1 to ${passwordBytesMax} bytes`);
 }

@@ -123,15 +123,15 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   audit?.observe(member);
   joining?.run(member);
 
-  const trustsCertificates = config.clientTls.clientCertAuth;
+  const certificates = { trustsCertificates: config.clientTls.clientCertAuth, usesSpiffe: config.clientCertSpiffe };
   const v2Member = createV2Member(member, { clock: ports.clock, stats: peers.stats });
-  const v2Auth = createV2Auth(v2Member, { passwords: new PasswordChecks(passwords, v2Line), trustsCertificates });
+  const v2Auth = createV2Auth(v2Member, { passwords: new PasswordChecks(passwords, v2Line), ...certificates });
   const v2 = { member: v2Member, auth: v2Auth };
   const opsFor = createOpsOptions(
     { metrics, log, enablePprof: config.enablePprof, auditFailure: audit?.failure },
     member,
   );
-  const login = { ...ports, passwords, signer, trustsCertificates };
+  const login = { ...ports, passwords, signer, ...certificates };
   const clientPorts = { ...ports, metrics, clock: parts.place?.connectionClock ?? ports.clock };
   const apis = { login, v2, opsFor, searchAudit: audit?.search, auditFailure: audit?.failure };
   const clients = new ClientServer({ config, ports: clientPorts, member, peers: peers.client, ...apis });

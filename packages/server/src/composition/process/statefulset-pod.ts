@@ -156,8 +156,10 @@ export class StatefulSetPod {
   }
 
   #joining(size: number, { mayBootstrap = false } = {}): ServerConfig {
+    const podPassword = this.#pod.rootPassword;
     return {
       ...this.#config,
+      initialRoot: podPassword === undefined ? this.#config.initialRoot : { passwordFile: undefined, podPassword },
       join: { urls: this.#peerUrls(size), bootstrapExpect: mayBootstrap ? size : 0, replicas: size },
     };
   }

@@ -1,6 +1,6 @@
 /**
- * The steps that a diagnosis recommends, as data, and their shell commands. A command has no placeholder, names the endpoints that it is
- * meant for, and comes with what it can lose.
+ * The steps that a diagnosis recommends, as data, and their shell commands. A command names the endpoints that it is meant for, and
+ * comes with what it can lose. It runs as pasted, unless its comment says what to fill in.
  */
 
 /** One step for an operator. Member IDs are hexadecimal. */

@@ -1,12 +1,18 @@
 /** The checks of how members are set up: settings, certificates and clocks. */
 import { formatGoDuration } from "@etcd-ts/proto";
-import { inspect, runOn } from "./advice.ts";
+import { inspect, runOn, type Step } from "./advice.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import { type Fault, nameOf, namesOf, type Reporting, reporting } from "./finding.ts";
 
 const dayMs = 86_400_000;
 /** The drift at which etcd logs a warning. */
 const skewMsMax = 1_000;
+
+/** Members cannot know where the operator keeps the CA keys, so this is the one command with a placeholder. */
+const renewal: Step = {
+  action: { kind: "shell", words: ["etcdutl", "cert", "renew", "DIR"] },
+  condition: "etcdutl init made the certificates. Replace DIR with the folder that it wrote",
+};
 
 /** Finds settings that differ between the members that report them. */
 export function* checkSettings({ members }: ClusterView): Iterable<Fault> {
@@ -41,9 +47,10 @@ export function* checkCertificates({ members, nowMs }: ClusterView, warningMs: n
       } else if (leftMs < warningMs) {
         const date = new Date(expiresMs).toISOString();
         const advice = "Replace the file; no restart is needed.";
+        const expiry = { ...finding, steps: [...steps, renewal] };
         yield leftMs <= 0
-          ? { ...finding, severity: "critical", message: `${subject} expired at ${date}. ${advice}` }
-          : { ...finding, message: `${subject} expires in ${(leftMs / dayMs).toFixed(1)} days, at ${date}. ${advice}` };
+          ? { ...expiry, severity: "critical", message: `${subject} expired at ${date}. ${advice}` }
+          : { ...expiry, message: `${subject} expires in ${(leftMs / dayMs).toFixed(1)} days, at ${date}. ${advice}` };
       }
     }
 }

@@ -236,3 +236,28 @@ test("if all endpoints wait, no command sets the data of every member aside", ()
   );
   assert.match(diagnoseEndpoints(results.slice(1)).findings[0]!.commands[0]!, /^etcdutl rejoin/);
 });
+
+test("the security check gives notes, and changes the status only if it is required", () => {
+  const plain = doctorpb.Listener.create({});
+  const members = [member(1, { security: doctorpb.Security.create({ clients: [plain], peers: [plain] }) })];
+
+  const advised = diagnose({ members, finishedMs: 0 });
+  assert.equal(advised.status, "ok");
+  assert.equal(advised.notes.filter((note) => note.includes("port of m1")).length, 3);
+
+  const required = diagnose({ members, finishedMs: 0 }, { requiresSecurity: true });
+  assert.deepEqual([required.status, required.findings.length], ["warning", 3]);
+  assert.doesNotMatch(diagnose({ members, finishedMs: 0 }, { skipped: ["security"] }).notes.join(), /port of m1/);
+});
+
+test("a member of an earlier release is unchecked for security only if that is required", () => {
+  const { status, unchecked } = diagnose({ members: [member(1)], finishedMs: 0 }, { requiresSecurity: true });
+  assert.deepEqual([status, unchecked], ["unknown", [{ check: "security", members: ["m1"] }]]);
+  assert.equal(examine(member(1)).status, "ok");
+});
+
+test("an expiring certificate comes with the renewal command, which says what to fill in", () => {
+  const certificates = [{ flag: "cert-file", file: "/server.crt", expiresMs: 1_000, error: "" }];
+  const renewal = examine(member(1, { certificates })).findings[0]?.commands.at(-1);
+  assert.match(renewal ?? "", /^etcdutl cert renew DIR {2}# only if .*Replace DIR with the folder/);
+});

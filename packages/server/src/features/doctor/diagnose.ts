@@ -30,6 +30,7 @@ import {
   checkWaiting,
 } from "./member-checks.ts";
 import { checkQuorum, checkWitness } from "./quorum-checks.ts";
+import { checkSecurity } from "./security-check.ts";
 import { checkAlarms, checkBackup, checkFsync, checkSpace } from "./storage-checks.ts";
 
 /** The choices of the operator who asks. */
@@ -37,6 +38,8 @@ export interface DiagnosisOptions {
   readonly skipped?: readonly string[];
   /** How long before its expiry a certificate is reported. */
   readonly certificateWarningMs?: number;
+  /** Whether the `security` check counts like any other. By default, its findings are only notes. */
+  readonly requiresSecurity?: boolean;
   /** The connection flags for the recommended commands. */
   readonly access?: Access;
 }
@@ -120,11 +123,16 @@ function diagnoseView(view: ClusterView, options: DiagnosisOptions): Diagnosis {
   }
 
   const isWanted = ({ check }: { readonly check: CheckName }) => !skipped.includes(check);
-  const findings = faultsOf(view, options)
-    .filter(isWanted)
+  const counts = ({ check }: { readonly check: CheckName }) =>
+    check !== "security" || options.requiresSecurity === true;
+
+  const faults = faultsOf(view, options).filter(isWanted);
+  const advisories = faults.filter((fault) => !counts(fault)).map(({ message }) => message);
+  const findings = faults
+    .filter(counts)
     .sort((a, b) => Number(b.severity === "critical") - Number(a.severity === "critical"))
     .map((fault) => findingOf(fault, destination));
-  const unchecked = uncheckedOf(view).filter(isWanted);
+  const unchecked = uncheckedOf(view).filter(isWanted).filter(counts);
 
   const availability = availabilityOf(view);
   const hasFailingEndpoint = findings.some(({ check }) => check === "endpoints");
@@ -138,7 +146,7 @@ function diagnoseView(view: ClusterView, options: DiagnosisOptions): Diagnosis {
     members: membersOf(view),
     findings,
     unchecked,
-    notes: notesOf(view, availability),
+    notes: [...notesOf(view, availability), ...advisories],
   };
 }
 
@@ -159,6 +167,7 @@ function faultsOf(view: ClusterView, options: DiagnosisOptions): Fault[] {
     ...checkSpace(view),
     ...checkBackup(view),
     ...checkCertificates(view, certificateWarningMs),
+    ...checkSecurity(view),
     ...checkSettings(view),
     ...checkClocks(view),
     ...checkFsync(view),
@@ -187,6 +196,7 @@ function uncheckedOf({ members }: ClusterView): Unchecked[] {
     const lacking = members.filter(({ error, report, clock }) => {
       if (error !== "") return false;
       if (check === "clock") return clock === undefined;
+      if (check === "security") return report?.security === undefined;
       return report === undefined ? !coveredByPeers.includes(check) : report.unchecked.includes(check);
     });
     return lacking.length === 0 ? [] : [{ check, members: lacking.map(nameOf) }];

@@ -14,6 +14,7 @@ export const checkNames = [
   "space",
   "backup",
   "certificates",
+  "security",
   "settings",
   "clock",
   "fsync",

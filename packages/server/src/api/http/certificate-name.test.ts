@@ -1,0 +1,44 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { certificateName } from "./certificate-name.ts";
+
+const id = "spiffe://example.org/ns/prod/sa/Web_1.a";
+
+test("a SPIFFE ID takes the place of the common name only if that is turned on", () => {
+  assert.equal(certificateName({ commonName: "root", uris: [id] }), "root");
+  assert.equal(certificateName({ commonName: "root", uris: [id] }, true), id);
+  assert.equal(certificateName({ commonName: "", uris: [id] }, true), id);
+});
+
+test("a certificate without a SPIFFE ID keeps its common name, unless that looks like an ID", () => {
+  assert.equal(certificateName({ commonName: "root", uris: ["urn:uuid:1"] }, true), "root");
+  assert.equal(certificateName({ commonName: id }, true), "");
+});
+
+test("several URIs or a malformed ID identify nobody, whatever the common name is", () => {
+  const paths = [
+    "",
+    "/",
+    "/a/",
+    "//a",
+    "/a/../b",
+    "/./a",
+    "/a/..",
+    "/%61",
+    "/a?b",
+    "/a#b",
+    "/а",
+    "/a\n",
+    ":1/a",
+    "@b/a",
+  ];
+  const malformed = [
+    ...paths.map((path) => `spiffe://example.org${path}`),
+    "SPIFFE://a/b",
+    "spiffe://A/b",
+    "spiffe:/a",
+  ];
+
+  for (const uris of [[id, id], ["urn:uuid:1", id], ...malformed.map((uri) => [uri])])
+    assert.equal(certificateName({ commonName: "root", uris }, true), "", uris.join());
+});

@@ -1,0 +1,37 @@
+/** Finds the name by which a verified client certificate identifies its holder, on every API. */
+import type { HttpRequest } from "../../ports/index.ts";
+
+/** The names in a verified certificate that can identify a user. */
+export interface CertifiedNames {
+  readonly commonName: string;
+  /** Its subject alternative names (SANs) of type URI. */
+  readonly uris?: readonly string[] | undefined;
+}
+
+const spiffeScheme = /^spiffe:/i;
+/** A workload's SPIFFE ID. It has one spelling: no port, user, query, percent-encoding, or empty or relative path segment. */
+const spiffeId = /^spiffe:\/\/[a-z0-9._-]+(?:\/(?!\.\.?(?:\/|$))[A-Za-z0-9._-]+)+$/;
+
+/**
+ * Returns a certificate's name, or an empty string if it identifies nobody. That is its common name (CN) or, with `usesSpiffe`, its
+ * SPIFFE ID. Neither can stand in for the other, because a workload may be able to choose its CN, and another CA client a CN that looks
+ * like an ID.
+ */
+export function certificateName({ commonName, uris = [] }: CertifiedNames, usesSpiffe = false): string {
+  if (!usesSpiffe) return commonName;
+  if (uris.some((uri) => spiffeScheme.test(uri))) return spiffeIdIn(uris);
+  return spiffeScheme.test(commonName) ? "" : commonName;
+}
+
+/** Returns the SPIFFE ID if it is valid and the only URI, as the X.509-SVID standard requires. Otherwise returns an empty string. */
+export function spiffeIdIn(uris: readonly string[] = []): string {
+  const [uri = ""] = uris;
+  return uris.length === 1 && spiffeId.test(uri) ? uri : "";
+}
+
+/** Returns the `certificateName` of an HTTP client, or an empty string if it has no verified certificate. */
+export function certificateNameOf({ tls }: Pick<HttpRequest, "tls">, usesSpiffe = false): string {
+  return tls === undefined
+    ? ""
+    : certificateName({ commonName: tls.clientCommonName, uris: tls.clientUris }, usesSpiffe);
+}

@@ -1,0 +1,36 @@
+/** Describes the listeners of a member that other machines can reach, for the `security` check of `etcdctl doctor`. */
+import type { doctorpb } from "@etcd-ts/proto";
+import { haveCommonCa } from "../../adapters/index.ts";
+import type { ServerConfig } from "../../config/index.ts";
+import type { TlsConfig } from "../../ports/index.ts";
+import { isSecure } from "../../state/membership/index.ts";
+
+type ListenUrl = ServerConfig["listenPeerUrls"][number];
+
+/** Returns how the client and peer listeners are protected. Metrics listeners serve no keys, and are left out. */
+export function securityFacts(config: ServerConfig, isAuthEnabled: boolean): doctorpb.Security {
+  const { clientTls, peerTls } = config;
+  const peerUrls = config.journal === undefined ? config.listenPeerUrls : [];
+  const allowlists = [peerTls.allowedCommonNames, peerTls.allowedHostnames, peerTls.allowedUris ?? []];
+  const admitsAnyName = allowlists.every((list) => list.length === 0);
+
+  return {
+    isAuthEnabled,
+    clients: listenersOf([...config.listenClientUrls, ...config.listenClientHttpUrls], clientTls),
+    peers: listenersOf(peerUrls, peerTls),
+    peersTrustClientCa: admitsAnyName && haveCommonCa(clientTls.trustedCaFile, peerTls.trustedCaFile),
+  };
+}
+
+function listenersOf(urls: readonly ListenUrl[], { clientCertAuth, trustedCaFile }: TlsConfig): doctorpb.Listener[] {
+  return urls.filter(isBeyondLoopback).map((url) => {
+    const hasTls = isSecure(url);
+    const verifiesClients = hasTls && (clientCertAuth || trustedCaFile !== "");
+    return { hasTls, verifiesClients, trustsSystemCas: verifiesClients && trustedCaFile === "" };
+  });
+}
+
+/** The host of a TCP listener is an IP address, `localhost`, or empty for all addresses. */
+function isBeyondLoopback({ scheme, host }: ListenUrl): boolean {
+  return scheme.startsWith("http") && !/^(localhost|(::ffff:)?127\..*|[0:]+1)$/i.test(host);
+}
