@@ -36,8 +36,14 @@ tls:
 # Name your own with tools that only run `helm template`.
 joinTokenSecret: ""
 
-# Without TLS, logs `kubectl exec POD -- etcdctl` in as root: a secret with the key "password". The members do not need it.
+# A secret with root's password under the key "password". A new cluster gets that password, and `kubectl exec POD -- etcdctl` logs in
+# with it. Changing the secret does not change the password: also run `etcdctl user passwd root`.
 rootPasswordSecret: ""
+
+# Whether a new cluster starts with the user root and authentication enabled. It never changes an existing or restored cluster.
+# auto: yes, if the chart generates the certificates or rootPasswordSecret is set.
+# true: also with your own tls.adminSecret, whose common name must then be root.
+initialAuth: auto
 
 # Lets two replicas survive the failure of either.
 witness:

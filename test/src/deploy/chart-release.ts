@@ -83,6 +83,11 @@ export class ChartRelease {
       await this.pods.etcdctl(0, ...command.split(" "));
   }
 
+  /** Asserts that a pod has authentication enabled. */
+  async expectAuth(ordinal = 0): Promise<void> {
+    assert.match(await this.pods.etcdctl(ordinal, "auth", "status"), /Authentication Status: true/);
+  }
+
   /** Returns the IDs of the members, sorted. */
   async memberIds(): Promise<string[]> {
     return (await this.pods.etcdctl(0, "member", "list")).match(/^\w+/gm)!.sort();

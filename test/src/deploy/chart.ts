@@ -78,7 +78,7 @@ async function scaleAndRestore({ release, s3Url }: Stage): Promise<void> {
     writeFileSync(join(restored.pods.volumeOf(0), "data/RESTORE_INCOMPLETE"), "");
     await restored.grow([0, 1], 2);
     await restored.expectKeys(1, keys);
-    assert.match(await restored.pods.etcdctl(1, "auth", "status"), /Authentication Status: true/);
+    await restored.expectAuth(1);
     // With the value still set, a lost volume must not bring the backup back.
     await restored.helm("replicas=3");
     await restored.grow([2], 3);
@@ -94,7 +94,7 @@ async function scale(release: ChartRelease): Promise<string[]> {
   const { pods } = release;
   const ca = (await release.dataOf("secrets/etcd-member"))!["ca.crt"];
   await release.grow([0, 1, 2], 3);
-  await release.enableAuth("unused");
+  await release.expectAuth();
   const written = await release.whileWriting(async () => {
     await release.helm("replicas=5");
     await release.grow([3, 4], 5);
@@ -136,7 +136,7 @@ async function joinAfterFailures(release: ChartRelease): Promise<void> {
   await release.setSecret("root", { password: "old" });
   await release.helm("replicas=1,tls.enabled=false,rootPasswordSecret=root");
   await release.grow([0], 1);
-  await release.enableAuth("old");
+  await release.expectAuth();
   await pods.etcdctl(0, "put", "first", "value");
   await release.helm("replicas=2");
   await pods.start(1);

@@ -112,6 +112,16 @@ spec:
             - name: ETCDCTL_PASSWORD
               valueFrom: { secretKeyRef: { name: {{ quote . }}, key: password } }
             {{- end }}
+            {{- if include "etcd-ts.initialAuth" . }}
+            # These affect only a new cluster. They are variables, because an older image would reject unknown flags.
+            {{- if .Values.tls.enabled }}
+            - { name: ETCD_INITIAL_ROOT_AUTH, value: certificate }
+            {{- end }}
+            {{- with .Values.rootPasswordSecret }}
+            - name: INITIAL_ROOT_PASSWORD
+              valueFrom: { secretKeyRef: { name: {{ quote . }}, key: password } }
+            {{- end }}
+            {{- end }}
             {{- if .Values.restore.url }}
             {{- $key := ternary (list) (list "--backup-key-file=/etc/etcd/backup-key/key") (empty .Values.backup.keySecret) }}
             {{- $token := printf "--initial-cluster-token=%s/%s" .Release.Namespace $name }}
