@@ -35,6 +35,10 @@ test("settings with which root could not log in are refused", () => {
   assert.match(String(read([byCertificate, ...mutualTls, ...onlyWorkloads])), /none as root/);
 });
 
+test("a misspelled key does not leave the cluster without authentication", () => {
+  assert.match(String(read(["--config-file=f"], "initial-root-pasword-file: password.txt")), /less protected/);
+});
+
 test("a replica ignores the flags, because it has the users of its primary", () => {
   assert.equal(read([byPassword, "--replica-of=file:///archive"]), undefined);
 });

@@ -17,7 +17,7 @@ export interface UnknownSetting {
 const knownKeys = new Set([...flagRows.values()].flatMap((row) => (row.file ?? row.name).split(".")));
 /** Names of settings that protect access or data when they are set. */
 const protecting =
-  /secur|cert|key|\bca\b|crl|auth|tls|cipher|allowed|whitelist|cors|bcrypt|read-only|audit|backup|journal|witness|replica/;
+  /secur|cert|key|\bca\b|crl|auth|tls|cipher|allowed|whitelist|cors|bcrypt|read-only|audit|backup|journal|witness|replica|initial-root|spiffe/;
 /** Names of settings that protect when they are off. */
 const exposing = /insecure|enable-v2|enable-grpc-gateway|dashboard$/;
 const off = /^(false|n|no|off)$/i;
