@@ -94,7 +94,7 @@ for (const threads of [0, 1]) {
     assert.equal((await httpCall(server.endpoint, "GET /dashboard/api/doctor", credentialOf(dir, "app"))).status, 200);
 
     for (const holder of ["twoUris", "idAsCommonName"] as const) {
-      await assert.rejects(put(holder, "own"), /user name is empty/);
+      await assert.rejects(put(holder, "own"), /permission denied/);
       assert.equal((await jsonPut(holder, "own")).status, 400);
       assert.equal((await v2Put(holder)).status, 401);
     }
