@@ -19,27 +19,33 @@ export function declareGauges(metrics: Metrics, member: MeteredMember): void {
   const gauge = (name: string, help: string, read: () => number) => metrics.gaugeOf({ name, help }, read);
   const hasLeader = flag(() => member.leaderId !== 0n);
   gauge("etcd_server_has_leader", "Whether or not a leader exists. 1 is existence, 0 is not.", hasLeader);
+
   const isLeader = flag(() => member.isLeader);
   gauge("etcd_server_is_leader", "Whether or not this member is a leader. 1 if is, 0 otherwise.", isLeader);
   const isLearner = flag(() => member.isLearner);
   gauge("etcd_server_is_learner", "Whether or not this member is a learner. 1 if is, 0 otherwise.", isLearner);
+
   const committed = () => member.raftStatus().commit;
   gauge("etcd_server_proposals_committed_total", "The total number of consensus proposals committed.", committed);
+
   gauge(
     "etcd_server_proposals_applied_total",
     "The total number of consensus proposals applied.",
     () => member.appliedIndex,
   );
+
   gauge(
     "etcd_server_proposals_pending",
     "The current number of pending proposals to commit.",
     () => member.requests.pendingCount,
   );
+
   gauge(
     "etcd_server_quota_backend_bytes",
     "Current backend storage quota size in bytes.",
     () => member.local.backendQuota.quotaBytes ?? 0,
   );
+
   gauge("etcd_debugging_auth_revision", "The current revision of auth store.", () => member.auth.store.revision);
 }
 

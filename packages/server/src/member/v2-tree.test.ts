@@ -27,7 +27,7 @@ function read({ v2 }: Member, path: string): V2Result {
   return v2.read({ path: `/1${path}`, recursive: true, sorted: true, nowMs: 0 });
 }
 
-/** The keys of clients and the history, as a snapshot has them; counts are each member's own and no part of it. */
+/** Returns the client keys and the event history of a snapshot, without the statistics, which differ between members. */
 function stateOf({ v2 }: Member): unknown {
   const { Stats: _, ...state } = JSON.parse(new TextDecoder().decode(v2.encodeSnapshot())) as Record<string, unknown>;
   return state;
@@ -77,7 +77,7 @@ test("a power cut at any write of the disk loses no acknowledged write", async (
   assert.ok(cuts >= 4, `${cuts} cuts`);
 });
 
-test("a restart neither stretches nor shrinks a time to live by more than an election timeout", async () => {
+test("a restart changes a TTL by at most an election timeout", async () => {
   const host = new BareHost();
   const member = await host.start();
   const endMs = host.clock.wallMs() + 4_000;
@@ -94,7 +94,7 @@ test("a restart neither stretches nor shrinks a time to live by more than an ele
   assert.ok(host.clock.wallMs() - endMs <= electionMs, `${host.clock.wallMs() - endMs} ms late`);
 });
 
-test("a member without times to live keeps its log quiet", async () => {
+test("a member without TTLs proposes no SYNC requests", async () => {
   const host = new BareHost();
   const member = await host.start();
   await write(host, member, { path: "/plain", val: "x" });
@@ -118,7 +118,7 @@ async function newestFile(host: Pick<BareHost, "disk" | "clock" | "log">, dir: s
   return { snapshotIndex: snapshot.metadata.index, treeIndex: treeIndex as number, nodes: JSON.stringify(root) };
 }
 
-test("a snapshot file holds the tree as of its own index, for the tools that look for it there", async () => {
+test("a snapshot file holds the v2 tree at its own index, which etcd's tools read", async () => {
   const host = new BareHost();
   const member = await host.start({ snapshotCount: 5, snapshotCatchupEntries: 1 });
   const raftAhead = member.appliedIndex - member.v2.index;
@@ -130,7 +130,7 @@ test("a snapshot file holds the tree as of its own index, for the tools that loo
   assert.match(nodes, /"\/1\/a\/15"/);
 });
 
-test("a member that got its state from another has the tree in its snapshot file too", async () => {
+test("a member that installed a peer's snapshot also has the v2 tree in its snapshot file", async () => {
   const cluster = await BareCluster.start(3, { snapshotCount: 10, snapshotCatchupEntries: 2 });
   await cluster.until(() => cluster.leader !== undefined);
   const behind = cluster.hosts.find((one) => one !== cluster.leader)!;
@@ -150,7 +150,7 @@ test("a member that got its state from another has the tree in its snapshot file
   assert.match(found.nodes, /"\/1\/b\/9"/);
 });
 
-test("a request without a method any release knows is refused, and the next one served", async () => {
+test("a request with an unknown method is rejected, and the next one is served", async () => {
   const host = new BareHost();
   const member = await host.start();
   await assert.rejects(write(host, member, { path: "/a", method: "JUMP" }), /unknown method/);
@@ -158,7 +158,7 @@ test("a request without a method any release knows is refused, and the next one 
   assert.equal(read(member, "/a").event?.node.value, "x");
 });
 
-test("the last member may be told to leave: it answers, ends, and ends again when it is started again", async () => {
+test("the last member can be removed: it responds and stops, and stops again after a restart", async () => {
   const host = new BareHost();
   const member = await host.start({ strictReconfigCheck: false });
   const removed = member.cluster.changes.remove(member.memberId);

@@ -12,7 +12,7 @@ export class DatagramReceiver {
     this.#descriptor = descriptor;
   }
 
-  /** `path`: of the file to make; `@name` is one in the abstract namespace. */
+  /** Creates the socket file at `path`. `@name` is an address in the abstract namespace. */
   static async open(path: string): Promise<DatagramReceiver> {
     const { default: koffi } = await import("koffi");
     const system = koffi.load(null);
@@ -27,7 +27,7 @@ export class DatagramReceiver {
     return new DatagramReceiver(descriptor);
   }
 
-  /** The next datagram, one character a byte; rejects when none comes within half a minute. */
+  /** Returns the next datagram, with one character per byte. Rejects after 30 seconds without one. */
   next(): Promise<string> {
     const buffer = new Uint8Array(65_536);
     return new Promise((resolve, reject) => {

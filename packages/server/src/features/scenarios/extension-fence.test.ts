@@ -28,7 +28,7 @@ function fixture() {
   return { leader, state, clock, sent, fence };
 }
 
-test("while a rule exists, only members that are known to enforce it are heard", () => {
+test("while a quota exists, messages are accepted only from members that are known to enforce it", () => {
   const { state, fence } = fixture();
   const votes = [2n, 3n, 4n, 5n].map((from) => ({ ...newMessage(MessageType.vote, 1n), from }));
   assert.deepEqual(fence.filter(votes), [votes[0]]);

@@ -30,6 +30,7 @@ export class ChangeProposals {
     const { lifetime } = this.#core.local;
     const { clock } = this.#core.local.ports;
     if (lifetime.isOver) return Promise.resolve(etcdError("stopped"));
+
     const id = ids.next();
     return new Promise((resolve) => {
       const done = (error: Error | undefined, response: unknown) => {
@@ -49,8 +50,10 @@ export class ChangeProposals {
    */
   proposeLost(): void {
     if (this.#underWay.size === 0) return;
+
     const changes = [...this.#underWay.values()];
     this.#underWay.clear();
+
     // By the end of the turn the Raft core has marked the entry as applied, so a leader accepts the next change.
     this.#core.local.ports.clock.endOfTurn(() => {
       for (const change of changes) this.#propose(change);
@@ -62,14 +65,17 @@ export class ChangeProposals {
     const { pending } = this.#core.requests.proposer;
     const { clock } = this.#core.local.ports;
     if (!pending.has(change.id)) return;
+
     const { isWanted, ...confChange } = change;
     if (isWanted?.() === false) {
       const error = new Error("the leader or the membership changed before the change was committed");
       return void pending.settle(change.id, { error, response: undefined });
     }
+
     // Register first: a single-member cluster may apply the change during the call.
     this.#underWay.set(change.id, change);
     if (this.#raft.proposeConfChange(confChange) === "accepted") return;
+
     this.#underWay.delete(change.id);
     clock.setTimer(this.#core.local.options.heartbeatMs, () => this.#propose(change));
   }

@@ -1,4 +1,4 @@
-/** Mistakes of etcd's clusters, each told once more to members on fakes. */
+/** Regression tests for known cluster bugs of etcd, on members that run on fakes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -60,7 +60,7 @@ function watchAll({ watchHub }: Member): number[] {
   return revisions;
 }
 
-test("a watch does not go back in time when its member comes out of a partition by a snapshot (etcd-io/etcd#15271)", async () => {
+test("a watch never goes back in revisions when its member catches up from a snapshot (etcd-io/etcd#15271)", async () => {
   const { cluster, leader } = await started(3, { snapshotCount: 10, snapshotCatchupEntries: 2 });
   const late = others(cluster, leader)[0]!;
   const first = late.member!.store.currentRevision + 1;
@@ -82,13 +82,13 @@ test("a watch does not go back in time when its member comes out of a partition 
   );
 });
 
-test("a second snapshot that comes before the first one is done takes no member down (etcd-io/etcd#18055)", async () => {
+test("a second snapshot that arrives during the first one crashes no member (etcd-io/etcd#18055)", async () => {
   const { cluster, leader } = await started(3, { snapshotCount: 10, snapshotCatchupEntries: 1 });
   const late = others(cluster, leader)[0]!;
   await cluster.kill(late);
   await write(cluster, leader.member!, numbered(0, 40));
   await cluster.run(late);
-  // The leader snapshots and forgets its log again and again while the first snapshot is on its way.
+  // The leader takes snapshots and compacts its log repeatedly while the first snapshot is in transit.
   let written = 40;
   for (let round = 0; round < 10; round++) {
     await write(cluster, leader.member!, numbered(written, 12));
@@ -99,7 +99,7 @@ test("a second snapshot that comes before the first one is done takes no member 
   assert.equal(await cluster.finish(late.member!.store.hash()), await cluster.finish(leader.member!.store.hash()));
 });
 
-/** Asks for a linearizable read; the revision it may be answered with, or the text of its refusal. */
+/** Requests a linearizable read. Its outcome is the revision that it may be served at, or the error message. */
 function read(member: Member): Promise<number | string> {
   return new Promise((resolve) =>
     member.linearizableRead((error) => resolve(error?.message ?? member.store.currentRevision)),
@@ -116,7 +116,7 @@ async function stopAndReplace(cluster: BareCluster, leader: BareClusterHost) {
   return { successor, follower: rest.find((one) => one !== successor)! };
 }
 
-test("a leader that was stopped, and replaced meanwhile, answers no read with what was true before (etcd-io/etcd#20418)", async () => {
+test("a leader that was paused and replaced serves no stale read (etcd-io/etcd#20418)", async () => {
   const { cluster, leader } = await started(3);
   await write(cluster, leader.member!, ["before"]);
   const { successor } = await stopAndReplace(cluster, leader);
@@ -131,7 +131,7 @@ test("a leader that was stopped, and replaced meanwhile, answers no read with wh
   assert.ok(typeof told === "string" || told >= least, `told revision ${told}, written was ${least}`);
 });
 
-test("a read that was on its way to a leader when another was elected is not answered by the old one (etcd-io/etcd#21378)", async () => {
+test("a read that is in flight during an election is not confirmed by the old leader (etcd-io/etcd#21378)", async () => {
   const { cluster, leader } = await started(3);
   const { successor, follower } = await stopAndReplace(cluster, leader);
   const responses: (readonly [number, Promise<number | string>])[] = [];
@@ -149,7 +149,7 @@ test("a read that was on its way to a leader when another was elected is not ans
   }
 });
 
-test("a learner whose addresses change stays a learner, in every member's eyes and for good (etcd-io/etcd#21694, #21736)", async () => {
+test("a learner whose peer URLs change stays a learner on every member (etcd-io/etcd#21694, #21736)", async () => {
   const { cluster, leader } = await started(3, { snapshotCount: 10, snapshotCatchupEntries: 2 });
   await cluster.pass(6_000);
   const { changes } = leader.member!.cluster;
@@ -172,7 +172,7 @@ test("a learner whose addresses change stays a learner, in every member's eyes a
   assert.match(String(promoted), /in sync with leader/, "it is a learner still, so only not ready");
 });
 
-/** Ends a member in order, with everything in its store, or by a power cut: it applies a part of its log again then. */
+/** Stops a member gracefully, or by a power loss, after which it replays part of its log. */
 async function restart(cluster: BareCluster, host: BareClusterHost, inOrder: boolean): Promise<void> {
   const { member } = host;
   await cluster.until(() => member!.appliedIndex === cluster.leader!.member!.appliedIndex);
@@ -181,7 +181,7 @@ async function restart(cluster: BareCluster, host: BareClusterHost, inOrder: boo
   await cluster.run(host);
 }
 
-test("what is refused when it is applied is refused by all, live, from the log and after a snapshot (etcd-io/etcd#14571)", async () => {
+test("a request that is rejected at apply time is rejected on all members: live, in a replay and after a snapshot (etcd-io/etcd#14571)", async () => {
   const { cluster, leader } = await started(3, { snapshotCount: 25, snapshotCatchupEntries: 5 });
   const { member } = leader;
   const [first, second] = others(cluster, leader);
@@ -203,7 +203,7 @@ test("what is refused when it is applied is refused by all, live, from the log a
     for (const [field, raw, refusal] of steps) {
       const told = await cluster.finish(propose(member!, field, raw));
       if (field !== "leaseGrant" || round === 0) assert.match(told, refusal);
-      // It goes on with an alarm that it knows from its store alone.
+      // It continues with an alarm that is only in its store.
       if (field === "alarm") await restart(cluster, first!, round % 2 === 0);
     }
   }

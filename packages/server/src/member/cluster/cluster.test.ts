@@ -1,4 +1,4 @@
-/** Whole members on fakes, several of them: what they must do together when one of them fails in a particular way. */
+/** Tests how a cluster of members on fakes reacts to particular failures of one member. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseGrantRequest, PutRequest } from "@etcd-ts/proto";
@@ -19,7 +19,7 @@ function others(cluster: BareCluster, host: BareClusterHost): BareClusterHost[] 
   return cluster.hosts.filter((other) => other !== host);
 }
 
-test("a leader whose disk is stuck gives leadership away, and the others go on writing", async () => {
+test("a leader whose disk hangs transfers leadership, and the others keep writing", async () => {
   const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   const stuck = cluster.leader!;
@@ -43,7 +43,7 @@ test("a leader that stops hands over first, so that no election timeout has to p
   assert.ok(cluster.clock.nowMs() - startedMs < 500, "an election timeout passed");
 });
 
-test("a member that was down when it was removed learns so from the others and says that it has to end", async () => {
+test("a member that was removed while it was down learns that from its peers, and stops", async () => {
   const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   const gone = others(cluster, cluster.leader!)[0]!;
@@ -58,7 +58,7 @@ test("a member that was down when it was removed learns so from the others and s
   assert.deepEqual(gone.ends, ["removed"]);
 });
 
-test("a member that runs when it is removed ends by itself, after the others have heard of it", async () => {
+test("a running member stops after its removal, once its peers know of it", async () => {
   const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   await cluster.pass(6_000);
@@ -94,7 +94,7 @@ test("a leader that is cut off revokes no lease that its holder renews at the ne
   for (const { member } of cluster.hosts) assert.ok(member!.lessor.exists(7n));
 });
 
-test("a snapshot reaches a member that was down, and what it serves is whole", async () => {
+test("a member that was down catches up from a snapshot, and serves all data", async () => {
   const cluster = await BareCluster.start(3, { snapshotCount: 20, snapshotCatchupEntries: 5 });
   await cluster.until(() => cluster.leader !== undefined);
   const late = others(cluster, cluster.leader!)[0]!;
@@ -148,7 +148,7 @@ test("writes resume within two election timeouts after the leader falls silent, 
   }
 });
 
-test("a leader hands over before it is removed, so that no election timeout has to pass, whoever is asked to remove it", async () => {
+test("a leader transfers leadership before its removal, whichever member gets the request", async () => {
   for (const asked of ["the leader", "a follower"]) {
     const cluster = await BareCluster.start(3);
     await cluster.until(() => cluster.leader !== undefined);
@@ -166,8 +166,8 @@ test("a leader hands over before it is removed, so that no election timeout has 
   }
 });
 
-test("a follower that is asked to remove the leader while clients write takes over and proposes the removal until it counts", async () => {
-  // With these times the new leader has something left to apply, and takes no change yet.
+test("a follower that must remove a busy leader takes over, and retries the removal until it commits", async () => {
+  // With these latencies the new leader still has unapplied entries, and accepts no change yet.
   for (const offsetMs of [4, 9]) {
     const cluster = await BareCluster.start(3);
     await cluster.until(() => cluster.leader !== undefined);
@@ -188,7 +188,7 @@ test("a follower that is asked to remove the leader while clients write takes ov
   }
 });
 
-test("membership changes that are asked for at the same time at different members all go through at once", async () => {
+test("concurrent membership changes at different members all succeed without a timeout", async () => {
   const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   const startedMs = cluster.clock.nowMs();
@@ -202,13 +202,13 @@ test("membership changes that are asked for at the same time at different member
   assert.deepEqual(urls.sort(), ["http://m1:2381", "http://m2:2381", "http://m3:2381"]);
 });
 
-test("a member that meets an entry it cannot apply stops before it and says which it is, at every start again", async () => {
+test("a member stops before an entry that it cannot apply and names it, at every start", async () => {
   const cluster = await BareCluster.start(1);
   const [host] = cluster.hosts;
   await cluster.until(() => cluster.leader !== undefined);
   await cluster.finish(put(host!.member!, "a"));
   const index = host!.member!.appliedIndex + 1;
-  // Nobody reads a request of v2 in this.
+  // These bytes are not a valid v2 request.
   host!.member!.propose("v2" as "put", Uint8Array.of(0xff), () => {});
   void put(host!.member!, "behind it").catch(() => {});
   await cluster.until(() => host!.ends.length === 1);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BareCluster } from "../testing/bare-cluster.ts";
 
-test("a downgrade is checked, begun once, lowers the cluster's version for everybody, and is cancelled", async () => {
+test("a downgrade is validated, enabled once, lowers the cluster version on all members, and is cancelled", async () => {
   const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   const { downgrades } = cluster.hosts.find((host) => host !== cluster.leader)!.member!.cluster;

@@ -4,6 +4,7 @@
  */
 
 import { etcdError, membershippb } from "@etcd-ts/proto";
+import { assert } from "../../lib/assert.ts";
 import { minorBefore } from "../leader/version-monitor.ts";
 import type { MemberCore } from "../member-core.ts";
 import { catchUp } from "../requests/catch-up.ts";
@@ -22,6 +23,7 @@ export class Downgrades {
     const [, major, minor] = /^(\d+)\.(\d+)(?:\.\d+(?:[-+].+)?)?$/.exec(version) ?? [];
     if (minor === undefined) return etcdError("wrongDowngradeVersionFormat");
     if (membership.clusterVersion === undefined) return etcdError("clusterVersionUnavailable");
+
     const failure = await catchUp(this.#core.requests);
     if (failure !== undefined) return failure;
     if (`${Number(major)}.${Number(minor)}.0` !== minorBefore(membership.clusterVersion))
@@ -36,7 +38,10 @@ export class Downgrades {
       this.#core.local.ports.log.warn("reject downgrade request", { error: failure.message });
       return failure;
     }
-    return this.#propose({ enabled: true, ver: minorBefore(this.#core.state.membership.clusterVersion!) });
+
+    const { clusterVersion } = this.#core.state.membership;
+    assert(clusterVersion !== undefined, "a cluster never loses its version");
+    return this.#propose({ enabled: true, ver: minorBefore(clusterVersion) });
   }
 
   /** Cancels the downgrade in progress. If there is none, it only logs a warning, as etcd does. */
@@ -46,6 +51,7 @@ export class Downgrades {
     const failure = await catchUp(this.#core.requests);
     if (failure !== undefined) return failure;
     if (membership.downgrade.enabled) return this.#propose({ enabled: false, ver: "" });
+
     log.warn("failed to cancel downgrade", { error: etcdError("noInflightDowngrade").message });
     return undefined;
   }

@@ -5,6 +5,7 @@
  */
 
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
+import { assert } from "../../lib/assert.ts";
 import type { Clock, Logger, PeerNetwork } from "../../ports/index.ts";
 import type { Extensions } from "../../state/apply/index.ts";
 import { formatId } from "../../state/membership/index.ts";
@@ -48,10 +49,12 @@ export class ExtensionFence {
   paused(to: bigint): void {
     const { memberId, leader, snapshots, clock } = this.#parts;
     if (!leader.isSelf || this.#missingAt(to) !== undefined) return;
+
     const isSending = snapshots.isSendingTo(to);
     // The peer needs time to install the last one.
     if (!isSending && clock.nowMs() - (this.#sendingMs.get(to) ?? Number.NEGATIVE_INFINITY) < snapshotIntervalMs)
       return;
+
     this.#sendingMs.set(to, clock.nowMs());
     if (!isSending) snapshots.send({ ...newMessage(MessageType.snap, to), from: memberId, term: leader.term });
   }
@@ -67,7 +70,10 @@ export class ExtensionFence {
     const { clock, log } = this.#parts;
     if (clock.nowMs() - this.#warnedMs < warningIntervalMs) return;
     this.#warnedMs = clock.nowMs();
-    const { lack, remedy } = this.#missingAt(id)!;
+
+    const missing = this.#missingAt(id);
+    assert(missing !== undefined, "only a member that lacks an extension in use is ignored");
+    const { lack, remedy } = missing;
     log.warn(`ignoring a member whose release cannot ${lack}`, {
       "remote-peer-id": formatId(id),
       advice: `run this release on that member, or ${remedy}`,

@@ -28,14 +28,14 @@ function memberWith(confirmed: boolean) {
   return { calls, lessor };
 }
 
-test("a leader that the quorum confirms renews a lease, and tells which one is missing", async () => {
+test("a confirmed leader renews a lease, and reports a missing one", async () => {
   const { calls } = memberWith(true);
   assert.deepEqual(await calls.renewHere(1n), { ttl: 10 });
   assert.equal(await calls.renewHere(2n), "leaseNotFound");
   assert.equal((await calls.timeToLiveHere(1n, { keys: false }))?.lease?.ttl, 10);
 });
 
-test("a deposed leader neither renews a lease, nor says that there is none, nor what is left (etcd-io/etcd#15247, #20615)", async () => {
+test("a deposed leader neither renews a lease nor reports its existence or TTL (etcd-io/etcd#15247, #20615)", async () => {
   const { calls, lessor } = memberWith(false);
   assert.equal(await calls.renewHere(1n), "notLeader");
   assert.equal(await calls.renewHere(2n), "notLeader");
@@ -43,7 +43,7 @@ test("a deposed leader neither renews a lease, nor says that there is none, nor 
   assert.equal(lessor.timeToLive(1n)?.ttl, 9);
 });
 
-test("an answer of the leader that makes no sense is asked for again, within bounds", async () => {
+test("a malformed response from the leader is retried a bounded number of times", async () => {
   const clock = new FakeClock();
   const common = { clock, log: silentLogger, metrics: new RecordedMetrics() };
   const calls = new LeaseCalls({

@@ -68,10 +68,13 @@ export class LeaseCalls {
     const confirmed =
       (lessor.isShort(id) ? this.#parts.confirmQuorum?.() : undefined) ?? this.#parts.confirmLeadership();
     if (!(await lessor.clock.during(confirmed))) return "notLeader";
+
     const renewal = lessor.keepAlive(id);
     if (renewal.outcome !== "renewed") return renewal.outcome;
+
     const { ttl, withdrawCheckpoint } = renewal;
     if (!withdrawCheckpoint) return { ttl };
+
     const checkpoint = LeaseCheckpointRequest.create({ checkpoints: [{ id, remainingTtl: 0 }] });
     return new Promise((resolve) => {
       this.#parts.proposeCheckpoint(LeaseCheckpointRequest.encode(checkpoint), (error) =>
@@ -113,14 +116,17 @@ export class LeaseCalls {
     while (clock.nowMs() < deadlineMs) {
       const own = this.#parts.isLeader() ? await this.#underThisLeader(here()) : undefined;
       if (own !== undefined) return own;
+
       const leader = this.#parts.leaderId();
       if (leader !== 0n && !this.#parts.isLeader()) {
         const forwarded = network.request(leader, { method: "POST", ...request });
         const response = await this.#underThisLeader(decodedOrUndefined(forwarded, decode));
         if (response !== undefined) return response;
       }
+
       await waitMs(clock, retryMs);
     }
+
     return etcdError(this.#parts.leaderId() === 0n ? "noLeader" : "timeout");
   }
 

@@ -7,7 +7,7 @@ const member = (id: bigint, changes: Partial<ReadonlyMember> = {}): ReadonlyMemb
   return { id, name: "", peerUrls: [`http://m${id}:2380`], clientUrls: [], isLearner: false, ...changes };
 };
 
-test("each change of the members is a line of its own in etcd's words; names and client URLs are none", () => {
+test("each membership change is logged in etcd's wording; changes of names and client URLs are not", () => {
   const lines: string[] = [];
   const log = { info: (what: string, fields = {}) => void lines.push(`${what} ${Object.values(fields).join(" ")}`) };
   const before = [member(1n), member(2n), member(3n, { isLearner: true }), member(4n)];

@@ -86,60 +86,69 @@ export class MemberCluster {
     this.#parts = parts;
     this.network = parts.network;
     const { core, raft } = parts;
-    const { options } = core.local;
+    const { local, state, leader, requests } = core;
+    const { options } = local;
     const { unknownDeadlines } = options;
     const shared = sharedInputsOf(parts);
-    this.isolation = new Isolation({ ...shared, appliedIndex: () => core.requests.appliedIndex });
+
+    this.isolation = new Isolation({ ...shared, appliedIndex: () => requests.appliedIndex });
     this.#changeProposals = new ChangeProposals(core, raft);
+
     this.changes = new MembershipChanges({
       ...shared,
       strict: options.strictReconfigCheck,
       releaseLeadership: (id) => this.leadership.release(id),
       configure: (change) => this.#changeProposals.configure(change),
     });
+
     this.witness = new WitnessLink({ ...shared, raft, configure: (change) => this.#changeProposals.configure(change) });
     this.leases = new LeaseCalls({
       ...shared,
-      lessor: core.state.lessor,
-      store: core.state.store,
+      lessor: state.lessor,
+      store: state.store,
       confirmLeadership: () => confirmLeadership(core),
       confirmQuorum: () => confirmLeadership(core, "confirmQuorum"),
-      proposeCheckpoint: (request, done) => core.requests.proposeWhileLeading("leaseCheckpoint", request, done),
+      proposeCheckpoint: (request, done) => requests.proposeWhileLeading("leaseCheckpoint", request, done),
     });
+
     this.downgrades = new Downgrades(core);
     this.leadership = new Leadership({
       ...shared,
       transfer: (target) => raft.transferLeader(target),
-      rankOf: (id) => core.local.services.rankSuccessor(id),
+      rankOf: (id) => local.services.rankSuccessor(id),
     });
+
     this.leaders = new LeaderHistory({ ...shared, unknownDeadlines });
     this.#versions = new VersionMonitor({
       ...shared,
       version: options.version,
       downgradeCheckMs: options.downgradeCheckMs,
-      propose: (version) => proposeVersion(core.requests, version),
+      propose: (version) => proposeVersion(requests, version),
       endDowngrade: () => this.downgrades.cancel().then(() => {}),
     });
+
     this.#earlyElection = new EarlyElection({
       ...shared,
       forgetLeader: () => raft.forgetLeader(),
     });
+
     this.#electionRetry = new ElectionRetry({ ...shared, mayStand: () => isVoter(core) });
     this.#firstElection = new FirstElection({
       ...shared,
-      term: () => core.leader.term,
+      term: () => leader.term,
       tick: () => raft.advanceTick(),
     });
+
     this.#peers = new MemberPeers({
       ...shared,
-      store: core.state.store,
-      v2: core.state.v2,
+      store: state.store,
+      v2: state.v2,
       version: options.version,
       leases: this.leases,
       changes: this.changes,
       earlyElection: this.#earlyElection,
       witness: this.witness,
-      fence: new ExtensionFence({ ...shared, leader: core.leader, extensions: core.state.extensions }),
+      fence: new ExtensionFence({ ...shared, leader, extensions: state.extensions }),
       onRemoved: () => this.#removed("peers report that this member has been permanently removed from the cluster"),
     });
   }
@@ -232,9 +241,11 @@ export class MemberCluster {
     const { memberId } = core.local;
     const others = this.#known.filter(({ id }) => id !== memberId);
     const hasServed = (membership.member(memberId)?.clientUrls.length ?? 0) > 0;
+
     // A joining member receives all data anyway. Avoid needless hash requests: etcd reads its whole store for each.
     if (hasServed || core.local.options.initialClusterState === "existing") return;
     if (others.every(({ id }) => network.releaseOf(id)?.isOurs === true)) return;
+
     await this.#caughtUp();
     const members = membership.members.filter(({ id }) => network.releaseOf(id)?.isOurs === false);
     const peers = new PeerHashes({ memberId, membership: { members }, network, log: core.local.ports.log });
@@ -266,6 +277,7 @@ export class MemberCluster {
 
   #removed(reason: string): void {
     if (this.#removal !== undefined) return;
+
     const { core, onRemoved } = this.#parts;
     // With --join, the next log lines say what becomes of the data.
     const advice = core.local.options.wantsPromotion ? {} : { advice: "remove the data directory" };
@@ -284,6 +296,7 @@ function sharedInputsOf(parts: MemberClusterParts) {
   const { memberId, options, counters } = core.local;
   const { membership } = core.state;
   const { heartbeatMs, electionMs } = options;
+
   return {
     ...parts,
     ...core.local.ports,

@@ -83,7 +83,7 @@ test("no voter is added while too many have not been started, but a learner is",
   assert.equal(textOf(await changes.add({ ...newMember, isLearner: true })), "done");
 });
 
-test("addresses that are none are refused before anything else", async () => {
+test("invalid peer URLs are rejected before any other check", async () => {
   const { configured, changes } = fixture();
   const refused = "etcdserver: given member URLs are invalid";
   assert.equal(textOf(await changes.add({ peerUrls: ["nonsense"], isLearner: false })), refused);
@@ -119,13 +119,13 @@ test("a learner is promoted when it holds nine tenths of the leader's log, and e
   assert.deepEqual(counted, [notReady, "promoted", "etcdserver: member not found"]);
 });
 
-test("21694: an update changes addresses alone: it says nothing about being a learner", async () => {
+test("an update changes only the peer URLs, not the learner flag (etcd-io/etcd#21694)", async () => {
   const { configured, changes } = fixture();
   await changes.update(4n, ["http://elsewhere:2380"]);
   assert.deepEqual([configured[0]!.type, configured[0]!.nodeId], [ConfChangeType.updateNode, 4n]);
 });
 
-test("a promotion that finds no leader in time says so, and is not counted as failed", async () => {
+test("a promotion without a leader times out, and is not counted as failed", async () => {
   const { clock, state, counted, changes } = fixture();
   state.isLeader = false;
   const promoting = changes.promote(4n);
@@ -146,7 +146,7 @@ for (const url of ["http://127.0.0.1:99999", "nonsense"])
     assert.equal(configured.length, 0);
   });
 
-test("a member's new address is stored without the blanks around it", async () => {
+test("a member's new peer URL is stored without surrounding whitespace", async () => {
   const { configured, changes } = fixture();
   await changes.update(2n, [" http://m2:1 "]);
   assert.match(new TextDecoder().decode(configured[0]?.context), /"peerURLs":\["http:\/\/m2:1"\]/);

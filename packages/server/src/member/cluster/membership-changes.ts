@@ -78,12 +78,14 @@ export class MembershipChanges {
   }): Promise<{ readonly member: ReadonlyMember; readonly members: readonly ReadonlyMember[] } | Error> {
     const urls = parseUrls(request.peerUrls);
     if (!urls.ok || !urls.value.every(canConnectTo)) return etcdError("memberBadUrls");
+
     const peerUrls = urls.value.map((url) => url.text);
     const { clock } = this.#parts;
     const id = computeMemberId(peerUrls, { token: "", unixSeconds: clock.wallMs() / 1000 });
     const member = { id, name: "", peerUrls, clientUrls: [], isLearner: request.isLearner };
     const refusal = this.#mayAdd(member);
     if (refusal !== undefined) return this.#refuse("rejecting member add request", refusal);
+
     const type = member.isLearner ? ConfChangeType.addLearnerNode : ConfChangeType.addNode;
     const members = await this.#parts.configure({ type, nodeId: id, context: encodeMember(member) });
     return members instanceof Error ? members : { member, members };
@@ -100,6 +102,7 @@ export class MembershipChanges {
     const isWanted = this.#guard(options);
     const refusal = this.#mayRemove(id);
     if (refusal !== undefined) return this.#refuse("rejecting member remove request", refusal);
+
     await this.#parts.releaseLeadership(id);
     const context = encodeRemovalCause(options.cause ?? (options.isAutomatic ? "automatic" : "operator"));
     return this.#parts.configure({ type: ConfChangeType.removeNode, nodeId: id, context, isWanted });
@@ -117,6 +120,7 @@ export class MembershipChanges {
   /** Promotes a learner to a voter. Only the leader knows whether the learner is in sync, so other members forward the request. */
   async promote(id: bigint, options: ChangeOptions = {}): Promise<ChangeOutcome> {
     if (options.isAutomatic === true) return this.promoteHere(id, options);
+
     const { clock, timeoutMs } = this.#parts;
     const deadlineMs = clock.nowMs() + timeoutMs;
     while (clock.nowMs() < deadlineMs) {
@@ -126,6 +130,7 @@ export class MembershipChanges {
       if (forwarded !== undefined) return forwarded;
       await waitMs(clock, promoteRetryMs);
     }
+
     return etcdError(this.#parts.leaderId() === 0n ? "noLeader" : "timeout");
   }
 
@@ -142,6 +147,7 @@ export class MembershipChanges {
     const refusal = this.#mayPromote(id);
     if (refusal !== undefined)
       return refusal.code === "notLeader" ? refusal : this.#refuse("rejecting promote learner", refusal);
+
     const member = { id, name: "", peerUrls: [], clientUrls: [], isLearner: false };
     const context = encodeConfigChangeContext({ member, isPromote: true });
     return this.#parts.configure({ type: ConfChangeType.addNode, nodeId: id, context, isWanted: this.#guard(options) });
@@ -171,6 +177,7 @@ export class MembershipChanges {
     const { strict, membership } = this.#parts;
     if (!strict) return undefined;
     if (!member.isLearner && !canAddVoter(membership.members)) return etcdError("memberNotEnoughStarted");
+
     const voters = membership.voters.length;
     // A single-voter cluster may always grow; it has no peers whose health could be checked.
     if (voters === 1 || this.#connectedCount() >= quorum(voters + 1)) return undefined;
@@ -181,6 +188,7 @@ export class MembershipChanges {
     const { strict, membership, network, memberId } = this.#parts;
     if (!strict || membership.member(id)?.isLearner === true) return undefined;
     if (!canRemoveVoter(membership.members, id)) return etcdError("memberNotEnoughStarted");
+
     // A member that is down is not part of the active quorum, so removing it is safe.
     if (id !== memberId && network.activeSinceMs(id) === undefined) return undefined;
     return this.#connectedCount() - 1 < quorum(membership.voters.length - 1) ? etcdError("unhealthy") : undefined;
@@ -191,6 +199,7 @@ export class MembershipChanges {
     const { progress } = status();
     const leader = progress.get(memberId);
     if (leader === undefined) return etcdError("notLeader");
+
     const learner = progress.get(id);
     if (learner === undefined) return etcdError("memberNotFound");
     if (learner.match < leader.match * readyShare) return etcdError("learnerNotReady");
@@ -217,6 +226,7 @@ export class MembershipChanges {
       const sinceMs = network.activeSinceMs(id);
       return sinceMs === undefined ? "not connected" : `connected for ${Math.round(clock.nowMs() - sinceMs)} ms`;
     };
+
     const inTheWay = this.#unconnected().map((id) => `${formatId(id)}: ${connectedMs(id)}`);
     log.warn(what, { "local-member-id": formatId(memberId), error: error.text, "members-not-healthy": inTheWay });
     return error;
@@ -243,6 +253,7 @@ function promotionOutcome({ status, body }: PeerResponse): ChangeOutcome | undef
     const members = decodeMembers(text);
     return members.ok ? members.value : undefined;
   }
+
   const code = promotionErrors[text] ?? errorCodeOfText(text);
   return code === undefined || code === "notLeader" ? undefined : etcdError(code);
 }

@@ -43,6 +43,7 @@ export async function servePeer(parts: PeerResponseParts, request: PeerRequest):
       // Use a linearizable read: a member of the older release decides from this value whether it may join.
       const failure = await catchUp(parts);
       if (failure !== undefined) return text(500, `failed linearized read: ${failure.message}`);
+
       // No trailing newline: etcd parses the whole body as a boolean.
       const word = new TextEncoder().encode(String(membership.downgrade.enabled));
       return { status: 200, headers: { "Content-Type": "text/plain" }, body: word };
@@ -68,10 +69,13 @@ async function keepAlive({ leases }: PeerResponseParts, body: Uint8Array): Promi
 async function timeToLive({ leases }: PeerResponseParts, body: Uint8Array): Promise<PeerResponse> {
   const { leaseTimeToLiveRequest: request } = leasepb.LeaseInternalRequest.decode(body);
   if (request === undefined) return text(400, "error unmarshalling request");
+
   const here = await leases.timeToLiveHere(request.id, { keys: request.keys });
   if (here === undefined) return text(500, "not a primary lessor");
+
   const { lease } = here;
   if (lease === undefined) return text(404, "lease not found");
+
   const response = { header: noHeader, id: request.id, ttl: lease.ttl, grantedTtl: lease.grantedTtl, keys: lease.keys };
   return protobuf(leasepb.LeaseInternalResponse.encode({ leaseTimeToLiveResponse: response }));
 }

@@ -7,7 +7,7 @@ import { publishSelf } from "./publish.ts";
 
 const clientUrls = ["http://127.0.0.1:2379"];
 
-/** A member of a cluster of a version; `log` is what it proposed. */
+/** Returns a member of a cluster with the given version. `log` lists its proposals. */
 function fixture(clusterVersion: string | undefined) {
   const log: string[] = [];
   const clock = new FakeClock();
@@ -29,7 +29,7 @@ function fixture(clusterVersion: string | undefined) {
   return { member, log, clock, state, cluster };
 }
 
-test("a member publishes itself once the cluster has a version, whatever that is", async () => {
+test("a member publishes its attributes once the cluster has any version", async () => {
   for (const version of ["3.0.0", "3.4.0", "3.7.0"]) {
     const { member, log, clock, cluster } = fixture(version);
     await publishSelf(member, { clock, clientUrls, cluster });
@@ -37,14 +37,14 @@ test("a member publishes itself once the cluster has a version, whatever that is
   }
 });
 
-test("while the cluster has no version, nobody can tell who is there, and nothing is published", async () => {
+test("nothing is published while the cluster has no version", async () => {
   const { member, log, clock, cluster } = fixture(undefined);
   void publishSelf(member, { clock, clientUrls, cluster });
   for (let hop = 0; hop < 10; hop++) await undefined;
   assert.deepEqual(log, []);
 });
 
-test("a member whose proposals are refused at once, for want of a leader, lets others have their turn before it tries again", async () => {
+test("a proposal that fails synchronously is retried after a heartbeat interval, not in a busy loop", async () => {
   const { member, log, clock, state } = fixture("3.5.0");
   state.hasLeader = false;
   const published = publishSelf(member, { clock, clientUrls });

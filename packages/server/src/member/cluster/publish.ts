@@ -36,6 +36,7 @@ export async function publishSelf(
     memberId: local.memberId,
     memberAttributes: { name, clientUrls: [...clientUrls] },
   });
+
   let isPublished = false;
   for (let timeoutMs = 2 * heartbeatMs; !local.lifetime.isOver; timeoutMs *= 2) {
     await new Promise<void>((resolve) => {
@@ -49,6 +50,7 @@ export async function publishSelf(
     if (isPublished) return;
     await waitMs(clock, heartbeatMs);
   }
+
   throw local.lifetime.failure ?? new Error("the member stopped before it was published");
 }
 

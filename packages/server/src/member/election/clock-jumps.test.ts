@@ -1,4 +1,4 @@
-/** Calendars jump: by hand, by NTP, by a summer time that somebody got wrong. Members go by the time that has passed, and notice nothing. */
+/** The wall clock can jump, for example through NTP or an operator. Members measure time with the monotonic clock, and must be unaffected. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseGrantRequest } from "@etcd-ts/proto";
@@ -6,7 +6,7 @@ import { BareCluster } from "../testing/bare-cluster.ts";
 
 const yearMs = 365 * 24 * 3_600_000;
 
-test("when the calendar jumps, no leader is deposed, and leases live as long as they were granted for", async () => {
+test("a jump of the wall clock deposes no leader, and does not change the lifetime of leases", async () => {
   const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   const leader = cluster.leader!;

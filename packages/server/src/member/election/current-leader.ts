@@ -50,15 +50,18 @@ export class CurrentLeader {
     const { memberId, counters, events } = this.#local;
     const { clock, log } = this.#local.ports;
     assert(soft.role !== Role.leader || soft.leader === memberId, "a leader follows no other member");
+
     if (soft.leader !== this.#soft.leader) {
       this.#sinceMs = clock.wallMs();
       if (soft.leader !== 0n) {
         counters.leaderChanges.inc();
         events.leaderElected.emit();
       }
+
       const said = changeOfLeader(this.#soft.leader, soft.leader);
       log.info(`raft.node: ${formatId(memberId)} ${said} at term ${this.#term}`);
     }
+
     this.#soft = soft;
     events.leaderChanged.emit();
   }

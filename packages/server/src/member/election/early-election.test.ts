@@ -4,7 +4,7 @@ import { silentLogger } from "../../ports/index.ts";
 import { FakeClock } from "../../ports/testing/index.ts";
 import { EarlyElection } from "./early-election.ts";
 
-/** Member 1, led by 2, which draws 40 ms out of 100. */
+/** Member 1 follows member 2, and its random delay is 40 of 100 ms. */
 function follower({ preVote = true, leader = 2n } = {}) {
   const clock = new FakeClock();
   const facts = { leader, campaigns: 0 };
@@ -25,7 +25,7 @@ function follower({ preVote = true, leader = 2n } = {}) {
   return { clock, facts, early };
 }
 
-test("a follower whose leader's process has ended stands after a random part of a tenth of an election timeout", () => {
+test("a follower whose leader's process has exited campaigns within a tenth of an election timeout", () => {
   const { clock, facts, early } = follower();
   early.gone(2n);
   early.gone(2n);
@@ -36,7 +36,7 @@ test("a follower whose leader's process has ended stands after a random part of 
   assert.equal(facts.campaigns, 1);
 });
 
-test("a leader that is heard after all calls the election off", () => {
+test("a message from the leader cancels the early election", () => {
   const { clock, facts, early } = follower();
   early.gone(2n);
   facts.leader = 2n;
@@ -44,7 +44,7 @@ test("a leader that is heard after all calls the election off", () => {
   assert.equal(facts.campaigns, 0);
 });
 
-test("nothing is done early for another peer, for a leader itself, without pre-vote, or after the stop", () => {
+test("there is no early election for the loss of a follower, on the leader, without pre-vote, or after stop()", () => {
   const other = follower();
   other.early.gone(3n);
   const self = follower({ leader: 1n });

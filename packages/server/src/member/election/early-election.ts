@@ -40,10 +40,12 @@ export class EarlyElection {
   gone(id: bigint): void {
     const { memberId, leaderId, options, clock, random, log, forgetLeader, campaign } = this.#parts;
     if (id !== leaderId() || id === memberId || !options.preVote || this.#timer !== undefined) return;
+
     log.info("leader refused the connection; starting an election before the timeout", {
       "leader-member-id": formatId(id),
     });
     forgetLeader();
+
     const waitMs = random.below(Math.max(1, Math.floor(options.electionMs * spreadPerElection)));
     this.#timer = clock.setTimer(waitMs, () => {
       this.#timer = undefined;

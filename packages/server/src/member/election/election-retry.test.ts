@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { FakeClock } from "../../ports/testing/index.ts";
 import { ElectionRetry } from "./election-retry.ts";
 
-/** A voter that draws the middle of every range. */
+/** A voter whose random numbers are the middle of every range. */
 function fixture({ preVote = true, mayStand = true } = {}) {
   const clock = new FakeClock();
   const facts = { leader: 2n, campaigns: 0, mayStand };
@@ -24,7 +24,7 @@ function fixture({ preVote = true, mayStand = true } = {}) {
   return { clock, facts, retry, lose };
 }
 
-test("a member that knows no leader stands again after less than half an election timeout", () => {
+test("a member without a leader campaigns again within half an election timeout", () => {
   const { clock, facts, lose } = fixture();
   lose();
   clock.advance(324);
@@ -35,7 +35,7 @@ test("a member that knows no leader stands again after less than half an electio
   assert.equal(facts.campaigns, 2);
 });
 
-test("it stands eight times at most, and as often again once it has had a leader", () => {
+test("a member retries a campaign at most eight times, and the count resets once there is a leader", () => {
   const { clock, facts, retry, lose } = fixture();
   lose();
   for (let i = 0; i < 50; i++) clock.advance(325);
@@ -47,7 +47,7 @@ test("it stands eight times at most, and as often again once it has had a leader
   assert.equal(facts.campaigns, 9);
 });
 
-test("a new term starts the time anew: whoever has just voted does not disturb the election", () => {
+test("a new term restarts the delay, so a member that has just voted does not disturb the election", () => {
   const { clock, facts, retry, lose } = fixture();
   lose();
   clock.advance(300);
@@ -56,7 +56,7 @@ test("a new term starts the time anew: whoever has just voted does not disturb t
   assert.equal(facts.campaigns, 0);
 });
 
-test("a leader that is heard ends it", () => {
+test("the retries end once a leader is known", () => {
   const { clock, facts, retry, lose } = fixture();
   lose();
   facts.leader = 3n;
@@ -65,7 +65,7 @@ test("a leader that is heard ends it", () => {
   assert.equal(facts.campaigns, 0);
 });
 
-test("learners do not stand, and without pre-vote nobody does early", () => {
+test("learners never campaign, and no member campaigns early without pre-vote", () => {
   for (const options of [{ mayStand: false }, { preVote: false }]) {
     const { clock, facts, lose } = fixture(options);
     lose();

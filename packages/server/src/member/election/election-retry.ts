@@ -55,13 +55,16 @@ export class ElectionRetry {
   #standLater(): void {
     const { clock, random, options, leaderId, mayStand, campaign } = this.#parts;
     if (this.#tries >= triesMax) return;
+
     const spreadMs = Math.max(1, Math.floor(options.electionMs * waitPerElectionSpread));
     const waitMs = options.electionMs * waitPerElectionMin + random.below(spreadMs);
     this.#timer = clock.setTimer(waitMs, () => {
       this.#timer = undefined;
       if (leaderId() !== 0n) return;
+
       this.#tries++;
       if (mayStand()) campaign();
+
       // Campaigning again as a pre-candidate changes neither role nor term, so `changed` is not called.
       if (this.#timer === undefined && leaderId() === 0n) this.#standLater();
     });

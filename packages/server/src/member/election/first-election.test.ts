@@ -9,7 +9,7 @@ const voters = [1n, 2n, 3n].map((id): ReadonlyMember => {
   return { id, name: `m${id}`, peerUrls: [], clientUrls: [], isLearner: false };
 });
 
-/** A member of three, and when it let ticks pass or stood for election. */
+/** Returns one of three members, and the times at which it advanced ticks or campaigned. */
 function started({ memberId = 1n, advance = true, preVote = true, active = [] as bigint[], leader = 0n }) {
   const clock = new FakeClock();
   const startMs = clock.nowMs();
@@ -33,7 +33,7 @@ function started({ memberId = 1n, advance = true, preVote = true, active = [] as
   return { clock, facts, first };
 }
 
-test("connected with a quorum, a member that hears no leader stands at once, those with higher ids in turn after it", () => {
+test("members that are connected to a quorum without a leader campaign in the order of their IDs, the first at once", () => {
   const stood = [1n, 2n, 3n].map((memberId) => {
     const { clock, facts } = started({ memberId });
     clock.advance(400);
@@ -45,13 +45,13 @@ test("connected with a quorum, a member that hears no leader stands at once, tho
   assert.deepEqual(stood, [[410], [460], [510]]);
 });
 
-test("who is not there has no turn, and one peer of two is enough", () => {
+test("a disconnected member is skipped in the order, and one peer of two is enough", () => {
   const { clock, facts } = started({ memberId: 3n, active: [2n] });
   clock.advance(1_000);
   assert.deepEqual(facts.stoodMs, [60]);
 });
 
-test("an election that began before a member's turn is left alone", () => {
+test("a member does not campaign early if an election has already begun", () => {
   const { clock, facts } = started({ memberId: 2n, active: [1n] });
   clock.advance(30);
   facts.term++;
@@ -59,7 +59,7 @@ test("an election that began before a member's turn is left alone", () => {
   assert.deepEqual(facts.stoodMs, []);
 });
 
-test("without pre-vote nobody stands early: once two peers are connected all ticks but two are let pass, once", () => {
+test("without pre-vote there is no early campaign: the election timer is advanced to two ticks once two peers are connected", () => {
   const { clock, facts } = started({ preVote: false, active: [2n] });
   clock.advance(400);
   assert.equal(facts.ticks, 0);
@@ -68,7 +68,7 @@ test("without pre-vote nobody stands early: once two peers are connected all tic
   assert.deepEqual([facts.ticks, facts.tickedMs, facts.stoodMs], [8, 410, []]);
 });
 
-test("nothing is done when the flag is off, when there is a leader, when nobody comes within 5s, or after a stop", () => {
+test("there is no early campaign with the flag off, with a leader, without a peer for 5 s, or after stop()", () => {
   const both = [2n, 3n];
   for (const preVote of [true, false]) {
     const off = started({ preVote, advance: false, active: both });

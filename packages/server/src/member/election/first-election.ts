@@ -63,6 +63,7 @@ export class FirstElection {
   #look(): void {
     const { memberId, membership, network, leaderId, options } = this.#parts;
     if (leaderId() !== 0n) return;
+
     const voters = membership.voters.map(({ id }) => id);
     const connected = voters.filter((id) => id === memberId || network.activeSinceMs(id) !== undefined);
     const isEnough = options.preVote ? connected.length > voters.length / 2 : connected.length > peersMin;
@@ -88,6 +89,7 @@ export class FirstElection {
       "forward-ticks": ticks,
       "active-remote-members": peers,
     });
+
     for (let i = 0; i < ticks && leaderId() === 0n; i++) tick();
   }
 }

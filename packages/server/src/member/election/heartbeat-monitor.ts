@@ -26,11 +26,13 @@ export class HeartbeatMonitor {
   /** Checks whether a heartbeat is late, and ignores other message types. Call it for each outgoing message. */
   sending({ type, to }: Message): void {
     if (type !== MessageType.heartbeat) return;
+
     const { clock, log, heartbeatMs, failures } = this.#parts;
     const nowMs = clock.nowMs();
     const exceededMs = nowMs - (this.#sentMs.get(to) ?? nowMs) - 2 * heartbeatMs;
     this.#sentMs.set(to, nowMs);
     if (exceededMs <= 0) return;
+
     failures.inc();
     log.warn("leader failed to send out heartbeat on time; took too long, leader is overloaded likely from slow disk", {
       to: formatId(to),

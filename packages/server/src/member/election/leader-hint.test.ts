@@ -9,7 +9,7 @@ test("the leader is omitted while there is none, and by a member that reports 3.
   assert.deepEqual([current(7n), current(0n), old(7n)], [7n, undefined, undefined]);
 });
 
-test("the leader is field 5 of the header, and no property where it is absent", () => {
+test("the leader is field 5 of the header, and has no property if it is absent", () => {
   assert.deepEqual([...ResponseHeader.encode(ResponseHeader.create({ leaderId: 7n }))], [0x28, 7]);
   assert.equal("leaderId" in ResponseHeader.decode(new Uint8Array(0)), false);
 });

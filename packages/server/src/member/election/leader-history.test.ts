@@ -29,7 +29,7 @@ function fixture({ unknownDeadlines = false } = {}) {
   return { clock, activeSince, state, history, textAt };
 }
 
-test("a request that began within two election timeouts before the new leader blames the old one", () => {
+test("a timeout is attributed to the previous leader if the request began within two election timeouts before the new one", () => {
   const { clock, activeSince, history, textAt } = fixture();
   activeSince.set(2n, 0);
   clock.advance(10_000);
@@ -37,14 +37,14 @@ test("a request that began within two election timeouts before the new leader bl
   assert.deepEqual([8_000, 8_001, 9_999, 10_000].map(textAt), [timeout, leaderFailed, leaderFailed, timeout]);
 });
 
-test("a follower blames the connection when it was not connected to the leader all the time", () => {
+test("on a follower, a timeout is attributed to the connection if it lost that to the leader", () => {
   const { activeSince, textAt } = fixture();
   assert.equal(textAt(50), connectionLost);
   activeSince.set(2n, 50);
   assert.deepEqual([textAt(50), textAt(51)], [connectionLost, timeout]);
 });
 
-test("a leader blames the connection when it was not connected to a quorum all the time", () => {
+test("on the leader, a timeout is attributed to the connection if it lost that to a quorum", () => {
   const { activeSince, state, textAt } = fixture();
   state.leader = 1n;
   assert.equal(textAt(50), connectionLost);
@@ -52,13 +52,13 @@ test("a leader blames the connection when it was not connected to a quorum all t
   assert.equal(textAt(50), timeout);
 });
 
-test("without a leader nobody is blamed", () => {
+test("without a leader, a timeout is not attributed to a cause", () => {
   const { state, textAt } = fixture();
   state.leader = 0n;
   assert.equal(textAt(50), timeout);
 });
 
-test("a request that never found a leader ran into its deadline, as in etcd", () => {
+test("a request that never had a leader fails with a deadline error, as in etcd", () => {
   const { state, history } = fixture();
   const textOf = () => history.timeoutError({ startedMs: 50, wasProposed: false }).text;
   assert.equal(textOf(), connectionLost);
@@ -66,7 +66,7 @@ test("a request that never found a leader ran into its deadline, as in etcd", ()
   assert.equal(textOf(), "context deadline exceeded");
 });
 
-test("a request that never found a leader fails with an unknown code under 3.4, whose clients try no more then", () => {
+test("under 3.4, a request that never had a leader fails with code Unknown, which its clients do not retry", () => {
   const codeWith = (unknownDeadlines: boolean) => {
     const { state, history } = fixture({ unknownDeadlines });
     state.leader = 0n;
@@ -75,7 +75,7 @@ test("a request that never found a leader fails with an unknown code under 3.4, 
   assert.deepEqual([codeWith(false), codeWith(true)], [grpcCodes.deadlineExceeded, grpcCodes.unknown]);
 });
 
-test("a leader that is missing for three election timeouts is told once, and again the next time", () => {
+test("a missing leader is reported once per outage of three election timeouts", () => {
   const { clock, state, history } = fixture();
   let told = 0;
   const end = history.onMissing(() => told++);
@@ -103,7 +103,7 @@ test("a leader that is missing for three election timeouts is told once, and aga
   assert.equal(told, 2);
 });
 
-test("a leader that comes and goes within three election timeouts is not missing", () => {
+test("an outage shorter than three election timeouts is not reported", () => {
   const { clock, state, history } = fixture();
   history.onMissing(() => assert.fail("told"));
   for (let round = 0; round < 40; round++) {

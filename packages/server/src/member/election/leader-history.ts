@@ -109,6 +109,7 @@ export class LeaderHistory {
     const leader = leaderId();
     if (!wasProposed && leader === 0n)
       return etcdError("contextDeadlineExceeded", unknownDeadlines === true ? { grpc: grpcCodes.unknown } : {});
+
     // Assume that the previous leader failed about two election timeouts before its successor became known.
     if (startedMs > this.#electedMs - 2 * electionMs && startedMs < this.#electedMs)
       return etcdError("timeoutDueToLeaderFail");
@@ -120,6 +121,7 @@ export class LeaderHistory {
     const { memberId, membership, network } = this.#parts;
     const isConnected = (id: bigint) => (network.activeSinceMs(id) ?? Number.POSITIVE_INFINITY) < sinceMs;
     if (leader !== memberId) return isConnected(leader);
+
     const { members } = membership;
     const count = members.filter(({ id }) => id === memberId || isConnected(id)).length;
     return count >= Math.floor(members.length / 2) + 1;

@@ -6,7 +6,7 @@ import { FakeClock } from "../../ports/testing/index.ts";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
 import { Leadership } from "./leadership.ts";
 
-/** Member 1 leads 2, 3 and the learner 4; all hold everything and are connected, 2 the longest. */
+/** Member 1 leads 2, 3 and the learner 4. All are up to date and connected, 2 for the longest time. */
 function fixture() {
   const clock = new FakeClock();
   clock.advance(1_000);
@@ -69,21 +69,21 @@ function fixture() {
   return { clock, state, matches, since, obedient, leadership, finish };
 }
 
-test("leadership is given to the voter that has been connected longest, when all hold what is committed", async () => {
+test("leadership goes to the voter that has been connected longest, if all have the committed entries", async () => {
   const { state, matches, leadership, finish } = fixture();
   matches.set(2n, 150).set(3n, 170);
   await finish(leadership.transferToSuccessor());
   assert.deepEqual([state.transfers, state.leader], [[2n], 2n]);
 });
 
-test("a voter that holds more of what is committed is preferred to one that has been connected longer", async () => {
+test("a voter with more committed entries is preferred to one that has been connected longer", async () => {
   const { state, matches, leadership, finish } = fixture();
   matches.set(2n, 99);
   await finish(leadership.transferToSuccessor());
   assert.deepEqual(state.transfers, [3n]);
 });
 
-test("nobody gets leadership who is not connected, and learners never do", async () => {
+test("leadership never goes to a disconnected member or a learner", async () => {
   const { state, since, leadership, finish } = fixture();
   since.delete(2n);
   await finish(leadership.transferToSuccessor());
@@ -94,7 +94,7 @@ test("nobody gets leadership who is not connected, and learners never do", async
   assert.deepEqual([state.transfers, state.leader], [[3n], 1n]);
 });
 
-test("a successor that does not take over within an election timeout is passed over for the next", async () => {
+test("if a transfer does not finish within an election timeout, the next candidate is tried", async () => {
   const { state, clock, obedient, leadership, finish } = fixture();
   obedient.delete(2n);
   await finish(leadership.transferToSuccessor());
@@ -102,7 +102,7 @@ test("a successor that does not take over within an election timeout is passed o
   assert.ok(clock.nowMs() <= 1_000 + 1_000 + 200);
 });
 
-test("giving away ends when nobody takes it, and a second request joins the first", async () => {
+test("a transfer ends if no candidate takes over, and a second call joins the first", async () => {
   const { state, obedient, leadership, finish } = fixture();
   obedient.clear();
   const first = leadership.transferToSuccessor();
@@ -111,14 +111,14 @@ test("giving away ends when nobody takes it, and a second request joins the firs
   assert.deepEqual([state.transfers, state.leader], [[2n, 3n], 1n]);
 });
 
-test("a follower gives nothing away", async () => {
+test("a follower starts no transfer", async () => {
   const { state, leadership, finish } = fixture();
   state.leader = 3n;
   await finish(leadership.transferToSuccessor());
   assert.deepEqual(state.transfers, []);
 });
 
-test("an operator moves leadership where it is told, or learns why not", async () => {
+test("moveTo() transfers leadership to the given member, or returns the reason why it cannot", async () => {
   const { state, obedient, leadership, finish } = fixture();
   const textOf = async (target: bigint) => (await finish(leadership.moveTo(target)))?.message;
   assert.equal(await textOf(4n), "etcdserver: bad leader transferee");

@@ -48,9 +48,11 @@ export class Leadership {
   async moveTo(target: bigint, { isAutomatic = false } = {}): Promise<Error | undefined> {
     const { memberId, membership, leaderId, clock, timeoutMs, electionMs } = this.#parts;
     if (leaderId() !== memberId) return etcdError("notLeader");
+
     const member = membership.member(target);
     if (member === undefined || member.isLearner) return etcdError("badLeaderTransferee");
     if (isAutomatic) return this.#move(target, 2 * electionMs);
+
     // Recorded first: the new leader requests it as soon as it is elected.
     this.lastRequested = { target, atMs: clock.nowMs() };
     return this.#move(target, timeoutMs);
@@ -77,6 +79,7 @@ export class Leadership {
     if (leaderId() !== id) return;
     if (id === memberId) return this.transferToSuccessor();
     if (!membership.voters.some((voter) => voter.id === memberId)) return;
+
     const startedMs = clock.nowMs();
     transfer(memberId);
     while (leaderId() !== memberId && clock.nowMs() - startedMs < electionMs) await waitMs(clock, lookEveryMs);
@@ -97,15 +100,18 @@ export class Leadership {
   async #move(target: bigint, limitMs: number): Promise<Error | undefined> {
     const { clock, log, network, leaderId, transfer, memberId } = this.#parts;
     if (target === memberId) return undefined;
+
     const startedMs = clock.nowMs();
     const ids = { "current-leader-member-id": formatId(leaderId()), "transferee-member-id": formatId(target) };
     log.info("leadership transfer starting", ids);
     transfer(target);
+
     while (leaderId() !== target) {
       const isGone = network.activeSinceMs(target) === undefined;
       if (isGone || clock.nowMs() - startedMs >= limitMs) return etcdError("timeoutLeaderTransfer");
       await waitMs(clock, lookEveryMs);
     }
+
     log.info("leadership transfer finished", { ...ids, "took-ms": Math.round(clock.nowMs() - startedMs) });
     return undefined;
   }
@@ -120,6 +126,7 @@ export class Leadership {
       if (sinceMs !== undefined && match !== undefined)
         candidates.push({ id, sinceMs, rank: rankOf(id), heldIndex: Math.min(match, commit) });
     }
+
     candidates.sort(byFitness);
     // After a failed attempt, prefer a different candidate.
     return (candidates.find(({ id }) => id !== this.#lastFailed) ?? candidates[0])?.id;

@@ -5,7 +5,7 @@ import { BareCluster } from "../testing/bare-cluster.ts";
 
 const put = PutRequest.encode(PutRequest.create({ key: Uint8Array.of(1), value: Uint8Array.of(1) }));
 
-test("three members that were killed take a write again within a fifth of an election timeout of their start", async () => {
+test("three killed members accept writes within a fifth of an election timeout of their restart", async () => {
   const cluster = await BareCluster.start(3, { initialElectionTickAdvance: true });
   for (let round = 0; round < 5; round++) {
     for (const host of cluster.hosts) await cluster.kill(host);
@@ -21,7 +21,7 @@ test("three members that were killed take a write again within a fifth of an ele
   }
 });
 
-test("a member that comes back to a working cluster deposes nobody, however often", async () => {
+test("a member that restarts repeatedly does not depose a working leader", async () => {
   const cluster = await BareCluster.start(3, { initialElectionTickAdvance: true });
   await cluster.until(() => cluster.leader !== undefined);
   const leader = cluster.leader!;

@@ -28,7 +28,7 @@ function fixture() {
   return { clock, state, guard, append, finish, pass };
 }
 
-test("a leader whose disk is stuck for longer than an election timeout gives leadership away", () => {
+test("a leader whose disk hangs for longer than an election timeout transfers leadership", () => {
   const { state, append, pass } = fixture();
   append();
   pass(1_000);
@@ -37,7 +37,7 @@ test("a leader whose disk is stuck for longer than an election timeout gives lea
   assert.equal(state.given, 1);
 });
 
-test("the only voter has nobody to give leadership to", () => {
+test("the only voter starts no transfer", () => {
   const { state, append, pass } = fixture();
   state.voters = 1;
   append();
@@ -45,7 +45,7 @@ test("the only voter has nobody to give leadership to", () => {
   assert.equal(state.given, 0);
 });
 
-test("it tries again once an election timeout, as long as it leads and the disk is stuck", () => {
+test("the transfer is retried once per election timeout while the leader's disk hangs", () => {
   const { state, append, finish, pass } = fixture();
   append();
   pass(3_100);
@@ -59,7 +59,7 @@ test("it tries again once an election timeout, as long as it leads and the disk 
   assert.equal(state.given, 3);
 });
 
-test("a slow disk that still finishes something is not stuck", () => {
+test("a slow disk that still completes writes does not count as hung", () => {
   const { state, append, finish, pass } = fixture();
   for (let round = 0; round < 10; round++) {
     append();
@@ -70,7 +70,7 @@ test("a slow disk that still finishes something is not stuck", () => {
   assert.equal(state.given, 0);
 });
 
-test("a leader whose event loop stalled gives leadership away a tick later", () => {
+test("a leader whose event loop stalled transfers leadership at the next tick", () => {
   const { clock, state, guard, pass } = fixture();
   pass(500);
   clock.advance(1_001);
@@ -82,7 +82,7 @@ test("a leader whose event loop stalled gives leadership away a tick later", () 
   assert.equal(state.given, 1);
 });
 
-test("a member that was deposed during its stall gives nothing away", () => {
+test("a member that was deposed during its stall starts no transfer", () => {
   const { clock, state, guard, pass } = fixture();
   clock.advance(5_000);
   guard.tick();

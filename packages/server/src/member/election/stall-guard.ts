@@ -87,6 +87,7 @@ export class StallGuard {
       this.#loopStalled = true;
       return;
     }
+
     const isStuck = this.#appends > 0 && nowMs - this.#appendsSinceMs > electionMs;
     if (this.#loopStalled) this.#transferToSuccessor("the event loop stalled", nowMs);
     else if (isStuck) this.#transferToSuccessor("a WAL write stalled", nowMs);
@@ -102,9 +103,11 @@ export class StallGuard {
   #transferToSuccessor(reason: string, nowMs: number): void {
     const { log, electionMs, isLeader, hasSuccessor, transferToSuccessor } = this.#parts;
     if (!isLeader() || nowMs - this.#triedMs < electionMs) return;
+
     this.#triedMs = nowMs;
     if (!hasSuccessor())
       return log.warn("the only voting member stalled for longer than the election timeout", { reason });
+
     log.warn("leader stalled for longer than the election timeout; transferring leadership", { reason });
     transferToSuccessor();
   }

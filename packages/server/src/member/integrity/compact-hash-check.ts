@@ -24,6 +24,7 @@ export class CompactHashCheck {
     const { memberId, store, peers, log, timeoutMs } = this.#parts;
     const timeout = formatGoDuration(timeoutMs);
     log.info("starting compact hash check", { "local-member-id": formatId(memberId), timeout });
+
     const unchecked = store.compactionHashes.filter(({ hashRevision }) => hashRevision > this.#checkedRevision);
     let checkedCount = 0;
     for (const own of unchecked) {
@@ -31,6 +32,7 @@ export class CompactHashCheck {
       const responses = await peers.at(own.hashRevision);
       if (responses.length > 0 && this.#compare(own, responses)) break;
     }
+
     log.info("finished compaction hash check", { "number-of-hashes-checked": checkedCount });
   }
 
@@ -49,10 +51,12 @@ export class CompactHashCheck {
         log.warn("Skipped peer's hash", { "number-of-peers": responses.length, ...who, reason });
       }
     }
+
     if (votes.some(({ hash }) => hash !== own.hash)) {
       this.#reportMismatch(own, { votes, memberCount: responses.length + 1 });
       return true;
     }
+
     const checked = { "number-of-peers-checked": votes.length - 1 };
     const revisions = { revision: own.hashRevision, compactRevision: own.compactRevision };
     if (votes.length > responses.length) {
@@ -60,11 +64,13 @@ export class CompactHashCheck {
       this.#checkedRevision = own.hashRevision;
       return true;
     }
+
     log.warn("skipped revision in compaction hash check; was not able to check all peers", {
       ...checked,
       "number-of-peers": responses.length,
       ...revisions,
     });
+
     return false;
   }
 
@@ -76,6 +82,7 @@ export class CompactHashCheck {
       "leader-compact-revision": own.compactRevision,
       "leader-hash": own.hash,
     };
+
     const outvoted = findOutvoted(votes, memberCount);
     if (outvoted === undefined) {
       log.error(
@@ -84,12 +91,14 @@ export class CompactHashCheck {
       );
       raise(0n);
     }
+
     const accused = votes.filter(({ id }) => outvoted?.includes(id) ?? true);
     for (const hash of new Set(accused.map((vote) => vote.hash))) {
       const ids = accused.filter((vote) => vote.hash === hash).map(({ id }) => formatId(id));
       const found = { "peer-hash": hash, "peer-ids": ids.join(","), "quorum-exist": outvoted !== undefined };
       log.error("Detected compaction hash mismatch", { ...leader, ...found });
     }
+
     for (const id of outvoted ?? []) raise(id);
   }
 }

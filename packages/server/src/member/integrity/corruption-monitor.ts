@@ -35,11 +35,13 @@ export class CorruptionMonitor {
     const { clock, log } = ports;
     const raise = (id: bigint) => this.#raise(id);
     const shared = { clock, log, memberId, store, peers: this.#peers, timeoutMs: requestTimeoutMs(options), raise };
+
     if (corruptCheckMs > 0) {
       const interval = formatGoDuration(corruptCheckMs);
       log.info("enabled corruption checking", { "local-member-id": formatId(memberId), interval });
       this.#every(corruptCheckMs, () => checkPeriodically(shared, () => this.#confirmRead()));
     }
+
     if (compactHashCheckMs > 0) {
       const check = new CompactHashCheck(shared);
       this.#every(compactHashCheckMs, () => check.run());
@@ -60,6 +62,7 @@ export class CorruptionMonitor {
       const timer = clock.setTimer(pauseMs, () => {
         wait();
         if (isChecking || !core.leader.isSelf) return;
+
         isChecking = true;
         check()
           .catch((error: Error) => log.warn("failed to check hash KV", { error: error.message }))

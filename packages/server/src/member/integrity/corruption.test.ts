@@ -1,4 +1,4 @@
-/** Whole clusters in which a member's data is damaged behind its back: it is found, named, and nobody writes until that is put right. */
+/** Corrupts a member's data in a whole cluster. The corruption must be detected, attributed, and block writes until it is resolved. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmAction, AlarmRequest, AlarmType, CompactionRequest, KeyValue, PutRequest } from "@etcd-ts/proto";
@@ -7,7 +7,7 @@ import type { Member } from "../member.ts";
 import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
 import { text } from "../testing/bare-host.ts";
 
-/** Puts something into the log by a member, and waits until it is applied there. */
+/** Proposes a request through a member, and waits until that member has applied it. */
 function propose(
   cluster: BareCluster,
   member: Member,
@@ -54,7 +54,7 @@ async function startWith(keys: number, hosts: number, options: Parameters<typeof
 const raised = ({ member }: BareClusterHost) => member!.alarms.get(AlarmType.NONE);
 const follower = (cluster: BareCluster) => cluster.hosts.find((host) => host !== cluster.leader)!;
 
-test("--corrupt-check-time: a damaged follower is named, writes are refused until the alarm is disarmed, a restart does not end it", async () => {
+test("--corrupt-check-time: a corrupt follower raises an alarm that blocks writes, across restarts, until it is disarmed", async () => {
   const cluster = await startWith(10, 3, { corruptCheckMs: 1_000 });
   const bad = follower(cluster);
   const { memberId } = bad.member!;
@@ -76,7 +76,7 @@ test("--corrupt-check-time: a damaged follower is named, writes are refused unti
   await propose(cluster, good.member!, put("a"));
 });
 
-test("--corrupt-check-time: a leader that differs from all others finds that it is the one", async () => {
+test("--corrupt-check-time: a leader that differs from all others raises the alarm for itself", async () => {
   const cluster = await startWith(10, 3, { corruptCheckMs: 30_000 });
   const bad = follower(cluster);
   const { memberId } = bad.member!;
@@ -89,14 +89,14 @@ test("--corrupt-check-time: a leader that differs from all others finds that it 
   assert.deepEqual(raised(bad), [{ memberId, alarm: AlarmType.CORRUPT }]);
 });
 
-test("of two members that differ nobody can tell which is wrong: the alarm is for member 0", async () => {
+test("if the two members of a cluster differ, the alarm is raised for member 0", async () => {
   const cluster = await startWith(10, 2, { corruptCheckMs: 1_000 });
   await damage(cluster, follower(cluster));
   await cluster.until(() => cluster.hosts.every((host) => raised(host).length > 0));
   assert.deepEqual(raised(cluster.hosts[0]!), [{ memberId: 0n, alarm: AlarmType.CORRUPT }]);
 });
 
-test("CompactHashCheck finds the damage at the next compaction, and nothing where there is none", async () => {
+test("CompactHashCheck detects corruption at the next compaction, and raises no false alarm", async () => {
   const cluster = await startWith(10, 3, { compactHashCheckMs: 1_000 });
   const bad = follower(cluster);
   const { memberId } = bad.member!;
@@ -110,7 +110,7 @@ test("CompactHashCheck finds the damage at the next compaction, and nothing wher
   assert.deepEqual(raised(cluster.leader!), [{ memberId, alarm: AlarmType.CORRUPT }]);
 });
 
-test("InitialCorruptCheck: a damaged member does not start, and says why; a sound one says that it was checked", async () => {
+test("the initial corruption check stops a corrupt member with the reason, and logs a pass", async () => {
   const messages: string[] = [];
   const note = (message: string) => void messages.push(message);
   const log: Logger = { debug: note, info: note, warn: note, error: note };

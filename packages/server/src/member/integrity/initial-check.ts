@@ -20,22 +20,26 @@ export async function checkBeforeServing({
   log.info("starting initial corruption check", { ...self, timeout: formatGoDuration(timeoutMs) });
   const own = await store.hashKv(0);
   if (isFailure(own)) throw new Error(`${formatId(memberId)} failed to fetch hash (${own.error})`);
+
   const ownFields = {
     ...self,
     "local-member-revision": own.hashRevision,
     "local-member-compact-revision": own.compactRevision,
     "local-member-hash": own.hash,
   };
+
   let differs = false;
   for (const peer of await peers.at(own.hashRevision)) {
     const { found, failure } = peer;
     const fields = { ...ownFields, ...fieldsOf(peer) };
     if (failure !== undefined && failure !== "unreachable") log.warn(failureMessages[failure], fields);
     if (found === undefined || found.hash === own.hash) continue;
+
     const isComparable = found.compactRevision === own.compactRevision;
     log.warn(`found different ${isComparable ? "hash" : "compact revision"} values from remote peer`, fields);
     differs ||= isComparable;
   }
+
   if (differs) throw new Error(`${formatId(memberId)} found data inconsistency with peers`);
   log.info("initial corruption checking passed; no corruption", self);
 }

@@ -11,7 +11,7 @@ const store = {
       : { hash: 4294967295, hashRevision: revision || 7, currentRevision: 7, compactRevision: -1 },
 };
 
-test("members are answered in the JSON of etcd, which leaves out a revision of 0", async () => {
+test("hash responses use etcd's JSON, which omits a revision of 0", async () => {
   const bodies: [asked: string, status: number, answer: string][] = [
     ["{}", 200, '{"header":{"revision":7},"hash":4294967295,"compact_revision":-1,"hash_revision":7}'],
     ['{"revision":5}', 200, '{"header":{"revision":7},"hash":4294967295,"compact_revision":-1,"hash_revision":5}'],
@@ -27,7 +27,7 @@ test("members are answered in the JSON of etcd, which leaves out a revision of 0
   }
 });
 
-test("whoever does not answer with a hash has a reason, which is told apart where it means something", async () => {
+test("a peer that returns no hash is reported with the reason", async () => {
   const responses: Record<string, PeerResponse | undefined> = {
     "2": { status: 200, headers: {}, body: encode('{"header":{"revision":9},"hash":5,"compact_revision":4}') },
     "3": { status: 400, headers: {}, body: encode("mvcc: required revision has been compacted\n") },

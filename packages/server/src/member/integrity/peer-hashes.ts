@@ -65,6 +65,7 @@ export class PeerHashes {
       const body = new TextEncoder().encode(JSON.stringify({ revision }));
       const response = await network.request(peer.id, { method: "GET", path: hashKvPath, body });
       if (response.status === 200) return { ...peer, found: parseHash(response.body), failure: undefined };
+
       const error = new TextDecoder().decode(response.body).trim();
       log.warn("failed hash kv request", { ...fields, error });
       return { ...peer, found: undefined, failure: failureOf(response.status, error) };
@@ -79,8 +80,10 @@ export class PeerHashes {
 export async function serveHashKv(store: Pick<MvccStore, "hashKv">, body: Uint8Array): Promise<PeerResponse> {
   const revision = parseRevision(body);
   if (revision === undefined) return refuse("error unmarshalling request");
+
   const outcome: HashKv | Failure = await store.hashKv(revision);
   if (isFailure(outcome)) return refuse(failureTexts[outcome.error as keyof typeof failureTexts] ?? outcome.error);
+
   const { hash, currentRevision, compactRevision, hashRevision } = outcome;
   const response = {
     header: { revision: currentRevision },
@@ -88,6 +91,7 @@ export async function serveHashKv(store: Pick<MvccStore, "hashKv">, body: Uint8A
     compact_revision: compactRevision,
     hash_revision: hashRevision,
   };
+
   const headers = { "Content-Type": "application/json" };
   return { status: 200, headers, body: new TextEncoder().encode(JSON.stringify(response)) };
 }

@@ -23,6 +23,7 @@ export async function checkPeriodically(parts: CheckParts, confirmRead: () => Pr
   const asked = await hashOf(store);
   const all = await peers.at(asked.hashRevision);
   await confirmRead();
+
   const later = await hashOf(store);
   const answers = all.filter((peer): peer is PeerHash & { found: MemberHash } => peer.found !== undefined);
   const comparison = { asked, later, answers, memberCount: all.length + 1 };
@@ -31,6 +32,7 @@ export async function checkPeriodically(parts: CheckParts, confirmRead: () => Pr
     ...findAhead(parts, comparison),
     ...findDifferent(parts, comparison),
   ]);
+
   for (const id of accused) raise(id);
   log.info("finished peer corruption check", { "number-of-peers-checked": answers.length });
 }
@@ -45,6 +47,7 @@ async function hashOf(store: MvccStore): Promise<HashKv> {
 function changedUnexpectedly(log: Logger, { asked, later }: Comparison): boolean {
   const isSame = asked.hashRevision === later.hashRevision && asked.compactRevision === later.compactRevision;
   if (!isSame || asked.hash === later.hash) return false;
+
   log.warn("found hash mismatch", {
     "revision-1": asked.hashRevision,
     "compact-revision-1": asked.compactRevision,
@@ -53,6 +56,7 @@ function changedUnexpectedly(log: Logger, { asked, later }: Comparison): boolean
     "compact-revision-2": later.compactRevision,
     "hash-2": later.hash,
   });
+
   return true;
 }
 
@@ -71,6 +75,7 @@ function findAhead({ log, memberId }: CheckParts, { later, answers, memberCount 
         "follower-revision": found.currentRevision,
         ...follower,
       });
+
     const isCompacted = found.compactRevision > later.compactRevision;
     if (isCompacted)
       log.warn("compact revision from follower must be less than or equal to leader's", {
@@ -78,6 +83,7 @@ function findAhead({ log, memberId }: CheckParts, { later, answers, memberCount 
         "follower-compact-revision": found.compactRevision,
         ...follower,
       });
+
     if (isAhead || isCompacted) ahead.push(id);
   }
   return ahead.length > memberCount / 2 ? [memberId] : ahead;
@@ -95,7 +101,9 @@ function findDifferent({ log, memberId }: CheckParts, { asked, answers, memberCo
       "follower-hash": found.hash,
       "follower-peer-id": formatId(id),
     });
+
   if (different.length === 0) return [];
+
   const votes = comparable.map(({ id, found }) => ({ id, hash: found.hash }));
   return findOutvoted([{ id: memberId, hash: asked.hash }, ...votes], memberCount) ?? [0n];
 }

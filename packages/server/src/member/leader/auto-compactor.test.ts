@@ -8,7 +8,7 @@ import { type AutoCompactionPolicy, AutoCompactor } from "./auto-compactor.ts";
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 
-/** A member whose revision goes up by one each minute, and what was compacted when, in minutes. */
+/** Returns a member whose revision grows by one per minute, and its compactions with their times in minutes. */
 function scripted(policy: AutoCompactionPolicy) {
   const clock = new FakeClock();
   const state = { isLeader: true, error: undefined as Error | undefined, frozenAt: undefined as number | undefined };

@@ -83,10 +83,13 @@ export class AutoCompactor {
   #dueRevision(): number | undefined {
     if (this.#policy.mode === "revision") return this.#parts.currentRevision() - this.#policy.retentionRevisions;
     if (this.#policy.mode === "off") return undefined;
+
     const { retentionMs } = this.#policy;
     const neededMs = this.#isFirst ? retentionMs : intervalMsOf(retentionMs);
+
     // Allow for floating-point error: ten tenths of the period may add up to slightly less than the period.
     if (this.#parts.clock.nowMs() - this.#lastSuccessMs < neededMs - 0.001) return undefined;
+
     this.#isFirst = false;
     return this.#notes[0];
   }
@@ -96,6 +99,7 @@ export class AutoCompactor {
     const { mode } = this.#policy;
     const fields = { revision, ...retentionField(this.#policy) };
     const startedMs = clock.nowMs();
+
     log.info(`starting auto ${mode} compaction`, fields);
     this.#parts.compact(revision, (error) => {
       const nowMs = clock.nowMs();

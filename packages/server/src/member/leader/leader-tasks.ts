@@ -16,26 +16,28 @@ export class LeaderTasks {
   readonly #v2: V2Expiry;
 
   constructor(core: MemberCore, cluster: ClusterOperations) {
-    const { clock } = core.local.ports;
+    const { local, state, leader, requests } = core;
+    const { clock } = local.ports;
     this.#core = core;
     this.#cluster = cluster;
+
     this.#leases = new LeaseExpiry({
       clock,
-      lessor: core.state.lessor,
-      confirmLeadership: (done) =>
-        core.requests.linearizableRead((error) => done(error === undefined && core.leader.isSelf)),
+      lessor: state.lessor,
+      confirmLeadership: (done) => requests.linearizableRead((error) => done(error === undefined && leader.isSelf)),
       hasGoMember: () => this.#hasGoMember(),
-      proposeRevoke: (request) => core.requests.proposeWhileLeading("leaseRevoke", request),
-      proposeCheckpoint: (request) => core.requests.proposeWhileLeading("leaseCheckpoint", request),
+      proposeRevoke: (request) => requests.proposeWhileLeading("leaseRevoke", request),
+      proposeCheckpoint: (request) => requests.proposeWhileLeading("leaseCheckpoint", request),
     });
     this.#v2 = new V2Expiry({
       clock,
-      v2: core.state.v2,
-      propose: (request, done) => core.requests.proposeV2(request, done),
+      v2: state.v2,
+      propose: (request, done) => requests.proposeV2(request, done),
     });
-    core.local.events.leaderChanged.subscribe(() => (core.leader.isSelf ? this.#lead() : this.#follow()));
-    core.local.events.readOnlyChanged.subscribe(() => {
-      if (core.leader.isSelf) this.#lead();
+
+    local.events.leaderChanged.subscribe(() => (leader.isSelf ? this.#lead() : this.#follow()));
+    local.events.readOnlyChanged.subscribe(() => {
+      if (leader.isSelf) this.#lead();
     });
   }
 

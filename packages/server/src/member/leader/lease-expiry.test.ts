@@ -7,7 +7,7 @@ import { Lessor } from "../../state/lease/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { LeaseExpiry } from "./lease-expiry.ts";
 
-/** A leader with leases 1 and 2 of ten seconds; `confirm` answers what it asks the quorum. */
+/** A leader with leases 1 and 2, each of ten seconds. `confirm` completes its quorum check. */
 function fixture() {
   const clock = new FakeClock();
   const common = { clock, log: silentLogger, metrics: new RecordedMetrics() };
@@ -42,7 +42,7 @@ test("expired leases are revoked when the quorum confirms the leader, not before
   assert.deepEqual(revoked.sort(), [1n, 2n]);
 });
 
-test("a deposed leader that was paused for long revokes no lease when it wakes (etcd-io/etcd#15247)", () => {
+test("a deposed leader revokes no lease when it resumes from a long pause (etcd-io/etcd#15247)", () => {
   const { clock, asked, revoked } = fixture();
   clock.advance(100_000);
   for (const respond of asked) respond(false);
@@ -50,7 +50,7 @@ test("a deposed leader that was paused for long revokes no lease when it wakes (
   assert.deepEqual(revoked, []);
 });
 
-test("a leader that was deposed and elected again while it asked revokes nothing of what it saw before", () => {
+test("a leader that is re-elected during its quorum check revokes no lease that expired before", () => {
   const { clock, expiry, asked, revoked } = fixture();
   clock.advance(11_000);
   expiry.follow();

@@ -77,6 +77,7 @@ export class LeaseExpiry {
       const checkpoints = due.map(({ id, remainingTtl }) => ({ id, remainingTtl }));
       this.#parts.proposeCheckpoint(LeaseCheckpointRequest.encode(LeaseCheckpointRequest.create({ checkpoints })));
     }
+
     this.#timer = this.#parts.clock.setTimer(intervalMs, () => this.#round());
   }
 

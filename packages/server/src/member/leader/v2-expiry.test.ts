@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { FakeClock } from "../../ports/testing/index.ts";
 import { V2Expiry } from "./v2-expiry.ts";
 
-/** A leader whose proposals are answered by hand. */
+/** A leader whose proposals the test completes. */
 function expiry() {
   const clock = new FakeClock();
   const proposed: (() => void)[] = [];
@@ -15,7 +15,7 @@ function expiry() {
   return { clock, proposed, leader };
 }
 
-test("the time is proposed twice a second, but not while the last proposal is on its way", () => {
+test("a SYNC request is proposed twice a second, unless the last one is pending", () => {
   const { clock, proposed, leader } = expiry();
   leader.lead();
   clock.advance(2_000);
@@ -25,7 +25,7 @@ test("the time is proposed twice a second, but not while the last proposal is on
   assert.equal(proposed.length, 2);
 });
 
-test("who leads again does not wait for a proposal that was lost with the leadership before", () => {
+test("a re-elected leader does not wait for a SYNC request of its earlier term", () => {
   const { clock, proposed, leader } = expiry();
   leader.lead();
   clock.advance(500);
@@ -33,7 +33,7 @@ test("who leads again does not wait for a proposal that was lost with the leader
   leader.lead();
   clock.advance(500);
   assert.equal(proposed.length, 2);
-  // The answer to the lost one, its timeout, says nothing about the new one.
+  // The timeout of the lost proposal must not affect the new one.
   proposed[0]!();
   clock.advance(500);
   assert.equal(proposed.length, 2);

@@ -45,6 +45,7 @@ export class V2Expiry {
     const { clock, v2, propose } = this.#parts;
     this.#timer = clock.setTimer(intervalMs, () => this.#round());
     if (this.#proposed !== undefined || !v2.hasTtlKeys) return;
+
     const request = Request.create({ method: v2Methods.sync, time: nanosOf(clock.wallMs()) });
     this.#proposed = request;
     propose(request, () => {

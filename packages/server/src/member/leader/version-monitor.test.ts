@@ -5,7 +5,7 @@ import { FakeClock } from "../../ports/testing/index.ts";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
 import { clusterVersionOf, VersionMonitor } from "./version-monitor.ts";
 
-/** Member 1 of three, with release 3.7.1; `releases` are what the others answer. */
+/** Member 1 of three, on release 3.7.1. `releases` are those that its peers report. */
 function fixture(releases: Record<string, string>, clusterVersion: string | undefined) {
   const clock = new FakeClock();
   const members = [1n, 2n, 3n].map(
@@ -55,14 +55,14 @@ test("the cluster's version is the lowest minor release of all members", async (
   assert.deepEqual(state.proposed, ["3.6.0"]);
 });
 
-test("members that pass for older releases count as what they are, and the cluster has its version at once", async () => {
+test("members that emulate an older release count with their real one, and the cluster version is set at once", async () => {
   const { state, monitor, pass } = fixture({ 2: "2.3.8 really 3.7.1", 3: "0.4.9 really 3.7.1" }, undefined);
   monitor.look();
   await pass(100);
   assert.deepEqual(state.proposed, ["3.7.0"]);
 });
 
-test("while somebody does not tell, a new cluster starts with the oldest version, and an old one keeps its own", async () => {
+test("while a member's version is unknown, a new cluster gets the oldest version and an existing one keeps its own", async () => {
   const fresh = fixture({ 2: "3.7.0" }, undefined);
   fresh.monitor.look();
   await fresh.pass(100);
@@ -86,7 +86,7 @@ test("the version is raised when the last old member has been replaced, and neve
   assert.deepEqual(state.proposed, ["3.7.0"]);
 });
 
-test("a downgrade lowers the version by one, keeps it there, and is over when all members run the older release", async () => {
+test("a downgrade lowers the cluster version by one minor release, and ends when all members run that release", async () => {
   const { releases, membership, state, monitor, pass } = fixture({ 2: "3.8.0", 3: "3.7.0" }, "3.7.0");
   membership.downgrade = { enabled: true, targetVersion: "3.6.0" };
   monitor.look();
@@ -101,7 +101,7 @@ test("a downgrade lowers the version by one, keeps it there, and is over when al
   assert.deepEqual(state.proposed, ["3.6.0", "3.7.0"], "cancelled, it goes up again");
 });
 
-test("a downgrade ends by itself when nobody runs the newer release any more", async () => {
+test("a downgrade ends automatically when no member runs the newer release", async () => {
   const { membership, state, monitor, pass } = fixture({ 2: "3.7.0", 3: "3.7.2" }, "3.7.0");
   membership.downgrade = { enabled: true, targetVersion: "3.7.0" };
   monitor.look();
@@ -109,7 +109,7 @@ test("a downgrade ends by itself when nobody runs the newer release any more", a
   assert.deepEqual([state.proposed, membership.downgrade.enabled], [[], false]);
 });
 
-test("a downgrade waits while a member does not tell its release, and while one is too old for it", async () => {
+test("a downgrade waits while a member's release is unknown or too old", async () => {
   const { releases, membership, state, monitor, pass } = fixture({ 2: "3.7.0" }, "3.7.0");
   membership.downgrade = { enabled: true, targetVersion: "3.6.0" };
   monitor.look();
@@ -119,7 +119,7 @@ test("a downgrade waits while a member does not tell its release, and while one 
   assert.deepEqual(state.proposed, []);
 });
 
-test("a follower decides nothing, and after the stop nobody does", async () => {
+test("a follower proposes no cluster version, and neither does a stopped leader", async () => {
   const { state, monitor, pass } = fixture({ 2: "3.7.0", 3: "3.7.0" }, undefined);
   state.isLeader = false;
   monitor.look();

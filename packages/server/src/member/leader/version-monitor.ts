@@ -61,6 +61,7 @@ export class VersionMonitor {
     if (isLeader()) await this.#decide();
     this.#looking = false;
     if (this.#stopped) return;
+
     const usualMs = membership.downgrade.enabled ? Math.max(downgradeCheckMs, firstIntervalMs) : intervalMs;
     const pauseMs = membership.clusterVersion === undefined ? firstIntervalMs : usualMs;
     this.#timer = this.#parts.clock.setTimer(pauseMs, () => void this.#round());
@@ -71,17 +72,21 @@ export class VersionMonitor {
     const current = membership.clusterVersion;
     const versions = await this.#versionsOfAll();
     if (!isLeader()) return;
+
     const { enabled, targetVersion } = membership.downgrade;
     if (enabled && versions?.every((version) => compareMinor(version, targetVersion) === 0) === true) {
       log.info("the cluster has been downgraded", { "cluster-version": targetVersion });
       return endDowngrade();
     }
+
     const next = enabled && current !== undefined ? this.#lowered(current, versions) : raised(current, versions);
     if (next === undefined) return;
+
     log.info(current === undefined ? "setting up initial cluster version" : "updating cluster version", {
       from: current ?? "not_decided",
       to: next,
     });
+
     await propose(next);
   }
 
@@ -90,8 +95,10 @@ export class VersionMonitor {
     const { membership, log } = this.#parts;
     const { targetVersion: target } = membership.downgrade;
     if (versions === undefined || compareMinor(target, current) === 0) return undefined;
+
     const lowest = lowestOf(versions);
     if (minorBefore(current) === target && minorBefore(lowest) === target) return target;
+
     const fields = { "downgrade-target": target, "cluster-version": current, "minimal-server-version": lowest };
     log.error("Cannot downgrade from cluster-version to downgrade-target", fields);
     return undefined;
@@ -110,6 +117,7 @@ export class VersionMonitor {
           "server-version": version,
         },
       );
+
     this.#explained = isReady;
   }
 

@@ -7,7 +7,7 @@ import type { QuotaUsage } from "./quota-usage.ts";
 const put = (valueBytes: number) => PutRequest.create({ key: Uint8Array.of(1), value: new Uint8Array(valueBytes) });
 const putOp = (valueBytes: number) => RequestOp.create({ requestPut: put(valueBytes) });
 
-test("admits() weighs what is used and what is asked for against the quota", () => {
+test("admits() compares the used bytes plus the cost with the quota", () => {
   const usage = { bytes: 0 };
   const quota = new BackendQuota(1000, usage as QuotaUsage);
   assert.equal(quota.admits(999), true);
@@ -17,12 +17,12 @@ test("admits() weighs what is used and what is asked for against the quota", () 
   assert.equal(quota.admits(0), true, "what costs nothing is the way out");
 });
 
-test("admits() lets everything pass without a quota", () => {
+test("admits() admits everything without a quota", () => {
   const quota = new BackendQuota(undefined, { bytes: Number.MAX_SAFE_INTEGER } as QuotaUsage);
   assert.equal(quota.admits(1), true);
 });
 
-test("txnCostBytes() is that of the dearer branch, nested transactions included", () => {
+test("txnCostBytes() is the cost of the more expensive branch, including nested transactions", () => {
   const nested = RequestOp.create({ requestTxn: TxnRequest.create({ failure: [putOp(500), putOp(10)] }) });
   const request = TxnRequest.create({ success: [putOp(100)], failure: [nested, putOp(1)] });
   assert.equal(txnCostBytes(request), putCostBytes(put(500)) + putCostBytes(put(10)) + putCostBytes(put(1)));

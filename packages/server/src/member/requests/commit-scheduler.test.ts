@@ -23,7 +23,7 @@ function fixture() {
 
 const settled = () => new Promise<void>((resolve) => setImmediate(resolve));
 
-test("a commit starts an interval after the first staged write when it is worth one, and one is enough for all", () => {
+test("once enough is staged, one commit starts after the interval and covers all writes", () => {
   const { clock, backend, commits, commitScheduler } = fixture();
   backend.stagedBytes = 100;
   commitScheduler.staged();
@@ -34,7 +34,7 @@ test("a commit starts an interval after the first staged write when it is worth 
   assert.equal(commits.length, 1);
 });
 
-test("a little waits for company, but not longer than the bound", () => {
+test("a small write is committed after the maximum delay", () => {
   const { clock, backend, commits, commitScheduler } = fixture();
   backend.stagedBytes = 99;
   commitScheduler.staged();
@@ -44,7 +44,7 @@ test("a little waits for company, but not longer than the bound", () => {
   assert.equal(commits.length, 1);
 });
 
-test("company that arrives later is noticed at the next look", () => {
+test("further writes shorten the delay once enough is staged", () => {
   const { clock, backend, commits, commitScheduler } = fixture();
   backend.stagedBytes = 10;
   commitScheduler.staged();
@@ -56,7 +56,7 @@ test("company that arrives later is noticed at the next look", () => {
   assert.equal(commits.length, 1);
 });
 
-test("a commit starts at once when much is staged, and twice as much holds proposals back", () => {
+test("a commit starts at once at the staging limit, and twice the limit holds proposals back", () => {
   const { backend, commits, commitScheduler } = fixture();
   backend.stagedBytes = 1000;
   assert.equal(commitScheduler.overloaded, false);
@@ -66,7 +66,7 @@ test("a commit starts at once when much is staged, and twice as much holds propo
   assert.equal(commitScheduler.overloaded, true);
 });
 
-test("commit() waits for the one under way and then covers what was staged since", async () => {
+test("commit() waits for the commit in progress, and then commits what was staged since", async () => {
   const { backend, commits, commitScheduler, seen } = fixture();
   backend.stagedBytes = 1;
   const first = commitScheduler.commit();
@@ -85,7 +85,7 @@ test("commit() waits for the one under way and then covers what was staged since
   assert.deepEqual(seen, ["committed", "committed"]);
 });
 
-test("a failed commit is fatal, and whoever asked for it hears so", async () => {
+test("a failed commit is fatal, and rejects its caller's promise", async () => {
   const { commits, commitScheduler, seen } = fixture();
   const commit = commitScheduler.commit();
   commits[0]!.reject(new Error("disk failed"));
@@ -93,7 +93,7 @@ test("a failed commit is fatal, and whoever asked for it hears so", async () => 
   assert.deepEqual(seen, ["disk failed"]);
 });
 
-test("after stop() nothing is committed by itself", () => {
+test("no commit is scheduled after stop()", () => {
   const { clock, backend, commits, commitScheduler } = fixture();
   backend.stagedBytes = 10;
   commitScheduler.staged();

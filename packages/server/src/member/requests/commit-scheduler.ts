@@ -65,6 +65,7 @@ export class CommitScheduler {
   /** Starts or schedules a commit. Call it after staging writes. */
   staged(): void {
     if (this.#running !== undefined || this.#stopped) return;
+
     const { stagedBytes } = this.#parts.backend;
     const { intervalMs, worthwhileBytes, delayMaxMs, stagedBytesMax } = this.#options;
     const isWorthwhile = stagedBytes >= worthwhileBytes;
@@ -107,6 +108,7 @@ export class CommitScheduler {
     } finally {
       this.#running = undefined;
     }
+
     if (this.#parts.backend.stagedBytes > 0) this.staged();
     this.#parts.onCommitted();
   }

@@ -4,7 +4,7 @@ import { buckets } from "../../ports/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { readConfState, writeConfState } from "./conf-state-record.ts";
 
-test("a membership is kept as etcd's JSON, ids beyond 2^53 included", () => {
+test("the ConfState is stored as etcd's JSON, including IDs beyond 2^53", () => {
   const backend = new MemoryBackend();
   assert.equal(readConfState(backend), undefined);
   const confState = {

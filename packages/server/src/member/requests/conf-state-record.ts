@@ -16,6 +16,7 @@ export function writeConfState(backend: Pick<Backend, "put">, confState: ConfSta
     ["voters_outgoing", votersOutgoing],
     ["learners_next", learnersNext],
   ] as const;
+
   const fields = lists.filter(([, ids]) => ids.length > 0).map(([name, ids]) => `"${name}":[${ids.join(",")}]`);
   const text = `{${[...fields, `"auto_leave":${autoLeave}`].join(",")}}`;
   backend.put(buckets.meta, key(), new TextEncoder().encode(text));
@@ -25,6 +26,7 @@ export function writeConfState(backend: Pick<Backend, "put">, confState: ConfSta
 export function readConfState(backend: Pick<Backend, "get">): ConfState | undefined {
   const stored = backend.get(buckets.meta, key());
   if (stored === undefined) return undefined;
+
   // IDs go up to 2^64-1, beyond the precision of a number, so parse them as strings.
   const text = new TextDecoder().decode(stored).replace(/\d+/g, '"$&"');
   const fields = JSON.parse(text) as Record<string, unknown>;

@@ -21,7 +21,7 @@ import type { MemberState } from "../start/member-state.ts";
 import { EntryApplier, type EntryApplierParts } from "./entry-applier.ts";
 import type { ReadRounds } from "./read-rounds.ts";
 
-/** An applier over `backend` whose store holds everything up to `held`; the core's node ids are written down. */
+/** Returns an applier whose store has applied up to `held`, and records the node IDs that reach the Raft core. */
 function applier(
   backend: MemoryBackend,
   { held, refuses, ...more }: { held: number; refuses: readonly bigint[] } & Partial<EntryApplierParts>,
@@ -65,7 +65,7 @@ function removal(index: number, nodeId: bigint): Entry {
   return { index, term: 1, type: EntryType.confChange, data };
 }
 
-test("a refused change does not reach the core, nor when the log is replayed over a store that is ahead of it", () => {
+test("a rejected membership change does not reach the Raft core, even when the log is replayed", () => {
   const backend = new MemoryBackend();
   const entries = [removal(1, 7n), removal(2, 8n), removal(3, 9n)];
   const first = applier(backend, { held: 0, refuses: [7n, 9n] });

@@ -108,7 +108,8 @@ export class EntryApplier {
   #applyFrom(entries: readonly Entry[], first: number): void {
     const { machine, membership, watchHub } = this.#parts.state;
     const { commitScheduler, reads, opened, events } = this.#parts;
-    const before = membership.members;
+    const membersBefore = membership.members;
+
     try {
       this.#applyAll(entries, first);
     } catch (error) {
@@ -120,38 +121,52 @@ export class EntryApplier {
         ),
       );
     }
+
     // Staging once per batch is enough: a backend commit cannot start before this event-loop turn ends.
     machine.stage();
-    if (membership.members !== before) events.membersChanged.emit(before);
+    if (membership.members !== membersBefore) events.membersChanged.emit(membersBefore);
+
     watchHub.flush();
     commitScheduler.staged();
     reads.release(this.#appliedIndex);
     opened.onApplied(this.#appliedIndex, () => this.#confState);
+
+    // A paused or failed batch is announced only as far as it was applied.
     const isWhole = entries.at(-1)?.index === this.#appliedIndex;
     events.entriesApplied.emit(isWhole ? entries : entries.filter(({ index }) => index <= this.#appliedIndex));
   }
 
+  /** Applies the entries from position `first` on. Returns early, with `paused` set, if an entry must wait or takes several slices. */
   #applyAll(entries: readonly Entry[], first: number): void {
     const { clock, pending, events } = this.#parts;
     const { machine, store } = this.#parts.state;
     let startMs = clock.nowMs();
+
     for (let at = first; at < entries.length; at++) {
       const entry = entries[at]!;
       assert(entry.index === this.#appliedIndex + 1 || this.#appliedIndex === 0, "entries are applied in order");
+
       const work = this.#parts.beforeEntry?.();
       if (work !== undefined) return this.#pause(work, entries.slice(at));
-      const held = entry.index <= store.appliedIndex;
+
+      // After a restart the log is replayed from its last snapshot, which may be older than the store.
+      const isReplayed = entry.index <= store.appliedIndex;
       let applied: AppliedRequest | undefined;
-      if (entry.type !== EntryType.normal) this.#changeMembership(entry, held);
-      else if (entry.data.length === 0) events.emptyEntryApplied.emit();
-      else if (!held) {
+
+      if (entry.type !== EntryType.normal) {
+        this.#changeMembership(entry, isReplayed);
+      } else if (entry.data.length === 0) {
+        events.emptyEntryApplied.emit();
+      } else if (!isReplayed) {
         const begun = machine.begin(entry, pending);
-        if (!Array.isArray(begun)) {
+        const hasMoreSlices = !Array.isArray(begun);
+        if (hasMoreSlices) {
           this.#paused = this.#applySlices(entries.slice(at), begun, startMs);
           return;
         }
         applied = begun;
       }
+
       startMs = this.#complete(entry, applied, startMs);
     }
   }
@@ -164,44 +179,56 @@ export class EntryApplier {
     const { clock, reads, opened } = this.#parts;
     const entry = entries[0]!;
     let step: IteratorResult<undefined, AppliedRequest>;
+
     do {
       // Behind an entry of an earlier term, the previous leader's revocations may still be waiting.
       if (entry.term === opened.replicatedLog.leader.term) reads.releaseUrgent();
       await waitMs(clock, 0);
       step = slices.next();
     } while (step.done !== true);
+
     this.#paused = undefined;
     this.#complete(entry, step.value, startMs);
+
+    // A stopping member still finishes this entry: staging, watch events and reads.
     this.#resume(() => this.#applyFrom(this.#abandonIfStopping() ? [entry] : entries, 1));
     return this.paused;
   }
 
-  /** Settles the entry's proposal, advances the applied index and records the metrics. Returns the time. */
+  /** Settles the entry's proposal, advances the applied index and records the metrics. Returns the end time, at which the next entry starts. */
   #complete(entry: Entry, applied: AppliedRequest | undefined, startMs: number): number {
-    const { clock, pending, slowApplies, applyTimes, responseTimes, warningApplyMs } = this.#parts;
-    const { log, store } = this.#parts.state;
+    const { clock, pending, applyTimes, responseTimes, warningApplyMs } = this.#parts;
+    const { store } = this.#parts.state;
+
     const proposedMs = applied && pending.settle(applied[0], applied[1]);
     if (entry.index > store.appliedIndex) store.setApplied(entry.index, entry.term);
     this.#appliedIndex = entry.index;
+
     const endMs = clock.nowMs();
     if (applied !== undefined) {
       const [, { error }, request] = applied;
       applyTimes.observe(request, error === undefined || isCompacted(error), endMs - startMs);
       if (proposedMs !== undefined) responseTimes.observe(request, true, endMs - proposedMs);
     }
-    if (endMs - startMs > warningApplyMs) {
-      slowApplies.inc();
-      log.warn("apply request took too long", {
-        took: `${(endMs - startMs).toFixed(3)}ms`,
-        "expected-duration": `${warningApplyMs}ms`,
-        prefix: "",
-        request: entry.type === EntryType.normal ? describeEntry(entry.data) : "conf_change",
-        "raft-index": entry.index,
-      });
-    }
+
+    if (endMs - startMs > warningApplyMs) this.#reportSlow(entry, endMs - startMs);
     return endMs;
   }
 
+  #reportSlow(entry: Entry, tookMs: number): void {
+    const { state, slowApplies, warningApplyMs } = this.#parts;
+
+    slowApplies.inc();
+    state.log.warn("apply request took too long", {
+      took: `${tookMs.toFixed(3)}ms`,
+      "expected-duration": `${warningApplyMs}ms`,
+      prefix: "",
+      request: entry.type === EntryType.normal ? describeEntry(entry.data) : "conf_change",
+      "raft-index": entry.index,
+    });
+  }
+
+  /** Applies the rest of a batch once `work` is done. */
   #pause(work: Promise<void>, rest: readonly Entry[]): void {
     this.#paused = work.then(() => {
       this.#paused = undefined;
@@ -223,16 +250,20 @@ export class EntryApplier {
     return this.#hasAbandoned;
   }
 
-  #changeMembership(entry: Entry, held: boolean): void {
+  /** Applies a membership change to the state and to the Raft core. A replayed one reaches only the core, which forgets it in a restart. */
+  #changeMembership(entry: Entry, isReplayed: boolean): void {
     const { backend, machine } = this.#parts.state;
     const { opened, pending } = this.#parts;
+
     const committed = decodeCommittedChange(entry);
-    const outcome = held ? undefined : machine.applyChange(committed);
+    const outcome = isReplayed ? undefined : machine.applyChange(committed);
     if (outcome?.error !== undefined) writeRefused(backend, entry.index);
+
     // A rejected change must not take effect in the Raft core either. The core treats node ID 0 as a no-op.
     const isRefused = wasRefused(backend, entry.index) || removesOnlyVoter(committed.raft, this.#confState);
     this.#confState = opened.applyConfChange(isRefused ? withoutNodes(committed.raft) : committed.raft);
-    if (!held) writeConfState(backend, this.#confState);
+    if (!isReplayed) writeConfState(backend, this.#confState);
+
     if (outcome !== undefined) pending.settle(committed.id, outcome);
   }
 }

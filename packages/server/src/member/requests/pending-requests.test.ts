@@ -9,7 +9,7 @@ function collect() {
   return { seen, done };
 }
 
-test("settle() answers a proposal once", () => {
+test("settle() completes a proposal once", () => {
   const { seen, done } = collect();
   const pending = new PendingRequests({ timeoutMs: 100, countMax: 10 });
   pending.add(1n, { done: done("a"), nowMs: 3, field: "put" });
@@ -18,7 +18,7 @@ test("settle() answers a proposal once", () => {
   assert.deepEqual(seen, ["a:x"]);
 });
 
-test("expire() gives up only the proposals whose time is over", () => {
+test("expire() fails only the proposals that are past their deadline", () => {
   const { seen, done } = collect();
   const pending = new PendingRequests({ timeoutMs: 100, countMax: 10 });
   pending.add(1n, { done: done("old"), nowMs: 0 });
@@ -31,7 +31,7 @@ test("expire() gives up only the proposals whose time is over", () => {
   assert.equal(pending.count, 1);
 });
 
-test("full is reached at the bound, and failAll() empties", () => {
+test("full is true at the limit, and failAll() removes all proposals", () => {
   const { seen, done } = collect();
   const pending = new PendingRequests({ timeoutMs: 100, countMax: 2 });
   pending.add(1n, { done: done("a"), nowMs: 0 });
@@ -42,7 +42,7 @@ test("full is reached at the bound, and failAll() empties", () => {
   assert.equal(pending.full, false);
 });
 
-test("add() refuses an id that is already waiting", () => {
+test("add() rejects an ID that is already pending", () => {
   const pending = new PendingRequests({ timeoutMs: 100, countMax: 2 });
   pending.add(1n, { done() {}, nowMs: 0 });
   assert.throws(() => pending.add(1n, { done() {}, nowMs: 0 }), /already waiting/);

@@ -47,7 +47,7 @@ function fixture({ countMax = 10, applyLag = 0, entryBytesMax = Number.POSITIVE_
   return { clock, lifetime, givenUp, batches, sizes, state, proposer, outcomes, add, addSized };
 }
 
-test("proposals of one turn are handed over together, at its end", () => {
+test("the proposals of one event-loop turn are submitted together, at its end", () => {
   const { clock, batches, add } = fixture();
   add(1);
   add(2);
@@ -58,7 +58,7 @@ test("proposals of one turn are handed over together, at its end", () => {
   assert.deepEqual(batches, [[1, 2], [3]]);
 });
 
-test("proposals wait while there is no leader, and leave in their order", () => {
+test("proposals stay queued while there is no leader, and are submitted in order", () => {
   const { clock, batches, state, proposer, add } = fixture();
   state.ready = false;
   add(1);
@@ -72,7 +72,7 @@ test("proposals wait while there is no leader, and leave in their order", () => 
   assert.deepEqual(batches, [[1, 2]]);
 });
 
-test("a batch that the core drops is offered again", () => {
+test("a batch that the log drops is submitted again", () => {
   const { clock, batches, state, proposer, add } = fixture();
   state.result = "dropped";
   add(1);
@@ -84,7 +84,7 @@ test("a batch that the core drops is offered again", () => {
   assert.deepEqual(batches, [[1], [1, 2]]);
 });
 
-test("a proposal that was given up is not handed over any more", () => {
+test("a proposal that has timed out is not submitted", () => {
   const { clock, batches, state, proposer, outcomes, givenUp, add } = fixture();
   state.ready = false;
   add(1);
@@ -99,7 +99,7 @@ test("a proposal that was given up is not handed over any more", () => {
   assert.deepEqual(givenUp, ["put false 1000"]);
 });
 
-test("beyond the bound a proposal is refused at once", () => {
+test("a proposal is rejected at once if too many are pending", () => {
   const { batches, clock, outcomes, add } = fixture({ countMax: 1 });
   add(1);
   add(2);
@@ -108,7 +108,7 @@ test("beyond the bound a proposal is refused at once", () => {
   assert.deepEqual(outcomes, ["2:etcdserver: too many requests"]);
 });
 
-test("a proposal that got as far as the core says so when its time is over", () => {
+test("a timeout reports whether the proposal was submitted", () => {
   const { clock, proposer, outcomes, add } = fixture();
   add(1);
   clock.advance(1000);
@@ -116,7 +116,7 @@ test("a proposal that got as far as the core says so when its time is over", () 
   assert.deepEqual(outcomes, ["1:proposed true"]);
 });
 
-test("a proposal that is not wanted any more when the core could take it is given up, not handed over", () => {
+test("a proposal that is no longer wanted at submission fails instead", () => {
   const { clock, batches, state, proposer, outcomes, add } = fixture();
   let leads = true;
   state.ready = false;
@@ -131,7 +131,7 @@ test("a proposal that is not wanted any more when the core could take it is give
   assert.deepEqual(outcomes, ["1:etcdserver: leader changed"]);
 });
 
-test("a turn's proposals are handed over in batches of a bounded size, or of one that is larger", () => {
+test("a batch has a bounded size in bytes, or is a single larger proposal", () => {
   const { clock, batches, sizes, addSized } = fixture();
   for (const [id, kib] of [500, 500, 100, 2000, 1, 1].entries()) addSized(id, kib * 1024);
   clock.runTurn();
@@ -142,14 +142,14 @@ test("a turn's proposals are handed over in batches of a bounded size, or of one
   );
 });
 
-test("a turn's proposals are handed over in batches of a bounded number", () => {
+test("a batch has a bounded number of proposals", () => {
   const { clock, sizes, addSized } = fixture({ countMax: 10_000 });
   for (let id = 0; id < 10_000; id++) addSized(id, 1);
   clock.runTurn();
   assert.deepEqual(sizes, [4096, 4096, 1808]);
 });
 
-test("the batches that the core did not take are offered again, and no other", () => {
+test("only the batches that the log did not accept are submitted again", () => {
   const { clock, batches, state, proposer, addSized } = fixture();
   state.takenMax = 1;
   for (const id of [1, 2, 3]) addSized(id, 700 * 1024);
@@ -161,7 +161,7 @@ test("the batches that the core did not take are offered again, and no other", (
   assert.deepEqual(batches.slice(2), [[2], [3]]);
 });
 
-test("proposals given up without a leader are not kept, however long clients go on trying", () => {
+test("timed-out proposals leave the queue while there is no leader, however long clients retry", () => {
   const { clock, batches, state, proposer, outcomes, addSized } = fixture();
   state.ready = false;
   const mebibytes = 100 * 1024 * 1024;
@@ -181,7 +181,7 @@ test("proposals given up without a leader are not kept, however long clients go 
   assert.deepEqual(batches, [[20], [21]]);
 });
 
-test("who is told that its proposal is not wanted any more may propose again at once", () => {
+test("the callback of a failed proposal may propose again synchronously", () => {
   const { clock, batches, proposer } = fixture();
   const again = () => proposer.add({ id: 2n, data: Uint8Array.of(2) }, () => {});
   proposer.add({ id: 1n, data: Uint8Array.of(1), isWanted: () => false }, again);
@@ -205,13 +205,13 @@ test("a proposal may be as large as the limit, and no larger", () => {
   assert.deepEqual(outcomes, ["2:etcdserver: request is too large"]);
 });
 
-test("the lag is told before the size, as etcd does", () => {
+test("the apply lag is checked before the size, as in etcd", () => {
   const { addSized, outcomes } = fixture({ applyLag: 5_001, entryBytesMax: 10 });
   addSized(1, 11);
   assert.deepEqual(outcomes, ["1:etcdserver: too many requests"]);
 });
 
-test("a member that has ended takes no proposals", () => {
+test("a stopped member accepts no proposals", () => {
   const { add, lifetime, outcomes } = fixture();
   lifetime.isStopping = true;
   add(1);

@@ -81,7 +81,7 @@ export interface Proposal {
   /** The request type; set only for v3 requests. */
   readonly field?: RequestField;
   readonly data: Uint8Array;
-  /** Checked just before submission to Raft: if false, the proposal fails with "leader changed". Default: always submit. */
+  /** Checked just before submission to the log: if false, the proposal fails with "leader changed". Default: always submit. */
   readonly isWanted?: (() => boolean) | undefined;
   readonly isAwaited?: IsAwaited | undefined;
   /** The leader's term, if a leader-only task made this proposal: see `ReplicatedLog.propose`. */
@@ -100,7 +100,7 @@ export class Proposer {
   #queuedBytes = 0;
   /** When the oldest queued proposal arrived, or earlier. */
   #queuedSinceMs = 0;
-  #scheduled = false;
+  #isScheduled = false;
 
   constructor(parts: ProposerParts, options: ProposerOptions) {
     this.#parts = parts;
@@ -114,28 +114,44 @@ export class Proposer {
    * `applyLagMax`.
    */
   add(proposal: Proposal, done: ProposalDone, entryBytesMax: number = this.#entryBytesMax): void {
-    const { clock, replicatedLog, lifetime } = this.#parts;
+    const { clock, replicatedLog } = this.#parts;
     const { id, field, data, request } = proposal;
-    if (lifetime.isOver) return done(etcdError("stopped"), undefined);
-    if (replicatedLog.applyLag > applyLagMax) return done(etcdError("requestTooManyRequests"), undefined);
-    if (data.length > entryBytesMax && (data.length > ownBytesMax || !ownFields.has(field)))
-      return done(etcdError("requestTooLarge"), undefined);
-    if (this.pending.full || this.#queuedBytes + data.length > queuedBytesMax) {
-      return done(etcdError("requestTooManyRequests"), undefined);
-    }
+
+    const refusal = this.#refusalOf(proposal, entryBytesMax);
+    if (refusal !== undefined) return done(refusal, undefined);
+
     const v2 = request === undefined ? undefined : { data, request };
     const nowMs = clock.nowMs();
     this.pending.add(id, { done, nowMs, field, v2 });
-    if (this.#queue.push(proposal) === 1) this.#queuedSinceMs = nowMs;
+
+    if (this.#queue.length === 0) this.#queuedSinceMs = nowMs;
+    this.#queue.push(proposal);
     this.#queuedBytes += data.length;
+
     replicatedLog.countProposal?.();
     this.schedule();
   }
 
-  /** Schedules the queued proposals for the next batch, normally at the end of this turn. They stay queued if Raft cannot accept them. */
+  /** Returns why a proposal cannot be queued, if there is a reason. The apply lag is checked before the size, as in etcd. */
+  #refusalOf({ field, data }: Proposal, entryBytesMax: number): Error | undefined {
+    const { replicatedLog, lifetime } = this.#parts;
+    if (lifetime.isOver) return etcdError("stopped");
+    if (replicatedLog.applyLag > applyLagMax) return etcdError("requestTooManyRequests");
+
+    if (data.length > entryBytesMax) {
+      const isExempt = ownFields.has(field) && data.length <= ownBytesMax;
+      if (!isExempt) return etcdError("requestTooLarge");
+    }
+
+    const isFull = this.pending.full || this.#queuedBytes + data.length > queuedBytesMax;
+    return isFull ? etcdError("requestTooManyRequests") : undefined;
+  }
+
+  /** Schedules the queued proposals for the next batch, normally at the end of this turn. They stay queued if the log cannot accept them. */
   schedule(): void {
-    if (this.#scheduled || this.#queue.length === 0) return;
-    this.#scheduled = true;
+    if (this.#isScheduled || this.#queue.length === 0) return;
+
+    this.#isScheduled = true;
     this.#parts.replicatedLog.withNextBatch(() => this.#flush());
   }
 
@@ -143,38 +159,43 @@ export class Proposer {
   expire(errorOf: (request: TimedOutRequest) => Error): number {
     let queued: Set<bigint> | undefined;
     const nowMs = this.#parts.clock.nowMs();
+
     const count = this.pending.expire(nowMs, ({ id, field, startedMs }) => {
       if (field !== undefined) this.#parts.responseTimes.observe(field, false, nowMs - startedMs);
       queued ??= new Set(this.#queue.map((waiting) => waiting.id));
       return errorOf({ startedMs, wasProposed: !queued.has(id) });
     });
+
     // Without a leader, nothing else drains the queue, and client retries would keep growing it.
-    if (count > 0) this.#keep(this.#queue.filter(({ id }) => this.pending.has(id)));
+    if (count > 0) this.#replaceQueue(this.#queue.filter(({ id }) => this.pending.has(id)));
     return count;
   }
 
-  #keep(queue: Proposal[]): void {
+  #replaceQueue(queue: Proposal[]): void {
     this.#queue = queue;
     this.#queuedBytes = 0;
     for (const { data } of queue) this.#queuedBytes += data.length;
   }
 
+  /** Submits the queue in batches. Whatever the log does not accept stays queued, in order. */
   #flush(): void {
-    this.#scheduled = false;
+    this.#isScheduled = false;
     const { clock, replicatedLog, leader, commitScheduler } = this.#parts;
     if (this.#queue.length === 0 || leader.id === 0n || commitScheduler.overloaded) return;
 
     const queue = this.#queue;
     const isLate = clock.nowMs() - this.#queuedSinceMs > promptMs;
     // Clear the queue first: the callback of a failed proposal may propose again synchronously.
-    this.#keep([]);
+    this.#replaceQueue([]);
     const wanted = queue.filter((proposal) => this.#isWanted(proposal, isLate));
 
     for (let from = 0; from < wanted.length; ) {
       const to = endOfBatch(wanted, from);
       const batch = wanted.slice(from, to);
       const result = replicatedLog.propose(batch.map(dataOf), wanted[from]!.term, this.#submissionOf(batch));
-      if (result !== "accepted") return this.#keep(wanted.slice(from).concat(this.#queue));
+
+      // Callbacks may have queued new proposals meanwhile. They go behind these.
+      if (result !== "accepted") return this.#replaceQueue(wanted.slice(from).concat(this.#queue));
       from = to;
     }
   }
@@ -205,6 +226,8 @@ export class Proposer {
     this.#parts.repeats.inc(wanted.length);
     this.#queue = wanted.concat(this.#queue);
     for (const { data } of wanted) this.#queuedBytes += data.length;
+
+    // A repeat always counts as late, so it is dropped if its client leaves before the next flush.
     this.#queuedSinceMs = Number.NEGATIVE_INFINITY;
     this.schedule();
   }
@@ -213,10 +236,16 @@ export class Proposer {
   #isWanted({ id, isWanted, isAwaited }: Proposal, isLate: boolean): boolean {
     if (!this.pending.has(id)) return false;
 
-    if (isWanted?.() === false) this.#fail(id, "leaderChanged");
-    else if (isLate && isAwaited?.() === false) this.#fail(id, "canceled");
-    else return true;
-    return false;
+    if (isWanted?.() === false) {
+      this.#fail(id, "leaderChanged");
+      return false;
+    }
+
+    if (isLate && isAwaited?.() === false) {
+      this.#fail(id, "canceled");
+      return false;
+    }
+    return true;
   }
 
   #fail(id: bigint, code: "leaderChanged" | "canceled"): void {
@@ -228,13 +257,16 @@ function dataOf({ data }: Proposal): Uint8Array {
   return data;
 }
 
-/** Returns the exclusive end index of the batch that starts at `from`. */
+/** Returns the exclusive end index of the batch that starts at `from`. All proposals of a batch have the same `term`. */
 function endOfBatch(proposals: readonly Proposal[], from: number): number {
-  let to = from + 1;
-  let sizeBytes = proposals[from]!.data.length;
-  for (; to < proposals.length && to - from < batchCountMax; to++) {
-    sizeBytes += proposals[to]!.data.length;
-    if (sizeBytes > batchBytesMax || proposals[to]!.term !== proposals[from]!.term) break;
+  const first = proposals[from]!;
+  const endMax = Math.min(proposals.length, from + batchCountMax);
+  let sizeBytes = first.data.length;
+
+  for (let at = from + 1; at < endMax; at++) {
+    const next = proposals[at]!;
+    sizeBytes += next.data.length;
+    if (sizeBytes > batchBytesMax || next.term !== first.term) return at;
   }
-  return to;
+  return endMax;
 }

@@ -10,7 +10,7 @@ function queue() {
   return { reads, add, seen };
 }
 
-test("reads of one turn share a round and wait for index and apply", () => {
+test("the reads of one turn share a round, and wait until its index is confirmed and applied", () => {
   const { reads, add, seen } = queue();
   add("a");
   add("b");
@@ -24,7 +24,7 @@ test("reads of one turn share a round and wait for index and apply", () => {
   assert.deepEqual(seen, ["a", "b"]);
 });
 
-test("a read of a later turn never rides on an earlier round", () => {
+test("a read never joins a round that started before it arrived", () => {
   const { reads, add, seen } = queue();
   add("early");
   const first = reads.startRound(0);
@@ -35,7 +35,7 @@ test("a read of a later turn never rides on an earlier round", () => {
   assert.equal(reads.collecting, true);
 });
 
-test("expire() gives up old rounds and frees their places", () => {
+test("expire() fails old rounds and frees their capacity", () => {
   const { reads, add, seen } = queue();
   add("a");
   reads.startRound(0);
@@ -52,7 +52,7 @@ test("expire() gives up old rounds and frees their places", () => {
   assert.equal(reads.unconfirmed, 2);
 });
 
-test("failAll() answers collected and waiting reads", () => {
+test("failAll() fails collected and waiting reads", () => {
   const { reads, add, seen } = queue();
   add("a");
   reads.startRound(0);
@@ -61,7 +61,7 @@ test("failAll() answers collected and waiting reads", () => {
   assert.deepEqual(seen, ["a:stopped", "b:stopped"]);
 });
 
-test("an answer to a round serves the rounds before it, and none after it", () => {
+test("confirming a round also confirms earlier rounds, but no later one", () => {
   const { reads, add, seen } = queue();
   for (const name of ["a", "b", "c"]) {
     add(name);
@@ -73,7 +73,7 @@ test("an answer to a round serves the rounds before it, and none after it", () =
   assert.equal(reads.unconfirmed, 3);
 });
 
-test("a late answer to an early round does not put a read back behind what was confirmed for it", () => {
+test("a late confirmation of an earlier round does not lower a read's index", () => {
   const { reads, add, seen } = queue();
   add("a");
   reads.startRound(0);

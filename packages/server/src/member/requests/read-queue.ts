@@ -53,6 +53,7 @@ export class ReadQueue {
    */
   startRound(sinceMs: number): number {
     assert(this.#collecting.length > 0, "a round needs a read");
+
     this.#lastRound++;
     this.#rounds.push({
       number: this.#lastRound,
@@ -60,6 +61,7 @@ export class ReadQueue {
       deadlineMs: sinceMs + this.#timeoutMs,
       index: undefined,
     });
+
     this.#collecting = [];
     return this.#lastRound;
   }
@@ -82,6 +84,7 @@ export class ReadQueue {
         i++;
         continue;
       }
+
       this.#rounds.splice(i, 1);
       this.#answer(round.reads, undefined);
     }

@@ -41,7 +41,7 @@ function fixture(nonce: bigint) {
   return { clock, asked, seen, counted, rounds, read };
 }
 
-test("20418, 21378: an answer to another member, or to this one before it restarted, answers no read", () => {
+test("a read index for another member, or from before a restart, completes no read (etcd-io/etcd#20418, #21378)", () => {
   const before = fixture(1n);
   before.read("old");
   const now = fixture(2n);
@@ -67,7 +67,7 @@ test("an unconfirmed read is sent to a new leader at once, instead of failing", 
   assert.deepEqual(seen, ["a"]);
 });
 
-test("an unanswered round is asked again every half second, and given up after the time of a request", () => {
+test("an unconfirmed round is retried every half second, and fails after the request timeout", () => {
   const { clock, rounds, seen, asked, counted, read } = fixture(1n);
   read("a");
   read("b");

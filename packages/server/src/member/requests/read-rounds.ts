@@ -54,9 +54,11 @@ export class ReadRounds {
   add(done: ReadDone): void {
     if (this.#parts.lifetime.isOver) return done(etcdError("stopped"));
     if (this.#queue.full) return done(etcdError("requestTooManyRequests"));
+
     if (!this.#queue.collecting) this.#collectingMs = this.#parts.clock.nowMs();
     this.#queue.add(done);
     if (this.#scheduled) return;
+
     this.#scheduled = true;
     this.#parts.replicatedLog.atEndOfTurn(() => {
       this.#scheduled = false;
@@ -80,7 +82,7 @@ export class ReadRounds {
     if (!this.#queue.collecting) return;
     const nowMs = this.#parts.clock.nowMs();
     if (this.#queue.unconfirmed !== undefined && nowMs - this.#lastRequestMs < holdMsMax) return;
-    this.#ask(this.#queue.startRound(this.#collectingMs), nowMs);
+    this.#request(this.#queue.startRound(this.#collectingMs), nowMs);
   }
 
   /** Records the read indexes that the replicated log has confirmed. */
@@ -104,7 +106,7 @@ export class ReadRounds {
     this.#parts.counters.slowReadIndexes.inc(this.#queue.expire(nowMs, () => etcdError("timeout")));
     this.#begin();
     const round = this.#queue.unconfirmed;
-    if (round !== undefined && nowMs - this.#lastRequestMs >= retryMs) this.#ask(round, nowMs);
+    if (round !== undefined && nowMs - this.#lastRequestMs >= retryMs) this.#request(round, nowMs);
   }
 
   /**
@@ -115,14 +117,14 @@ export class ReadRounds {
     const round = this.#queue.unconfirmed;
     if (round === undefined) return;
     this.#parts.counters.readIndexesFailed.inc();
-    this.#ask(round, this.#parts.clock.nowMs());
+    this.#request(round, this.#parts.clock.nowMs());
   }
 
   failAll(error: () => Error): void {
     this.#queue.failAll(error);
   }
 
-  #ask(round: number, nowMs: number): void {
+  #request(round: number, nowMs: number): void {
     this.#lastRequestMs = nowMs;
     scratchView.setBigUint64(0, this.#parts.nonce);
     scratchView.setFloat64(8, round);

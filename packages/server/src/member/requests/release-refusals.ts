@@ -39,13 +39,16 @@ function reasonOf(release: PeerRelease | undefined, kind: string): string {
  */
 export function refusalForFirstRelease(field: RequestField, around: ClusterReleases): EtcdError | undefined {
   if (!isSkippedByFirstRelease(field)) return undefined;
+
   const { membership, network, log } = around;
   const old = membership.members.find(({ id }) => network.releaseOf(id)?.isFirstRelease === true);
   if (old === undefined) return undefined;
+
   log.warn("rejected a request that the release of another member cannot apply", {
     request: field,
     "remote-peer-name": old.name,
     advice: "finish the rolling upgrade, then retry",
   });
+
   return etcdError("notCapable");
 }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { RecordedMetrics } from "../../ports/testing/index.ts";
 import { declareApplyTimes, declareResponseTimes } from "./request-times.ts";
 
-test("requests are counted by what they ask for and whether they succeeded", () => {
+test("requests are counted by type and success", () => {
   const metrics = new RecordedMetrics();
   const times = declareResponseTimes(metrics);
   times.observe("leaseGrant", true, 1);
@@ -14,7 +14,7 @@ test("requests are counted by what they ask for and whether they succeeded", () 
   assert.deepEqual([count("true"), count("false")], [2, 1]);
 });
 
-test("requests of v2 are told from those of v3", () => {
+test("v2 requests are counted separately from v3 requests", () => {
   const metrics = new RecordedMetrics();
   const times = declareApplyTimes(metrics);
   times.observe("put", true, 1);

@@ -24,6 +24,7 @@ export class RequestTimes {
       histogram = this.#create(request, String(isOk));
       series.set(request, histogram);
     }
+
     histogram.observe(tookMs / 1000);
   }
 }

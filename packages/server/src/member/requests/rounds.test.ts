@@ -1,4 +1,4 @@
-/** How many messages requests cost between three members, where each hop and each sync takes its time. */
+/** Counts the messages per request in a cluster of three, with network and fsync latency. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
@@ -13,10 +13,10 @@ const put: Call = (member, done) => {
 };
 const read: Call = (member, done) => member.linearizableRead(() => done());
 
-/** Messages for each call of so many clients, that each call again when they were answered, spread over the members. */
+/** Returns the messages per request of closed-loop clients that are spread over the members. */
 async function messagesPerCall(call: Call, clients: number) {
   const cluster = await BareCluster.start(3);
-  // What the members ask each other at their start is forgotten by then.
+  // By then, the requests that members exchange at startup have finished.
   await cluster.pass(200);
   const { clock, network, random } = cluster;
   Object.assign(network.faults, { delayMsMin: 0.1, delayMsMax: 0.1 });
@@ -41,12 +41,12 @@ async function messagesPerCall(call: Call, clients: number) {
   return messages / calls;
 }
 
-test("a put by itself takes each follower its entry, an acknowledgement and the commit index", async () => {
+test("a single put costs three messages per follower: the entry, the acknowledgement and the commit index", async () => {
   const messages = await messagesPerCall(put, 1);
   assert.ok(messages < 7.5, `${messages} messages for a put`);
 });
 
-test("reads of many clients share a question, whose answer needs nobody but the leader and who asks", async () => {
+test("concurrent reads share one read index request, which involves only the leader and the requesting member", async () => {
   const shared = await messagesPerCall(read, 60);
   const alone = await messagesPerCall(read, 3);
   assert.ok(shared < 1, `${shared} messages for a read`);

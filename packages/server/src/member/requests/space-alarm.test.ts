@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { AlarmRequest, AlarmType } from "@etcd-ts/proto";
 import { BareHost, put } from "../testing/bare-host.ts";
 
-test("a flood of requests that the quota refuses puts one alarm into the log, not one for each", async () => {
+test("many requests that exceed the quota propose only one alarm", async () => {
   const host = new BareHost();
   const member = await host.start({ quotaBackendBytes: 1 });
   await host.until(() => member.membership.clusterVersion !== undefined);

@@ -26,6 +26,7 @@ export class SpaceAlarm {
   raise(): void {
     const { alarms, memberId } = this.#member;
     if (this.#isProposed || alarms.get(AlarmType.NOSPACE).some((one) => one.memberId === memberId)) return;
+
     this.#isProposed = true;
     const request = AlarmRequest.create({ action: 1, memberId, alarm: AlarmType.NOSPACE });
     this.#member.propose("alarm", AlarmRequest.encode(request), () => {

@@ -6,7 +6,7 @@ import { refusalOfV2 } from "./v2-refusal.ts";
 const ours = { version: "3.7.1", isOurs: true };
 const etcd = (version: string) => ({ version, isOurs: false });
 
-/** Returns member 1's answer to a request while the others run these releases. */
+/** Returns member 1's refusal of a request, if any, while the others run these releases. */
 function answer(releases: readonly (typeof ours | undefined)[], method = "PUT"): string | undefined {
   const members = [undefined, ...releases].map((_, at) => {
     const name = at === 2 ? "" : `m${at + 1}`;
@@ -20,22 +20,22 @@ function answer(releases: readonly (typeof ours | undefined)[], method = "PUT"):
   return failure.cause.replace("v2 keys are read-only: ", "");
 }
 
-test("members of this make, and of etcd before 3.6, take writes of v2 from each other", () => {
+test("v2 writes are accepted in a cluster of etcd-ts and of etcd before 3.6", () => {
   for (const releases of [[], [ours, ours], [etcd("3.4.23"), etcd("3.5.21")], [ours, etcd("3.4.23")]])
     assert.equal(answer(releases), undefined);
 });
 
-test("beside a member of etcd 3.6 or later writes of v2 are refused, and the cause says who it is", () => {
+test("v2 writes are refused while a member runs etcd 3.6 or later, and the error names it", () => {
   assert.equal(answer([etcd("3.7.1"), ours]), "m2 runs etcd 3.7.1, which has no v2 store");
   assert.equal(answer([etcd("3.5.21"), etcd("3.6.5")]), "3 runs etcd 3.6.5, which has no v2 store");
   for (const method of ["POST", "DELETE", "CAS"]) assert.match(answer([etcd("3.6.0")], method)!, /^m2 runs etcd 3.6.0/);
 });
 
-test("reads go on there, and so does the end of times to live", () => {
+test("v2 reads and TTL expiry continue in a cluster with etcd 3.6", () => {
   for (const method of ["QGET", "SYNC"]) assert.equal(answer([etcd("3.7.1")], method), undefined);
 });
 
-test("a member that was never heard of stands in the way only where an etcd might lead, and pass on what ends it", () => {
+test("a member of unknown release blocks v2 writes only if a Go etcd could lead and forward them to it", () => {
   assert.equal(answer([ours, undefined]), undefined);
   assert.match(
     answer([etcd("3.5.21"), undefined])!,

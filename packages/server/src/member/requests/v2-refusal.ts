@@ -32,6 +32,7 @@ export function keepsV2({ isOurs, version }: PeerRelease): boolean {
 export function refusalOfV2(request: Request, around: V2Surroundings): V2Failure | undefined {
   const { memberId, membership, network, v2 } = around;
   if (reads.has(request.method) || request.path.startsWith(`${namespaces.members}/`)) return undefined;
+
   const refuse = (why: string, { name, id }: ReadonlyMember): V2Failure => {
     return {
       code: readOnly,
@@ -39,6 +40,7 @@ export function refusalOfV2(request: Request, around: V2Surroundings): V2Failure
       index: v2.index,
     };
   };
+
   let hasOldEtcd = false;
   let silent: ReadonlyMember | undefined;
   for (const member of membership.members) {
@@ -48,6 +50,7 @@ export function refusalOfV2(request: Request, around: V2Surroundings): V2Failure
     else if (!keepsV2(release)) return refuse(`runs etcd ${release.version}, which has no v2 store`, member);
     else hasOldEtcd ||= !release.isOurs;
   }
+
   // A leader running this implementation never sends v2 keys to a member that cannot load them. An etcd leader has no such check.
   return hasOldEtcd && silent !== undefined ? refuse(unheard, silent) : undefined;
 }

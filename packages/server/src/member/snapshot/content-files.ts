@@ -28,6 +28,7 @@ export class ContentFiles implements Omit<Replacements, "install"> {
       } finally {
         await file.close();
       }
+
       await this.#disk.rename(partial, this.#pathOf(name));
       await this.#disk.syncDirectory(this.#dir);
     } catch (error) {

@@ -19,7 +19,7 @@ const metadata = { index: 9, term: 3, confState };
 const revision = encodeRevisionKey({ main: 2, sub: 0, tombstone: false });
 const dir = "/data/member/snap";
 
-/** A member's store: a key of each API, and two members of whom the database knows nothing, as it may be in 3.4 and 3.5. */
+/** Returns a store with a key of each API, and two members that are missing from the database, as is possible in 3.4 and 3.5. */
 async function createSent(): Promise<Backend> {
   const backend = new MemoryBackend();
   const v2 = V2Store.open({ backend });
@@ -34,7 +34,7 @@ async function createSent(): Promise<Backend> {
   return backend;
 }
 
-/** Takes the parts of a snapshot as they come from a Go member; returns the store they make. */
+/** Imports a snapshot as a Go member sends it, and returns the resulting store. */
 async function installed(snapshot: Snapshot, content: AsyncIterable<Uint8Array>) {
   const disk = new FakeDisk({ random: new SeededRandom(1) });
   await disk.mkdir(dir);
@@ -50,7 +50,7 @@ async function sentParts(release: string) {
   return { snapshot: { data, metadata }, content };
 }
 
-test("a snapshot in etcd's form becomes a store with the keys of both APIs, the members, and its place in the log", async () => {
+test("a snapshot in etcd's format is imported with its v2 and v3 keys, members and log position", async () => {
   const { snapshot, content } = await sentParts("3.5.0");
   const { backend, received, left } = await installed(snapshot, content);
   await received;
@@ -65,7 +65,7 @@ test("a snapshot in etcd's form becomes a store with the keys of both APIs, the 
   assert.deepEqual(await left(), []);
 });
 
-test("a database that is cut off, or ahead of its announcement, is refused, and nothing is left of it", async () => {
+test("a database that is truncated, or ahead of its snapshot message, is rejected and deleted", async () => {
   const cut = await sentParts("3.5.0");
   const head = (async function* () {
     for await (const piece of cut.content) yield piece.subarray(0, piece.length - 1);

@@ -59,6 +59,7 @@ export async function encodeEtcdSnapshot(sent: SentState): Promise<EtcdSnapshot>
   const tree = storedSnapshotPieces(view, { release, historyBytesMax: snapshotHistoryBytesMax });
   const data = await collected(throttled(tree, throttle));
   const database = { view, storageVersion: storageVersionOf(clusterVersion), extensionPrefixes: [] };
+
   // The sizing pass yields no data, so the first result is its return value.
   const measured = await throttled(writeDatabase(database), throttle).next();
   assert(measured.done === true, "a database is measured without a byte of it");
@@ -74,6 +75,7 @@ async function collected(pieces: AsyncIterable<Uint8Array>): Promise<Uint8Array>
     size += piece.length;
     if (size > treeBytesMax) throw new Error(`the v2 tree has more than ${treeBytesMax} bytes`);
   }
+
   return joined(all);
 }
 
@@ -95,13 +97,16 @@ export async function* readEtcdSnapshot({ data, metadata }: Snapshot, file: Disk
   const notes = await database.bucket(buckets.meta);
   const storedIndex = await notes?.get(new TextEncoder().encode("consistent_index"));
   const index = storedIndex === undefined ? 0 : readAppliedIndex({ get: () => storedIndex });
+
   // Entries between the two would be applied twice.
   if (index > metadata.index)
     throw new Error(`the database holds entry ${index}, its snapshot ends at ${metadata.index}`);
+
   // Go etcd does not apply extensions, so their records in its database are outdated.
   yield* readDatabase(database, []);
   yield* records.pairs();
   yield* memberPairs(records);
+
   const staged: BackendPair[] = [];
   writeConfState({ put: (bucket, key, value) => void staged.push({ bucket, key, value }) }, metadata.confState);
   yield* [...staged, ...appliedPairs(metadata)];

@@ -5,7 +5,7 @@ import { checkNoV2Missing } from "./missing-v2.ts";
 
 const ours = { version: "3.7.1", isOurs: true };
 
-/** Member 1 is sent a snapshot by member 2; member 3 tells whether it holds keys of v2. */
+/** Member 2 sends member 1 a snapshot, and member 3 reports whether it has v2 keys. */
 function check({
   sender,
   isHolding,
@@ -22,7 +22,7 @@ function check({
   return checkNoV2Missing(2n, { memberId: 1n, membership: { members }, network, v2: { hasKeys: isHolding } });
 }
 
-test("a snapshot without keys of v2 is taken where nobody holds any", async () => {
+test("a snapshot without v2 keys is accepted if the cluster has none", async () => {
   const sender = { version: "3.7.1", isOurs: false };
   await check({ sender, isHolding: false });
   await check({ sender, isHolding: false, third: false });
@@ -33,11 +33,11 @@ test("a snapshot without keys of v2 is taken where nobody holds any", async () =
   await assert.rejects(check({ sender, isHolding: false, third: true }), /and m3 holds some/);
 });
 
-test("a snapshot is not taken from a sender whose release is unknown", async () => {
+test("a snapshot is rejected if its sender's release is unknown", async () => {
   await assert.rejects(check({ sender: undefined, isHolding: true }), /release of the sender is not known yet/);
 });
 
-test("snapshots of members that keep v2 are taken in any case", async () => {
+test("a snapshot from a member that has a v2 store is always accepted", async () => {
   for (const sender of [ours, { version: "3.5.21", isOurs: false }])
     await check({ sender, isHolding: true, third: true });
 });

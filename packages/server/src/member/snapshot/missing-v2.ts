@@ -28,11 +28,13 @@ export async function checkNoV2Missing(
   // The leader will retry the snapshot.
   if (sender === undefined) throw new Error("the release of the sender is not known yet");
   if (keepsV2(sender)) return;
+
   const refuse = (reason: string): never => {
     throw new Error(
       `snapshots of etcd ${sender.version} have no v2 keys, and ${reason}: move leadership to an etcd-ts member`,
     );
   };
+
   if (v2.hasKeys) refuse("this member holds some");
   for (const { id, name } of membership.members) {
     if (id === memberId || network.releaseOf(id)?.isOurs !== true) continue;

@@ -27,13 +27,16 @@ export async function* requireRoom(
     const freeBytes = await disk.freeBytes(dir);
     nextCheckBytes = receivedBytes + checkBytes;
     if (freeBytes >= neededBytes) return;
+
     const message = `no space left on device: ${dir} has ${freeBytes} bytes free, the snapshot needs at least ${neededBytes}`;
     throw Object.assign(new Error(message), { code: "ENOSPC" });
   };
+
   for await (const chunk of content) {
     if (receivedBytes >= nextCheckBytes) await check();
     receivedBytes += chunk.length;
     yield chunk;
   }
+
   await check();
 }

@@ -9,7 +9,7 @@ import { SnapshotExchange, type SnapshotExchangeParts } from "./snapshot-exchang
 import { SnapshotInbox } from "./snapshot-inbox.ts";
 import { encodeContent } from "./store-content.ts";
 
-/** An exchange whose views are counted, and what it hands to the network. */
+/** Returns an exchange whose open views are counted, and the content that it passes to the network. */
 function fixture() {
   const state = { openViews: 0, commitFails: false, metadataFails: false };
   const contents: AsyncIterable<Uint8Array>[] = [];
@@ -69,7 +69,7 @@ test("no snapshot is sent to a member that lacks an extension which is in use", 
   assert.deepEqual([notSent, contents.length], [[2n], 0]);
 });
 
-test("a snapshot that a peer cannot take, asked for again and again, holds no view of the store", async () => {
+test("a snapshot that repeatedly fails to reach a peer leaks no view of the store", async () => {
   const { state, exchange, send } = fixture();
   for (let round = 0; round < 3; round++) {
     await send(2n);
@@ -79,7 +79,7 @@ test("a snapshot that a peer cannot take, asked for again and again, holds no vi
   }
 });
 
-test("a content that is being read closes its view itself, and not under the reader's hands", async () => {
+test("the view of a snapshot that is being read stays open until the reader finishes", async () => {
   const { state, contents, exchange, send } = fixture();
   await send(2n);
   await send(3n);
@@ -93,14 +93,14 @@ test("a content that is being read closes its view itself, and not under the rea
   assert.equal(state.openViews, 0);
 });
 
-test("a view that cannot be read is closed, and the snapshot said not to be sent", async () => {
+test("an unreadable view is closed, and the snapshot is reported as not sent", async () => {
   const { state, notSent, exchange, send } = fixture();
   state.metadataFails = true;
   await send(2n);
   assert.deepEqual([state.openViews, notSent, exchange.isSending], [0, [2n], false]);
 });
 
-test("snapshots that came and were of no use do not pile up on the disk", async () => {
+test("unused received snapshots do not accumulate on disk", async () => {
   const dir = "/data/member/snap";
   const disk = new FakeDisk({ random: new SeededRandom(1) });
   await disk.mkdir(dir);

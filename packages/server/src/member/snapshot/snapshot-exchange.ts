@@ -107,15 +107,18 @@ export class SnapshotExchange {
   async receive(message: Message, content: AsyncIterable<Uint8Array>, form = { isDatabase: false }): Promise<void> {
     const { snapshot } = message;
     if (snapshot === undefined) throw new Error("a snapshot message without a snapshot");
+
     const { inbox, state, step, storage, network } = this.#parts;
     if (form.isDatabase || snapshot.data.length > 0) {
       const { memberId } = storage.identity;
       await checkNoV2Missing(message.from, { ...state, memberId, network });
     }
+
     // Remove obsolete snapshots first. Each is as large as the store, and one that the Raft core ignored is never installed.
     await inbox.forgetUpTo(state.store.appliedIndex);
     await inbox.receive(snapshot, content, form);
     this.#receivedIndex = Math.max(this.#receivedIndex, snapshot.metadata.index);
+
     // Drop the snapshot's data: the stored content already includes it.
     step({ ...message, snapshot: { ...snapshot, data: noBytes } });
   }
@@ -125,6 +128,7 @@ export class SnapshotExchange {
     const { inbox, state, log } = this.#parts;
     const { appliedIndex } = state.store;
     if (this.#receivedIndex === 0 || appliedIndex < this.#receivedIndex) return;
+
     this.#receivedIndex = 0;
     inbox
       .forgetUpTo(appliedIndex)
@@ -139,11 +143,13 @@ export class SnapshotExchange {
       await beforeInstall();
       const before = state.membership.members;
       await recordSnapshot({ wal: storage.wal, files: storage.snapshots }, snapshot, hardState);
+
       // Reload in the same event-loop turn as the replacement: the old in-memory index does not match the new records.
       await inbox.install(snapshot, state.backend, {
         prepare: (view) => state.store.prepareReload(view),
         onReplaced: () => reloadState(state),
       });
+
       assert(state.store.appliedIndex === snapshot.metadata.index, "the installed store is not that of the snapshot");
       onInstalled(snapshot, before);
     } finally {
@@ -155,24 +161,30 @@ export class SnapshotExchange {
     const { state, commitScheduler, network, clock, confState } = this.#parts;
     const takesPairs = await network.takesPairs(message.to);
     await commitScheduler.commit();
+
     const view = state.backend.view();
     sending.view = view;
+
     const metadata = {
       index: readAppliedIndex(view),
       term: readAppliedTerm(view),
       confState: readConfState(view) ?? confState(),
     };
+
     assert(metadata.index >= (message.snapshot?.metadata.index ?? 0), "the store is behind the log's snapshot");
     const peer = network.releaseOf(message.to);
     if (state.auth.store.isEnabled && (peer === undefined || peer.isFirstRelease === true))
       throw new Error("authentication is enabled, and the member is not known to support it: upgrade that member");
+
     checkExtensions(state.extensions, { view, peerKinds: peer?.extensions });
     if (takesPairs) {
       const content = this.#content(encodeContent(view), sending);
       return network.sendSnapshot({ ...message, snapshot: { data: noBytes, metadata } }, content);
     }
+
     const release = peer?.version;
     if (release === undefined) throw new Error("the release of the member is not known yet");
+
     const { clusterVersion } = state.membership;
     const { data, content } = await encodeEtcdSnapshot({ view, clock, release, clusterVersion });
     network.sendSnapshot({ ...message, snapshot: { data, metadata } }, this.#content(content, sending));
@@ -182,12 +194,14 @@ export class SnapshotExchange {
     const { clock, counters } = this.#parts;
     assert(this.#sending.includes(sending), "a snapshot is not read when its end was told");
     sending.isBegun = true;
+
     const startedMs = clock.nowMs();
     for await (const piece of encoded) {
       yield piece;
       // A receiver that is faster than this member never causes backpressure.
       await endOfTurn(clock);
     }
+
     counters.snapshotSendSeconds.observe((clock.nowMs() - startedMs) / 1000);
   }
 }

@@ -15,7 +15,7 @@ function snapshotAt(index: number): Snapshot {
   return { data: noBytes, metadata: { index, term: 2, confState } };
 }
 
-/** A store whose content tells which snapshot it is of. */
+/** Returns a store whose content identifies its snapshot. */
 async function contentOf(index: number): Promise<AsyncIterable<Uint8Array>> {
   const backend = new MemoryBackend();
   backend.put(buckets.key, name, Uint8Array.of(index));
@@ -41,7 +41,7 @@ test("a snapshot that arrives while an older one is installed can be installed a
   assert.deepEqual(await disk.readdir(dir), []);
 });
 
-test("an installation removes older snapshots that were received and never taken", async () => {
+test("an installation removes older snapshots that were received but not installed", async () => {
   const { disk, inbox, backend } = await emptyInbox();
   await inbox.receive(snapshotAt(4), await contentOf(4));
   await inbox.receive(snapshotAt(5), await contentOf(5));

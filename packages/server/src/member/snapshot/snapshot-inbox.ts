@@ -56,11 +56,13 @@ export class SnapshotInbox {
   constructor(parts: SnapshotInboxParts) {
     this.#parts = parts;
     this.#files = new ContentFiles(parts.disk, parts.dir);
+
     this.#fsyncSeconds = parts.metrics.histogram({
       name: "etcd_snap_db_fsync_duration_seconds",
       help: "The latency distributions of fsyncing .snap.db file",
       buckets: Array.from({ length: 14 }, (_, i) => 0.001 * 2 ** i),
     });
+
     this.#saveSeconds = parts.metrics.histogram({
       name: "etcd_snap_db_save_total_duration_seconds",
       help: "The total latency distributions of v3 snapshot save",
@@ -80,6 +82,7 @@ export class SnapshotInbox {
       yield* content;
       receivedMs = clock.nowMs();
     }
+
     const isOurs = !form.isDatabase && snapshot.data.length === 0;
     const fitting = requireRoom(timed(), { disk, dir, isCopied: !isOurs || replacements === undefined });
     const pairs = isOurs ? decodeContent(fitting) : this.#converted(snapshot, fitting);
@@ -95,7 +98,9 @@ export class SnapshotInbox {
   async install(snapshot: Snapshot, backend: Backend, hooks: InstallHooks = {}): Promise<void> {
     const { log, replacements } = this.#parts;
     const name = nameOf(snapshot);
-    if ((await replacements?.names())?.includes(name) === true) await replacements!.install(name, hooks);
+
+    const received = await replacements?.names();
+    if (replacements !== undefined && received?.includes(name) === true) await replacements.install(name, hooks);
     else await this.#files.install(name, backend, hooks);
     log.info("applied snapshot", {
       "snapshot-index": snapshot.metadata.index,
@@ -113,6 +118,7 @@ export class SnapshotInbox {
       log.info("completing the installation of a snapshot", { "snapshot-index": snapshot.metadata.index });
       await this.install(snapshot, backend);
     }
+
     await this.clean();
   }
 
@@ -122,7 +128,7 @@ export class SnapshotInbox {
     for (const name of await disk.readdir(dir)) {
       if (name.includes(contentSuffix)) await disk.remove(`${dir}/${name}`);
     }
-    for (const name of (await replacements?.names()) ?? []) await replacements!.remove(name);
+    for (const name of (await replacements?.names()) ?? []) await replacements?.remove(name);
   }
 
   /** Removes the received snapshots up to `index`, which the Raft core will no longer accept. */

@@ -1,4 +1,4 @@
-/** A snapshot being installed, cut off at every single operation of the disk: the member comes back as it was, or with it. */
+/** Interrupts a snapshot installation at every disk operation. The member must restart with its old state or with the snapshot. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, PutRequest } from "@etcd-ts/proto";
@@ -10,7 +10,7 @@ const options = { snapshotCount: 10, snapshotCatchupEntries: 2 };
 /** More entries than the leader keeps. */
 const lag = 14;
 
-/** A cluster of three of which one keeps falling behind. */
+/** A cluster of three in which one member repeatedly falls behind. */
 class Laggards {
   readonly cluster: BareCluster;
   #written = 0;
@@ -19,7 +19,7 @@ class Laggards {
     this.cluster = cluster;
   }
 
-  /** Makes so many entries. One of them changes something: the store stays small, and every snapshot of it takes as long. */
+  /** Proposes the given number of entries. Only one changes the store, so every snapshot takes the same time. */
   async write(count: number): Promise<void> {
     await this.cluster.until(() => this.cluster.leader !== undefined);
     const { member } = this.cluster.leader!;
@@ -35,7 +35,7 @@ class Laggards {
     return member !== undefined && !disk.isOff && member.store.currentRevision === this.#written + 1;
   }
 
-  /** Starts a host whose power fails at an operation of its disk; whether it caught up before. */
+  /** Starts a host that loses power at the given disk operation, and returns whether it caught up first. */
   async runUntilCut(host: BareClusterHost, operation: number): Promise<boolean> {
     const { disk } = host;
     disk.cutPowerAt(disk.operationCount + operation);
@@ -61,7 +61,7 @@ async function cutEverywhere(cluster: BareCluster, survivals: readonly Survival[
     cluster.cutPower(host, survivals[operation % survivals.length]!);
     await cluster.run(host);
     await cluster.until(() => laggards.hasAll(host));
-    // The content file goes when the store has been replaced; one that the log overtook, with the next commit of the store.
+    // The content file is removed once the store is replaced or, if the log has overtaken it, at the next backend commit.
     for (let round = 0; round < 300 && (await laggards.leftovers(host)).length > 0; round++) await cluster.pass(10);
     assert.deepEqual(await laggards.leftovers(host), []);
     assert.deepEqual(host.ends, []);
@@ -70,12 +70,12 @@ async function cutEverywhere(cluster: BareCluster, survivals: readonly Survival[
   assert.fail("the member never caught up");
 }
 
-test("a member whose power fails anywhere on the way to a snapshot catches up afterwards", async () => {
+test("a member catches up after a power loss at any point of a snapshot installation", async () => {
   const operations = await cutEverywhere(await BareCluster.start(3, options), ["none", "mixed"]);
   assert.ok(operations > 15, `only ${operations} operations`);
 });
 
-test("so does one that is sent the snapshot in the form of the Go etcd", async () => {
+test("a member catches up after a power loss while it installs a snapshot in Go etcd's format", async () => {
   const cluster = new BareCluster(options);
   const join = cluster.network.join.bind(cluster.network);
   cluster.network.join = (self) => Object.assign(join(self), { takesPairs: async () => false });

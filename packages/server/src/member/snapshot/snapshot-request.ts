@@ -32,6 +32,7 @@ export function serveSnapshotRequest(
   if (to === undefined || to === memberId || membership.member(to) === undefined) {
     return { status: 404, headers: {}, body: new TextEncoder().encode("member not found in cluster\n") };
   }
+
   // Term 1 precedes every election, so a recipient with a running Raft core does not mistake the sender for its leader.
   if (!snapshots.isSendingTo(to)) snapshots.send({ ...newMessage(MessageType.snap, to), from: memberId, term: 1 });
   return { status: snapshotOnItsWay, headers: {}, body: new Uint8Array(0) };

@@ -10,7 +10,7 @@ const confState = () => ({ voters: [1n], learners: [], votersOutgoing: [], learn
 
 async function* noTree(): AsyncGenerator<Uint8Array> {}
 
-/** A snapshotter over a store whose commits do what the test says, and what reached the disk, in order. */
+/** Returns a snapshotter whose backend commits the test controls, and its disk writes in order. */
 function fixture(
   commit: () => Promise<void>,
   tree: (afterPause: () => void) => AsyncGenerator<Uint8Array> = noTree,
@@ -57,7 +57,7 @@ function fixture(
   return { seen, snapshotter, raftLog, clock };
 }
 
-test("a snapshot follows the commit of the store, and the log is let go of behind it", async () => {
+test("a snapshot is taken after the backend commit, and the log is compacted up to it", async () => {
   const { seen, snapshotter, raftLog } = fixture(async () => {});
   snapshotter.applied(10, confState);
   await snapshotter.idle();
@@ -65,7 +65,7 @@ test("a snapshot follows the commit of the store, and the log is let go of behin
   assert.equal(raftLog.firstIndex(), 10);
 });
 
-test("a snapshot that lacks a resource is put off and retried; any other failure of the disk is fatal", async () => {
+test("a snapshot is retried after a resource shortage; any other disk error is fatal", async () => {
   let code: DiskErrorCode | undefined;
   const { seen, snapshotter, raftLog, clock } = fixture(
     async () => {},
@@ -90,7 +90,7 @@ test("a snapshot that lacks a resource is put off and retried; any other failure
   assert.deepEqual(await attempt(), ["committed", "file", "closed", "recorded", "released"]);
 });
 
-test("after a tree that took long the log may grow, so that trees do not take all the time; up to a bound", async () => {
+test("a slow snapshot of the v2 tree postpones the next one, up to a bound", async () => {
   const { seen, snapshotter, clock } = fixture(async () => {}, noTree, { workedMs: 100 });
   const filesAfter = async (index: number) => {
     snapshotter.applied(index, confState);
@@ -127,7 +127,7 @@ test("a snapshot is due at half of what a restart may read, and a slow tree does
   assert.equal(await filesAfter(1), 3);
 });
 
-test("small trees follow each other at once, as etcd's do, until they add up", async () => {
+test("snapshots of a small v2 tree are not postponed until their total time is significant", async () => {
   const { seen, snapshotter, clock } = fixture(async () => {}, noTree, { workedMs: 7 });
   const filesAfter = async (count: number) => {
     for (let n = 0; n < count; n++) {
@@ -141,7 +141,7 @@ test("small trees follow each other at once, as etcd's do, until they add up", a
   assert.equal(await filesAfter(20), 9);
 });
 
-test("a store that cannot be committed gets no snapshot: the log holds what it lacks", async () => {
+test("no snapshot is taken if the backend commit fails, so the log keeps the entries", async () => {
   const { seen, snapshotter, raftLog } = fixture(() => Promise.reject(new Error("no space left")));
   snapshotter.applied(10, confState);
   await snapshotter.idle();
@@ -149,7 +149,7 @@ test("a store that cannot be committed gets no snapshot: the log holds what it l
   assert.equal(raftLog.firstIndex(), 1);
 });
 
-test("a snapshot that is given up leaves no file, no record and the log as it is", async () => {
+test("an aborted snapshot leaves no file and no WAL record, and does not compact the log", async () => {
   let pause = () => {};
   async function* slowTree(afterPause: () => void): AsyncGenerator<Uint8Array> {
     yield new Uint8Array(1);
@@ -169,7 +169,7 @@ test("a snapshot that is given up leaves no file, no record and the log as it is
   assert.equal(raftLog.firstIndex(), 1);
 });
 
-test("no snapshot is made of a store that is ahead of what was gone over again", async () => {
+test("no snapshot is taken while the log is replayed over a store that is ahead of it", async () => {
   const { seen, snapshotter } = fixture(async () => {});
   snapshotter.applied(9, confState);
   await snapshotter.idle();

@@ -104,6 +104,7 @@ export class Snapshotter {
   applied(index: number, confState: () => ConfState): void {
     if (this.#running !== undefined || !this.#isDue(index - this.#lastIndex)) return;
     if (index < this.#parts.storeIndex() || this.#parts.clock.nowMs() < this.#retryAtMs) return;
+
     const known = confState();
     this.#bytes = 0;
     this.#run(() => this.#snapshot(known));
@@ -166,20 +167,25 @@ export class Snapshotter {
     const { index } = reading;
     const term = raftLog.term(index);
     if (typeof term !== "number") throw new Error(`snapshot at applied index ${index} failed: ${term}`);
+
     const metadata = { index, term, confState: reading.confState ?? known };
     if (!(await this.#optional(this.#saveFile(reading, metadata)))) return;
+
     const snapshot = raftLog.createSnapshot(index, { confState: metadata.confState, data: noBytes });
     if (typeof snapshot === "string") throw new Error(`snapshot at applied index ${index} failed: ${snapshot}`);
+
     await wal.saveSnapshot(metadata);
     await this.#optional(wal.release(index));
     log.info("saved snapshot", { "snapshot-index": index });
     durationSeconds.observe((clock.nowMs() - startedMs) / 1000);
     this.#lastIndex = index;
+
     const compactIndex = index - snapshotCatchupEntries;
     if (compactIndex >= raftLog.firstIndex() && !isSending()) {
       raftLog.compact(compactIndex);
       log.info("compacted Raft logs", { "compact-index": compactIndex });
     }
+
     if (maxSnapshots === 0 || clock.nowMs() < this.#pruneAtMs) return;
     if (await this.#optional(files.prune(maxSnapshots))) this.#pruneAtMs = clock.nowMs() + pruneIntervalMs;
   }

@@ -5,7 +5,7 @@ import { FakeClock } from "../../ports/testing/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { StateReader, type StateReaderParts } from "./state-reader.ts";
 
-test("view() has everything that was staged until then, and its time counts as that of a snapshot", async () => {
+test("view() includes all staged writes, and its duration is recorded as a snapshot's", async () => {
   const backend = new MemoryBackend();
   const clock = new FakeClock();
   const seconds: number[] = [];

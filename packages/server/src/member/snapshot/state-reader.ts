@@ -66,6 +66,7 @@ export class StateReader {
     const onWorked = (ms: number) => {
       workedMs += ms;
     };
+
     return {
       get workedMs() {
         return workedMs;
@@ -87,6 +88,7 @@ export class StateReader {
     await commitScheduler.commit();
     const view = backend.view();
     const openedMs = clock.nowMs();
+
     const close = () => {
       view.close();
       snapshotSeconds.observe((clock.nowMs() - openedMs) / 1000);
@@ -135,8 +137,10 @@ export async function* throttled<Result>(
     workedMs += tookMs;
     onWorked(tookMs);
     if (step.done === true) return step.value;
+
     if (step.value !== undefined && step.value.length > 0) yield step.value;
     if (workedMs < sliceMs) continue;
+
     await waitMs(clock, workedMs);
     afterPause();
     workedMs = 0;

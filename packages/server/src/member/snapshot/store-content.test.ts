@@ -23,7 +23,7 @@ async function contentOf(pairs: ReadonlyMap<string, Uint8Array>): Promise<Uint8A
   return Buffer.concat(await collect(encodeContent(backend.view())));
 }
 
-test("a store's content survives any cut of the bytes", async () => {
+test("a store's content decodes however its bytes are split into chunks", async () => {
   const value = fc.uint8Array({ maxLength: 60 });
   const pairs = fc.array(fc.tuple(fc.string({ minLength: 1, maxLength: 20, unit: "grapheme-ascii" }), value));
   await fc.assert(
@@ -38,7 +38,7 @@ test("a store's content survives any cut of the bytes", async () => {
   );
 });
 
-test("content that is cut off, changed or followed by more is refused", async () => {
+test("content that is truncated, modified or followed by extra bytes is rejected", async () => {
   const whole = await contentOf(new Map([["a", new Uint8Array(100)]]));
   for (let length = 0; length < whole.length; length++) {
     await assert.rejects(collect(decodeContent(inPieces(whole.subarray(0, length), 7))), StoreContentError);

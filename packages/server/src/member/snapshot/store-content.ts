@@ -136,9 +136,11 @@ class ContentReader {
   push(chunk: Uint8Array): PairSlice[] {
     if (chunk.length === 0) return [];
     if (this.#ended) throw new StoreContentError("unexpected data after the end of the content");
+
     this.#buffered.push(chunk);
     this.#bufferedBytes += chunk.length;
     if (this.#bufferedBytes < this.#neededBytes) return [];
+
     const bytes = this.#buffered.length === 1 ? chunk : joined(this.#buffered);
     const { slices, end } = this.#decode(bytes);
     this.#crc = updateCrc32c(this.#crc, bytes, 0, end);
@@ -160,6 +162,7 @@ class ContentReader {
     /** Returns the end of the field whose length is at `at`, or of that length if it is incomplete. */
     const endOfField = (at: number) => at + 4 + (at + 4 > length ? 0 : checkedLength(view.getUint32(at)));
     let at = 0;
+
     while (at + endBytes <= length && bytes[at] !== 0) {
       const nameEnd = at + 1 + bytes[at]!;
       const keyEnd = endOfField(nameEnd);
@@ -168,8 +171,10 @@ class ContentReader {
         this.#neededBytes = end - at;
         return { slices, end: at };
       }
+
       if (!namesBucket(bytes, at, this.#bucket)) this.#bucket = bucketOf(bytes.subarray(at + 1, nameEnd));
       if (slices[slices.length - 1]?.bucket !== this.#bucket) slices.push({ bucket: this.#bucket, entries: [] });
+
       // The key is copied, so that keeping it does not keep the chunk.
       const key = new Uint8Array(keyEnd - nameEnd - 4);
       for (let i = 0; i < key.length; i++) key[i] = bytes[nameEnd + 4 + i]!;
@@ -177,6 +182,7 @@ class ContentReader {
       slices[slices.length - 1]!.entries.push({ key, value });
       at = end;
     }
+
     this.#neededBytes = endBytes;
     return { slices, end: at };
   }

@@ -46,13 +46,13 @@ function fixture(count: number, others: PeerSpace["report"][] = []) {
   return { world, sizes, members, pass };
 }
 
-test("members that become due in the same instant all defragment, one at a time, beside a Go member", async () => {
+test("members that are due at the same time defragment one at a time, in a cluster with a Go member", async () => {
   const { world, pass } = fixture(5, ["unsupported"]);
   await pass(90);
   assert.deepEqual([world.runs, world.mostRunning], [5, 1]);
 });
 
-test("a file that is mostly in use, or only briefly is not, is left alone", async () => {
+test("a file that is mostly in use, or fragmented only briefly, is not defragmented", async () => {
   const { world, sizes, pass } = fixture(1);
   await pass(3);
   sizes[0]!.sizeInUseBytes = 70 * mebibyte;

@@ -60,11 +60,13 @@ export class AutoDefrag {
     const name = "etcd_server_auto_defrag";
     const runs = (result: string) =>
       metrics.counter({ name: `${name}_total`, help: "Automatic defragmentations.", labels: { result } });
+
     this.#runs = { success: runs("success"), failure: runs("failure") };
     this.#reclaimedBytes = metrics.counter({
       name: `${name}_reclaimed_bytes_total`,
       help: "Bytes that automatic defragmentation returned to the file system.",
     });
+
     metrics.gaugeOf({ name: `${name}_postponed`, help: "1 while a worthwhile defragmentation cannot start." }, () =>
       this.obstacle === undefined ? 0 : 1,
     );
@@ -74,6 +76,7 @@ export class AutoDefrag {
   async check(): Promise<void> {
     const { clock, log, isStopped } = this.#parts;
     if (this.isClaimed || !this.#isDue()) return;
+
     this.isClaimed = true;
     try {
       const obstacle = await this.#findObstacle();
@@ -93,6 +96,7 @@ export class AutoDefrag {
   #isDue(): boolean {
     const { clock, sizes, quotaBytes = Number.POSITIVE_INFINITY } = this.#parts;
     const { sizeBytes, sizeInUseBytes } = sizes();
+
     // Copy-on-write keeps some pages free in any store, so a small amount is never worth a run.
     const freeBytesMin = Math.min(4 * mebibyte, Math.max(256 * kibibyte, quotaBytes / 64));
     if (sizeBytes - sizeInUseBytes < Math.max(freeBytesMin, freeShareMin * sizeInUseBytes)) {
@@ -100,6 +104,7 @@ export class AutoDefrag {
       this.obstacle = undefined;
       return false;
     }
+
     this.#worthwhileSinceMs ??= clock.nowMs();
     return clock.nowMs() >= Math.max(this.#worthwhileSinceMs + settleMs, this.#notBeforeMs);
   }
@@ -108,8 +113,10 @@ export class AutoDefrag {
     const { clock, sizes, isRead, freeDiskBytes, requestPeers } = this.#parts;
     if (isRead()) return "snapshot";
     if ((await freeDiskBytes()) < neededDiskBytes(sizes().sizeInUseBytes)) return "disk";
+
     const reports = (await requestPeers()).map(({ report }) => report);
     if (reports.some((report) => typeof report === "object" && report.isDefragmenting)) return "peer-defragmenting";
+
     const missing = reports.filter((report) => report === "unreachable").length;
     const hasWaited = clock.nowMs() - this.#worthwhileSinceMs! >= degradedWaitMs;
     const hasMajority = 2 * missing < reports.length + 1;
@@ -120,8 +127,10 @@ export class AutoDefrag {
     const { clock, log, rank, sizes } = this.#parts;
     this.#notBeforeMs = clock.nowMs() + 1_000 * (rank() + 1) + (obstacle === "peer-unreachable" ? restMsMin : 0);
     if (obstacle === this.obstacle) return;
+
     this.obstacle = obstacle;
     if (obstacle !== "disk") return log.info("postponed automatic defragmentation", { reason: obstacle });
+
     log.warn("postponed automatic defragmentation: the disk has no room for a copy of the store; free disk space", {
       "needed-bytes": neededDiskBytes(sizes().sizeInUseBytes),
     });
@@ -132,10 +141,12 @@ export class AutoDefrag {
     const before = sizes();
     const startedMs = clock.nowMs();
     this.obstacle = undefined;
+
     log.info("starting automatic defragmentation", {
       "current-db-size-bytes": before.sizeBytes,
       "current-db-size-in-use-bytes": before.sizeInUseBytes,
     });
+
     await defragment();
     const { sizeBytes } = sizes();
     const tookMs = clock.nowMs() - startedMs;
@@ -143,6 +154,7 @@ export class AutoDefrag {
     this.#notBeforeMs = clock.nowMs() + Math.min(restMsMax, Math.max(restMsMin, restFactor * tookMs));
     this.#runs.success.inc();
     this.#reclaimedBytes.inc(Math.max(0, before.sizeBytes - sizeBytes));
+
     log.info("finished automatic defragmentation", {
       "current-db-size-bytes": sizeBytes,
       took: formatGoDuration(tookMs),

@@ -37,8 +37,10 @@ export class AutoDisarm {
     const isLeader = this.#core.leader.isSelf;
     const { log } = this.#core.local.ports;
     const active = alarms.get(AlarmType.NOSPACE);
+
     if (active.length === 0) this.#loggedReason = undefined;
     if (active.length === 0 || this.#isChecking || !isLeader || !own.hasRoom) return;
+
     this.#isChecking = true;
     const reason = (await this.#requestPeers()).map(reasonToWait).find((one) => one !== undefined);
     if (reason === undefined) await Promise.all(active.map(({ memberId }) => this.#disarm(memberId)));

@@ -31,12 +31,14 @@ export class CompactionGrace {
     usage.discount = undefined;
     const startBytes = usage.bytes;
     let endedMs: number | undefined;
+
     usage.discount = (bytes) => {
       const isLate = endedMs !== undefined && clock.nowMs() - endedMs >= catchUpMsMax;
       if (isCompacting() && !isLate) return Math.min(bytes, Math.max(startBytes, bytes - quotaBytes));
       if (endedMs !== undefined) usage.discount = undefined;
       return bytes;
     };
+
     try {
       await defragment();
     } finally {

@@ -38,9 +38,16 @@ export class QuotaWarning {
     const quotaBytes = this.#local.options.quotaBackendBytes ?? Number.POSITIVE_INFINITY;
     const usedBytes = this.#local.backendQuota.usage.bytes;
     this.isActive = usedBytes >= (this.isActive ? clearedShare : warningShare) * quotaBytes;
-    if (!this.isActive) [this.largest, this.#pauseMs] = [[], intervalMsMin];
-    if (!this.isActive || clock.nowMs() < this.#warnedAtMs + this.#pauseMs) return;
-    [this.#warnedAtMs, this.#pauseMs] = [clock.nowMs(), repeatMs];
+    if (!this.isActive) {
+      this.largest = [];
+      this.#pauseMs = intervalMsMin;
+      return;
+    }
+
+    if (clock.nowMs() < this.#warnedAtMs + this.#pauseMs) return;
+    this.#warnedAtMs = clock.nowMs();
+    this.#pauseMs = repeatMs;
+
     // The warning matters more than the list.
     this.largest = await this.#largestPrefixes().catch(() => []);
     log.warn("the store has reached 80% of its quota; delete keys, compact, or raise --quota-backend-bytes", {

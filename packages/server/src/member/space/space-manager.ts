@@ -39,9 +39,11 @@ export class SpaceManager {
     const { ports, options, state, lifetime } = core.local;
     const { usage } = core.local.backendQuota;
     this.#core = core;
+
     const shared = { ...ports, quotaBytes: options.quotaBackendBytes, requestPeers: () => this.#requestPeers() };
     this.#warning = new QuotaWarning(core.local);
     this.#grace = new CompactionGrace({ ...shared, usage, isCompacting: () => state.store.isCompacting });
+
     this.#defrag = new AutoDefrag({
       ...shared,
       sizes: () => ({ sizeBytes: state.backend.sizeBytes, sizeInUseBytes: state.backend.sizeInUseBytes }),
@@ -51,6 +53,7 @@ export class SpaceManager {
       isStopped: () => lifetime.isOver,
       defragment: () => this.#grace.during(() => this.defragment()),
     });
+
     this.#disarm = new AutoDisarm(core, shared.requestPeers);
     const name = "etcd_server_quota_backend";
     ports.metrics.gaugeOf({ name: `${name}_used_bytes`, help: "Bytes that count against the quota." }, () =>
@@ -87,6 +90,7 @@ export class SpaceManager {
     const { ports, options, lifetime } = this.#core.local;
     this.#timer = ports.clock.setTimer(checkMs, () => {
       if (lifetime.isOver) return;
+
       this.start();
       void this.#checkDisk();
       void this.#warning.check();
@@ -105,6 +109,7 @@ export class SpaceManager {
     const startedMs = ports.clock.nowMs();
     this.#runningCount++;
     counters.defragInflight.inc();
+
     try {
       await commitScheduler.commit();
       await state.backend.defragment();
@@ -134,6 +139,7 @@ export class SpaceManager {
     const { state, clusterId } = this.#core.local;
     const request = network.request?.bind(network);
     if (request === undefined) return [];
+
     const others = state.membership.members.filter(({ id }) => id !== this.#core.local.memberId);
     return Promise.all(
       others.map(({ id }) => requestSpaceReport({ clusterId, memberId: id, send: (sent) => request(id, sent) })),

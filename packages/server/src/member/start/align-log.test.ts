@@ -28,13 +28,13 @@ async function storeAheadOfLog(): Promise<{ disk: FakeDisk; store: MemoryDisk }>
   return { disk: older, store: host.store };
 }
 
-test("a log that ends before the store is refused with its directory and the repair", async () => {
+test("a log that ends before the store's index is refused, with its directory and the repair", async () => {
   const host = hostWith(await storeAheadOfLog());
   const message = /^m1\.etcd\/member\/wal .*which the store holds.*etcdctl member remove/;
   await assert.rejects(host.begin(), { name: "WalCorruptionError", message });
 });
 
-test("--force-new-cluster goes on from a store that is ahead of its log, with a power cut at any write", async () => {
+test("--force-new-cluster recovers a store that is ahead of its log, with a power loss at any write", async () => {
   const found = await storeAheadOfLog();
   for (let operation = 1, isDone = false; !isDone; operation++) {
     const host = hostWith(found);
@@ -50,7 +50,7 @@ test("--force-new-cluster goes on from a store that is ahead of its log, with a 
   }
 });
 
-test("a last member whose log has forgotten the commit of its peer's removal, as earlier releases allowed, elects itself", async () => {
+test("the last member elects itself although its log, written by an earlier release, lacks the commit of its peer's removal", async () => {
   const host = new BareHost();
   const first = await host.start();
   const added = first.cluster.changes.add({ peerUrls: ["http://10.0.0.2:2380"], isLearner: false });

@@ -34,8 +34,10 @@ export async function alignLog(opened: OpenedMember): Promise<void> {
     const found = `entries up to ${raftLog.lastIndex()}: log segments are missing or truncated`;
     throw new WalCorruptionError({ file: memberPaths(options).wal, offset: 0, expected, found });
   }
+
   const known = raftLog.initialState().hardState;
   if (appliedIndex <= known.commit) return;
+
   const hardState = { ...known, commit: appliedIndex };
   await ended((done) => wal.append({ hardState, entries: [], mustSync: true }, done));
   raftLog.setHardState(hardState);
@@ -53,17 +55,21 @@ async function continueFromStore({ ports, storage, state }: OpenedMember): Promi
       `--force-new-cluster: member ${formatId(identity.memberId)} does not belong to the cluster in its store`,
     );
   }
+
   const index = state.store.appliedIndex;
   const term = readAppliedTerm(state.backend);
+
   ports.log.warn("the WAL ends before the store; continuing from the store, without any later entries", {
     "last-index": raftLog.lastIndex(),
     "applied-index": index,
   });
+
   const idsOf = (isLearner: boolean) => members.filter((one) => one.isLearner === isLearner).map(({ id }) => id);
   const confState = { ...emptyConfState(), voters: idsOf(false), learners: idsOf(true) };
   const snapshot = { data: noBytes, metadata: { index, term, confState } };
   const known = raftLog.initialState().hardState;
   const hardState = term > known.term ? { term, vote: 0n, commit: index } : { ...known, commit: index };
+
   await recordSnapshot({ wal, files }, snapshot, hardState);
   raftLog.applySnapshot(snapshot);
   raftLog.setHardState(hardState);

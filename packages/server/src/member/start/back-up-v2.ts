@@ -30,6 +30,7 @@ export async function backUpV2(ports: BackupPorts, { from, to }: Backup): Promis
   const source = memberPaths(from);
   await refuseIncomplete(disk, from.dataDir);
   if (!(await Wal.exists(disk, source.wal))) throw new Error(`no WAL found in ${source.wal}`);
+
   const lock = await lockIfStopped(disk, from.dataDir);
   try {
     const log = await (lock === undefined ? readLiveLog(ports, from) : readLog(ports, { from, isStopped: true }));
@@ -114,6 +115,7 @@ async function writeIndex(disk: Disk, { path, lastIndex }: { path: string; lastI
   const key = new TextEncoder().encode("consistent_index");
   const value = new Uint8Array(8);
   new DataView(value.buffer).setBigUint64(0, BigInt(lastIndex));
+
   const content = [{ bucket: new TextEncoder().encode("meta"), entries: [{ key, value }] }];
   const file = await disk.open(path, "create");
   try {

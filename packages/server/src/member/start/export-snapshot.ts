@@ -52,6 +52,7 @@ export async function exportSnapshot(
   const hasWal = !options.skipsWal && !(await isJournalDirectory(disk, options));
   const tail = hasWal ? await readTail(ports, { options, index: readAppliedIndex(backend) }) : [];
   if (tail.length === 0) return writeSnapshot(ports, { backend, path: options.path }).then(() => 0);
+
   const scratch = `${options.path}.${ports.random.uint64().toString(16)}.tmp`;
   const copy = ports.openBackend(scratch);
   try {
@@ -72,10 +73,12 @@ async function readTail(
 ): Promise<readonly Entry[]> {
   const { wal: dir, snapshots, store } = memberPaths(options);
   if (!(await Wal.exists(ports.disk, dir))) throw missingLog({ path: store, wal: dir });
+
   const files = new SnapshotFiles(ports, { dir: snapshots });
   const newest = (await files.loadNewest(await Wal.validSnapshots(ports, { dir })))?.metadata;
   const start = { index: newest?.index ?? 0, term: newest?.term ?? 0 };
   if (index < start.index) throw unfinishedInstall();
+
   const { wal, entries } = await Wal.open(ports, { dir, snapshot: start });
   await wal.close();
   return entries.slice(index - start.index);
@@ -99,6 +102,7 @@ async function replay(
       else if (entry.data.length > 0) machine.apply(entry);
       store.setApplied(entry.index, entry.term);
     }
+
     await state.auth.clearPasswords.settled();
     machine.stage();
     await backend.commit();
@@ -117,12 +121,14 @@ async function writeSnapshot(
   const partial = `${path}.part`;
   const file = await disk.open(partial, "create");
   const view = backend.view();
+
   try {
     const content = {
       view,
       storageVersion: storageVersionOf(clusterVersion),
       extensionPrefixes: snapshotPrefixesOf(extensions),
     };
+
     for (const _ of writeDatabase(content, { write: (bytes, position) => file.writeNow([bytes], position) }));
     await appendChecksum(file, openDigest);
     await file.sync();
@@ -133,6 +139,7 @@ async function writeSnapshot(
     view.close();
     await file.close();
   }
+
   await disk.rename(partial, path);
   await disk.syncDirectory(path.includes("/") ? path.slice(0, path.lastIndexOf("/") + 1) : ".");
 }
@@ -145,5 +152,6 @@ async function appendChecksum(file: DiskFile, openDigest: OpenDigest): Promise<v
     digest.update(buffer.subarray(0, length));
     position += length;
   }
+
   file.writeNow([digest.finish()], position);
 }

@@ -1,4 +1,4 @@
-/** What a member leaves for Go's etcd is read back here as that of etcd itself is: `import-database.ts` takes it whole, or refuses it. */
+/** Verifies exports by importing them again: `import-database.ts` accepts a directory only if it is complete. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -46,7 +46,7 @@ interface Left {
   readonly state: unknown;
 }
 
-/** Leaves the directory of a member that was stopped, or killed with half of its writes in the log alone. */
+/** Creates the directory of a member that was stopped, or was killed with half of its writes only in the log. */
 async function leave(started: Partial<MemberOptions>, { isKilled = false } = {}): Promise<Left> {
   const host = new BareHost();
   const first = await host.start(started);
@@ -73,7 +73,7 @@ for (const isKilled of [false, true]) {
   });
 }
 
-/** Another host with what is left of this one's disk after a power cut. */
+/** Returns a new host with this one's disk after a power loss. */
 function leftOf({ disk, store }: BareHost): BareHost {
   const copy = new BareHost();
   copy.disk = disk.cutPower();
@@ -81,7 +81,7 @@ function leftOf({ disk, store }: BareHost): BareHost {
   return copy;
 }
 
-test("an export that ends at any moment leaves the member as it was, and etcd nothing on which it would miss something", async () => {
+test("an interrupted export leaves the member unchanged, and no incomplete directory that etcd would start from", async () => {
   const { host } = await leave(of34);
   await exported(host);
   const older = host.disk.contents(database);
@@ -109,13 +109,13 @@ test("an export that ends at any moment leaves the member as it was, and etcd no
   assert.ok(refusals > 0);
 });
 
-test("keys of API 2 are refused for a release that has none, unless they may be lost", async () => {
+test("exporting v2 keys to a release without v2 is refused, unless their loss is accepted", async () => {
   const { host, state } = await leave({});
   await assert.rejects(exported(host), /contains v2 keys, which etcd 3\.7 does not support: .* --drop-v2/);
   assert.deepEqual(await stateOf(await host.start()), state);
 });
 
-test("entries behind the store are left in a form that the release reads", async () => {
+test("entries after the store's index are exported in a form that the target release reads", async () => {
   const { host } = await leave({}, { isKilled: true });
   await exported(host, { dropsV2: true });
   const { disk, clock, log } = host;
@@ -128,13 +128,13 @@ test("entries behind the store are left in a form that the release reads", async
   assert.equal(entriesForRelease(entries, "3.7.0"), entries);
 });
 
-test("a store that the log has left behind is refused", async () => {
+test("a store that is behind the compacted log is refused", async () => {
   const { host } = await leave(of34);
   host.store = new MemoryDisk();
   await assert.rejects(exported(host), /the store is behind the WAL/);
 });
 
-test("a log that is elsewhere is asked for", async () => {
+test("an export asks for the WAL directory if the data directory has no log", async () => {
   const { host } = await leave({ ...of34, walDir: "/fast/wal" });
   await assert.rejects(exported(host), /whose WAL is not in m1\.etcd\/member\/wal: set --wal-dir to its location/);
   assert.deepEqual(await exported(host, { walDir: "/fast/wal" }), {

@@ -62,6 +62,7 @@ export async function exportStore(
 ): Promise<ExportedStore> {
   const { store, wal } = memberPaths(options);
   if (!(await Wal.exists(ports.disk, wal))) throw missingLog({ path: store, wal });
+
   const { clusterVersion } = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
   const release = clusterVersion ?? oldestRelease;
   const view = backend.view();
@@ -72,9 +73,11 @@ export async function exportStore(
       const reason = `the store contains v2 keys, which etcd ${major}.${minor} does not support`;
       throw new Error(`${reason}: delete them first, or omit them with --drop-v2`);
     }
+
     const reports = ports.extensions.map((extension) => extension.export?.(backend) ?? {});
     const rejectsWrites = reports.some((report) => report.rejectsWrites === true);
     await shortenLog(ports, { options, view, release, guardsV2, rejectsWrites });
+
     const path = `${memberPaths(options).snapshots}/db`;
     await replaceDatabase(ports, path, {
       view,
@@ -82,6 +85,7 @@ export async function exportStore(
       extensionPrefixes: [],
       dropsLeaseCheckpoints: true,
     });
+
     return { path, clusterVersion, warnings: reports.flatMap(({ warning }) => warning ?? []) };
   } finally {
     view.close();
@@ -113,6 +117,7 @@ async function shortenLog(
   const { wal, hardState, entries } = await Wal.open(ports, { dir, snapshot: start });
   const append = (batch: Pick<WalBatch, "hardState" | "entries">) =>
     ended((done) => wal.append({ ...batch, mustSync: true }, done));
+
   try {
     const rest = entries.slice(index - start.index);
     const isWhole = index >= start.index && index <= start.index + entries.length && confState !== undefined;
@@ -122,8 +127,10 @@ async function shortenLog(
         "the store is behind the WAL: start the member, wait until it serves clients, stop it, and export again",
       );
     }
+
     const metadata = { index, term, confState };
     await files.saveStream(metadata, piecesOf(storedSnapshotPieces(view, { release })));
+
     // A snapshot is valid only if the WAL's commit index covers it.
     const committed = { ...hardState, commit: Math.max(hardState.commit, index) };
     const readable = entriesForRelease(rest, release) ?? rest;
@@ -164,6 +171,7 @@ async function replaceDatabase(
   } finally {
     await file.close();
   }
+
   await disk.rename(partial, path);
   await disk.syncDirectory(dir);
 }

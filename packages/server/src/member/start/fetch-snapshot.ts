@@ -38,12 +38,14 @@ export async function fetchSnapshot(parts: FetchParts): Promise<{ snapshot: Snap
   const fetcher = new SnapshotFetcher(parts);
   const network = startReplaceable(parts.network, fetcher);
   log.info("rebuilding the store from a snapshot of another member", { "needed-index": parts.neededIndex });
+
   for (let warnAtMs = clock.nowMs() + warnEveryMs; fetcher.snapshot === undefined; await waitMs(clock, retryMs)) {
     if (fetcher.wasRemoved) throw new Error("the member has been permanently removed from the cluster");
     if ((await fetcher.ask()) || clock.nowMs() < warnAtMs) continue;
     log.warn(waiting);
     warnAtMs = clock.nowMs() + warnEveryMs;
   }
+
   return { snapshot: fetcher.snapshot, network };
 }
 
@@ -63,8 +65,10 @@ class SnapshotFetcher implements PeerReceiver {
   async ask(): Promise<boolean> {
     const { network, memberId } = this.#parts;
     if (this.#isReceiving) return true;
+
     const [peer] = this.#peers;
     if (peer === undefined) return false;
+
     try {
       await this.#addMembersOf(peer);
       if (this.snapshot !== undefined) return true;
@@ -72,6 +76,7 @@ class SnapshotFetcher implements PeerReceiver {
     } catch (error) {
       this.#parts.log.debug("failed to ask for a snapshot", { "remote-peer-id": formatId(peer), error: String(error) });
     }
+
     this.#tryLast(peer);
     return false;
   }
@@ -98,6 +103,7 @@ class SnapshotFetcher implements PeerReceiver {
   async onSnapshot(...[{ from, snapshot }, content, form]: Parameters<PeerReceiver["onSnapshot"]>): Promise<void> {
     const { inbox, neededIndex } = this.#parts;
     if (this.#isReceiving || this.snapshot !== undefined) throw new Error("another snapshot is being received");
+
     this.#isReceiving = true;
     try {
       // A snapshot of Go's etcd may lack the v2 keys.
@@ -105,6 +111,7 @@ class SnapshotFetcher implements PeerReceiver {
         throw new Error("a store is not rebuilt from a database file");
       }
       if (snapshot.metadata.index < neededIndex) throw new Error(`the snapshot ends before entry ${neededIndex}`);
+
       await inbox.receive(snapshot, content);
       this.snapshot = snapshot;
     } catch (error) {

@@ -9,7 +9,7 @@ function memberOf(index: number, { id, name }: { id: bigint; name: string }): Re
   return { id, name, peerUrls: [urls[index]!], clientUrls: name === "" ? [] : ["http://c"], isLearner: false };
 }
 
-/** A cluster of three as somebody knows it who tells this of the third. */
+/** Returns a peer's view of a cluster of three, with the given entry for the third member. */
 function clusterWith(third: ReadonlyMember) {
   const members = [memberOf(0, { id: 1n, name: "m0" }), memberOf(1, { id: 2n, name: "m1" }), third];
   return { clusterId: 77n, members };
@@ -19,7 +19,7 @@ const waiting = clusterWith(memberOf(2, { id: 10n, name: "" }));
 const former = clusterWith(memberOf(2, { id: 9n, name: "m2" }));
 const formerUnstarted = clusterWith(memberOf(2, { id: 9n, name: "" }));
 
-/** The id that the third takes, or why it takes none. */
+/** Returns the ID that the third member takes, or the error. */
 function idAmong(...responses: (typeof waiting)[]): bigint | string {
   const cluster = parseInitialCluster(urls.map((url, index) => `m${index}=${url}`).join(","));
   assert.ok(cluster.ok);
@@ -27,19 +27,19 @@ function idAmong(...responses: (typeof waiting)[]): bigint | string {
   return place.ok ? place.value.self.id : place.error;
 }
 
-test("a member joins in the place that waits for it", () => {
+test("a joining member takes the ID that was added for it", () => {
   assert.equal(idAmong(waiting, waiting), 10n);
 });
 
-test("a member that joins does not take the id of a former one that somebody who is behind still knows", () => {
+test("a joining member does not take a removed member's ID from a lagging peer", () => {
   assert.equal(idAmong(former, waiting), 10n);
   assert.equal(idAmong(waiting, former), 10n);
 });
 
-test("a member with an empty disk is refused while its place has been started before", () => {
+test("a member with an empty disk is refused if its ID has been started before", () => {
   assert.equal(idAmong(former), "member 9 has already been bootstrapped");
 });
 
-test("a member is refused while the others do not agree on its id", () => {
+test("a joining member is refused while its peers disagree on its ID", () => {
   assert.match(String(idAmong(formerUnstarted, waiting)), /report different IDs for this member/);
 });

@@ -27,9 +27,11 @@ export function findPlace(responses: readonly RunningCluster[], view: OwnView): 
     else if (isStarted(self.value)) refusals.push(`member ${formatId(self.value.id)} has already been bootstrapped`);
     else places.push({ self: self.value, running });
   }
+
   const [first] = places;
   if (first === undefined) return { ok: false, error: refusals[0]! };
   if (places.every(({ self }) => self.id === first.self.id)) return { ok: true, value: first };
+
   return {
     ok: false,
     error: "the cluster's members report different IDs for this member: retry when the lagging members have caught up",

@@ -20,7 +20,7 @@ import type { RequestDone } from "../requests/proposer.ts";
 import { BareHost, countOf, put, text } from "../testing/bare-host.ts";
 import { type ForcedStart, forceNewCluster } from "./force-new-cluster.ts";
 
-/** A member whose only peer never came: `a` and `b` are acknowledged, `c` cannot be. Ends as if its process was killed. */
+/** A member whose only peer never started, and which is then killed. `a` and `b` are acknowledged; `c` cannot commit. */
 async function strand(host: BareHost): Promise<Member> {
   const member = await host.start();
   await put(host, member, "a");
@@ -98,7 +98,7 @@ test("forcing a member that is alone already loses no acknowledged write, though
   await forced.stop();
 });
 
-test("on an empty data directory the flag is said to be ignored", async () => {
+test("on an empty data directory, --force-new-cluster is ignored with a warning", async () => {
   const host = new BareHost();
   const warnings: string[] = [];
   host.log = { ...silentLogger, warn: (message) => void warnings.push(message) };
@@ -155,7 +155,7 @@ const removal = (id: bigint) =>
     "hex",
   );
 
-test("the log is continued behind the last entry known to be committed, in one synced append", async () => {
+test("the forced changes follow the last entry known to be committed, in one synced append", async () => {
   const log = found([...bootstrap, write, write, write], { commit: 4 });
   await forceNewCluster(log.start);
   assert.deepEqual(changesIn(log, 5), [removal(2n), removal(3n)]);
@@ -165,13 +165,13 @@ test("the log is continued behind the last entry known to be committed, in one s
   );
 });
 
-test("what the store holds was committed, whatever the log knows of it", async () => {
+test("entries that the store has applied count as committed, whatever the log's commit index", async () => {
   const log = found([...bootstrap, write, write, write], { commit: 3, appliedIndex: 5 });
   await forceNewCluster(log.start);
   assert.deepEqual(changesIn(log, 6), [removal(2n), removal(3n)]);
 });
 
-test("a learner becomes the voter before the voters go", async () => {
+test("a surviving learner is promoted before the voters are removed", async () => {
   const entries = [change(ConfChangeType.addNode, 2n), change(ConfChangeType.addLearnerNode, 1n), write];
   const log = found(entries, { commit: 3 });
   await forceNewCluster(log.start);
@@ -180,13 +180,13 @@ test("a learner becomes the voter before the voters go", async () => {
   assert.deepEqual(removals, [removal(2n)]);
 });
 
-test("zombies, members of the store that are none of the group's, are removed too (etcd-io/etcd#19557, #20967)", async () => {
+test("members that are in the store but not in the Raft configuration are removed too (etcd-io/etcd#19557, #20967)", async () => {
   const log = found([change(ConfChangeType.addNode, 1n), write], { commit: 2 });
   await forceNewCluster({ ...log.start, members: [named(1n), named(7n)] });
   assert.deepEqual(changesIn(log, 3), [removal(7n)]);
 });
 
-test("a member that the log never heard of, as in a backup, is added before the others go and moved after", async () => {
+test("a member that is not in the log, as after a backup, is added before the others are removed, and updated afterwards", async () => {
   const entries = [change(ConfChangeType.addNode, 2n), write];
   const log = found(entries, { commit: 2 });
   await forceNewCluster({ ...log.start, members: [named(2n)] });

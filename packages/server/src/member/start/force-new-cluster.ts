@@ -173,11 +173,13 @@ function changesTo({ storage, members, peerUrls }: ForcedStart, { standings }: C
       `--force-new-cluster: member ${formatId(self)} does not belong to the cluster in its data directory`,
     );
   }
+
   const others = new Set([...members.map(({ id }) => id), ...standings.keys()]);
   const removals = [...others]
     .filter((id) => id !== self && standings.get(id) !== "removed")
     .sort(compareIds)
     .map((nodeId): ConfChange => ({ id: 0n, type: ConfChangeType.removeNode, nodeId, context: noBytes }));
+
   const context = encodeMember(unnamed(self, peerUrls));
   const moved: ConfChange = { id: 0n, type: ConfChangeType.updateNode, nodeId: self, context };
   if (standing === undefined) return [voting(self, { isPromote: false }), ...removals, moved];

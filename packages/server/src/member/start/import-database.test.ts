@@ -12,7 +12,7 @@ import { BareHost, countOf, put } from "../testing/bare-host.ts";
 const snapshots = "m1.etcd/member/snap";
 const early = { snapshotCount: 10, snapshotCatchupEntries: 1 };
 
-/** The live store as etcd's own file. */
+/** Returns the live store as a database file of etcd. */
 function databaseOf(store: MemoryDisk, storageVersion?: string): Uint8Array {
   const content = { view: new MemoryBackend({ disk: store }).view(), storageVersion, extensionPrefixes: [] };
   const measure = writeDatabase(content);
@@ -83,13 +83,13 @@ for (const [name, options] of [
   });
 }
 
-test("a database that is behind the log gets the rest from it", async () => {
+test("a database that is behind the log catches up from it", async () => {
   const { host, middle, state } = await leave();
   host.disk.place(`${snapshots}/db`, middle);
   assert.deepEqual(await stateOf(await host.start()), state);
 });
 
-test("a member that ended while it installed a snapshot of its leader takes the database that came with it", async () => {
+test("a Go member that crashed while installing a snapshot is imported from that snapshot's database", async () => {
   const { host, end, state } = await leave(early);
   const names = await host.disk.readdir(snapshots);
   const index = names
@@ -101,7 +101,7 @@ test("a member that ended while it installed a snapshot of its leader takes the 
   assert.deepEqual(await stateOf(await host.start()), state);
 });
 
-test("a store from before the member was etcd's for a while, which the log has left behind, is replaced", async () => {
+test("a stale store from before the member ran Go etcd is replaced", async () => {
   const { host, end, state } = await leave(early);
   const before = new MemoryBackend({ disk: host.store });
   writeApplied(before, { index: 3, term: 1 });
@@ -111,7 +111,7 @@ test("a store from before the member was etcd's for a while, which the log has l
   assert.deepEqual(await stateOf(await host.start()), state);
 });
 
-/** Ends the process at a durable step of the import, the first being 0: before it, or when it is done. */
+/** Crashes the process before or after a durable step of the import. Steps count from 0. */
 class LostBackend extends MemoryBackend {
   #steps = 0;
   readonly #lost: { readonly step: number; readonly isDone: boolean };
@@ -150,12 +150,12 @@ for (const step of [0, 1, 2]) {
   }
 }
 
-test("what cannot be taken whole is refused with the reason, and nothing is kept of it", async () => {
+test("a database that cannot be imported completely is refused with the reason, and nothing is kept", async () => {
   const { host, end, state } = await leave();
   const path = `${snapshots}/db`;
   host.disk.place(path, end);
   await assert.rejects(host.begin({ version: "3.5.0" }), /db has storage version 3\.6\.0, but this server supports/);
-  // A page of the keys: the file's last ones.
+  // The last pages of the file hold keys.
   const damaged = end.slice().fill(0xff, end.length - 4096);
   host.disk.place(path, damaged);
   await assert.rejects(host.begin(), /snap\/db is damaged: bbolt file, offset/);
@@ -163,14 +163,14 @@ test("what cannot be taken whole is refused with the reason, and nothing is kept
   assert.deepEqual(await stateOf(await host.start()), state);
 });
 
-test("a database without its log is no empty directory", async () => {
+test("a directory with a database but no log is not treated as empty", async () => {
   const { end } = await leave();
   const host = new BareHost();
   host.disk.place(`${snapshots}/db`, end);
   await assert.rejects(host.begin(), /belongs to a member whose WAL is not in m1\.etcd\/member\/wal: .*--wal-dir/);
 });
 
-test("a database that an earlier release left after its take-over is removed at the next start", async () => {
+test("a database that an earlier release left after its import is removed at the next start", async () => {
   const { host, middle, end, state } = await leave();
   host.disk.place(`${snapshots}/db`, end);
   await (await host.start()).stop();
@@ -188,7 +188,7 @@ test("a database that is ahead of the log is not this member's, and is set aside
   assert.deepEqual(await host.disk.readdir(snapshots), ["db.ignored"]);
 });
 
-test("a database that Go's etcd has advanced replaces the store from before, whatever that holds", async () => {
+test("a database that Go etcd has advanced replaces the earlier store", async () => {
   const { host, end, state } = await leave();
   const before = new MemoryBackend({ disk: host.store });
   writeApplied(before, { index: 7, term: 2 });

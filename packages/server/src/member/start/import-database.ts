@@ -67,8 +67,10 @@ export async function importDatabase({ ports, options, storage, backend }: Datab
     ? await findNewerDatabase({ ports, options, storage }, storeIndex)
     : await findDatabase(ports.disk, options, storage);
   if (found === undefined) return false;
+
   const { path, file, database, appliedIndex } = found;
   ports.log.info("importing the bbolt database of Go etcd", { path, "consistent-index": appliedIndex });
+
   try {
     await checkVersion(found, options.version);
     const term = storage.raftLog.term(appliedIndex);
@@ -78,6 +80,7 @@ export async function importDatabase({ ports, options, storage, backend }: Datab
         `${path} is at applied index ${appliedIndex} but the WAL ends at ${lastIndex}: log segments are missing`,
       );
     }
+
     // Discard the remains of an interrupted import. They are not valid without the applied index, which is written last.
     await backend.replace(nothing());
     await replayCluster({ storage, options, backend, appliedIndex });
@@ -92,6 +95,7 @@ export async function importDatabase({ ports, options, storage, backend }: Datab
   } finally {
     await file.close();
   }
+
   await backend.close();
   ports.log.info("imported the database", { path });
   return true;
@@ -130,6 +134,7 @@ async function findDatabase(
     if (found !== undefined && found.appliedIndex >= Math.max(snapshotIndex, 1)) return found;
     await found?.file.close();
   }
+
   return undefined;
 }
 
@@ -140,6 +145,7 @@ async function findNewerDatabase(
 ): Promise<FoundDatabase | undefined> {
   const found = await findDatabase(ports.disk, options, storage).catch(() => undefined);
   if (found === undefined) return undefined;
+
   const isNewer = found.appliedIndex > storeIndex && found.appliedIndex <= storage.raftLog.lastIndex();
   if (
     isNewer &&
@@ -149,6 +155,7 @@ async function findNewerDatabase(
     ))
   )
     return found;
+
   await found.file.close();
   return undefined;
 }
@@ -200,12 +207,14 @@ async function replayCluster({
     v2.restoreSnapshot(data);
     takeMembers(v2, new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY }));
   }
+
   const membership = new Membership({ backend, maxLearners });
   const replay = new ClusterReplay({ v2, membership });
   for (const entry of entriesUpTo(raftLog, appliedIndex)) {
     if (!replay.apply(entry)) writeRefused(backend, entry.index);
     v2.stage();
   }
+
   // etcd does not use joint configurations, so every member that is not a learner is a voter.
   const idsOf = (members: readonly ReadonlyMember[]) => members.map(({ id }) => id);
   const voters = idsOf(membership.voters);
@@ -246,6 +255,7 @@ async function* contentOf(
 ): AsyncGenerator<PairSlice> {
   const { cluster, members, membersRemoved, meta, v2 } = buckets;
   for (const bucket of [cluster, members, membersRemoved, meta, v2]) yield* slicesIn(backend, bucket);
+
   // Term 1 precedes every election: the directory was restored from a snapshot, and has never run. Otherwise Go etcd has
   // run on it, which does not apply extensions, so their records are outdated.
   const content = readDatabase(database, applied.term > 1 ? [] : snapshotPrefixesOf(extensions));
@@ -272,8 +282,10 @@ function encodeText(text: string): Uint8Array {
 async function markImportedTree(backend: Backend): Promise<void> {
   const { members, clusterVersion } = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
   if (members.length < 2 || compareMinor(clusterVersion ?? "", firstReleaseWithoutTree) < 0) return;
+
   const v2 = V2Store.open({ backend });
   if (v2.hasKeys) return;
+
   v2.apply(recordIndexMarker("local"));
   await backend.commit();
 }

@@ -10,7 +10,7 @@ import { BareHost } from "../testing/bare-host.ts";
 const pageBytes = 4096;
 const database = "m1.etcd/member/snap/db";
 
-/** A bbolt file with one bucket and so many keys in it. */
+/** Returns a bbolt file with one bucket and the given number of keys. */
 function bbolt(bucket: string, { keys }: { keys: number }): Uint8Array {
   const file = new Uint8Array(4 * pageBytes);
   const writer = new BulkWriter({ write: (bytes, position) => file.set(bytes, position) });
@@ -39,7 +39,7 @@ function valuesIn({ v2 }: Member): (string | undefined)[] {
   return [read("/1/k/0"), read("/1/k/19"), read("/1/k/22")];
 }
 
-test("a backup has the keys of its snapshot file and of its log, its member and its index", async () => {
+test("a v2 backup is imported with the keys of its snapshot and log, its member and its index", async () => {
   const host = await backedUp();
   host.disk.place(database, bbolt("meta", { keys: 1 }));
   const member = await host.start({ forceNewCluster: true });
@@ -70,7 +70,7 @@ test("a bbolt file that cannot be read is refused", async () => {
   await assert.rejects(host.begin(), /snap\/db is damaged/);
 });
 
-test("a member that has lost its live store is told so, and does not start with half of its keys", async () => {
+test("a member that has lost its live store refuses to start with partial data", async () => {
   const host = await backedUp();
   await assert.rejects(host.begin(), /the live store is missing/);
 });

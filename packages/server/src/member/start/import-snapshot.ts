@@ -32,8 +32,10 @@ export interface Import {
 export async function importSnapshot({ ports, options, storage, backend }: Import): Promise<boolean> {
   const { snapshot, snapshots } = storage;
   if (snapshot === undefined || readAppliedIndex(backend) > 0) return false;
+
   const data = await snapshots.readData(snapshot);
   if (data.length === 0) return false;
+
   const v2 = V2Store.open({ backend });
   v2.restoreSnapshot(data);
   await checkNoV3(v2, { ports, options });
@@ -62,6 +64,7 @@ async function checkNoV3(v2: V2Store, { ports, options }: Pick<Import, "ports" |
       "the live store is missing, and the snapshot file has the v2 keys only",
     );
   }
+
   const file = await disk.open(path, "read");
   try {
     if (!(await holdsV3State(file))) return;

@@ -70,13 +70,16 @@ export function openState(ports: StatePorts, options: StateOptions, source: Stat
       ...source.storeOptions,
     },
   );
+
   const minTtl = minLeaseTtl({ electionTicks: electionTicks(options), tickMs: options.heartbeatMs });
   const lessor = Lessor.open({ backend, clock, log, metrics, options: { minTtl } });
   attachLeases(store, lessor);
+
   const alarms = new Alarms({ backend, metrics });
   const membership = source.membership ?? new Membership({ backend, maxLearners: options.maxLearners });
   const v2 = V2Store.open({ backend });
   declareV2Metrics(metrics, v2);
+
   const { memberId, clusterId } = source.identity;
   const leaderHint = createLeaderHint(options.version);
   const watchHub = new WatchHub({
@@ -95,9 +98,11 @@ export function openState(ports: StatePorts, options: StateOptions, source: Stat
       progressIntervalMs: options.watchProgressNotifyIntervalMs,
     },
   });
+
   const auth = openAuth({ ...ports, backend, leases: lessor, tokenTtlSeconds: options.authTokenTtlSeconds ?? 0 });
   const quotas = new QuotaStore({ backend, store });
   declareQuotaMetrics(metrics, quotas);
+
   const core = { backend, store, lessor, alarms, membership, watchHub, v2, auth, quotas, log, metrics };
   const extensions = new Extensions(ports.extensions, core);
   return { ...core, extensions, machine: new StateMachine(core, extensions) };

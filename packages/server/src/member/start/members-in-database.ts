@@ -18,7 +18,9 @@ export async function clusterRequestsIn(database: BoltFile): Promise<Request[]> 
     if (!member.ok) throw new Error(`the database has a corrupt member record: ${member.error}`);
     requests.push(recordAddedMember(member.value), recordAttributes(member.value));
   }
+
   if (requests.length === 0) throw new Error("the database lists no members");
+
   for await (const { id } of entriesById(database, buckets.membersRemoved)) requests.push(...recordRemovedMember(id));
   const version = await clusterVersionIn(database);
   if (version !== undefined) requests.push(recordClusterVersion(version));

@@ -25,10 +25,12 @@ export function membersIn(tree: Peekable): { members: ReadonlyMember[]; removed:
 export function takeMembers(tree: Peekable, membership: Membership): void {
   const { members, removed } = membersIn(tree);
   for (const member of members) membership.apply({ type: "add", member });
+
   for (const id of removed) {
     membership.apply({ type: "add", member: { id, name: "", peerUrls: [], clientUrls: [], isLearner: false } });
     membership.apply({ type: "remove", id });
   }
+
   const version = tree.peek(versionPath)?.value;
   if (version !== undefined) membership.setClusterVersion(version);
 }

@@ -19,12 +19,15 @@ export async function refuseStoreWithoutLog(
 ): Promise<void> {
   await refuseJournalDirectory(disk, options);
   const { member, store, wal } = memberPaths(options);
+
   // Check first, because opening the backend would create the store.
   if ((await disk.stat(store)) === undefined) return;
+
   const backend = openBackend(store);
   const appliedIndex = readAppliedIndex(backend);
   await backend.close();
   if (appliedIndex > 0) throw missingLog({ path: store, wal });
+
   // Earlier releases restored without a marker file.
   throw new Error(`${store} has no WAL in ${wal}, so a restore was interrupted: remove ${member} and restore again`);
 }

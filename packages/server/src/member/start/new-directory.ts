@@ -39,9 +39,11 @@ export async function buildDirectory(disk: Disk, target: NewDirectory, fill: () 
   const markerPath = `${dataDir}/${markerName}`;
   const isDirectory = (await disk.stat(dataDir))?.kind === "directory";
   const isRetry = isDirectory && (await disk.stat(markerPath)) !== undefined;
+
   if (!isRetry) await refuseUsed(disk, target);
   const created = await missingPaths(disk, target);
   await disk.mkdir(dataDir);
+
   const marker = await disk.open(markerPath, isRetry ? "write" : "create");
   try {
     await own(disk, marker);
@@ -69,14 +71,17 @@ interface Build {
 async function whileLocked(disk: Disk, build: Build, fill: () => Promise<void>): Promise<void> {
   const { target, isRetry, marker, created } = build;
   const { snapshots, wal } = memberPaths(target);
+
   const removeMarker = async () => {
     await disk.remove(marker.path);
     await disk.syncDirectory(target.dataDir);
   };
+
   const lock = await lockUnused(disk, build).catch(async (error) => {
     if (!isRetry) await removeMarker();
     throw error;
   });
+
   try {
     await discard(disk, target);
     await noteWal(build);
@@ -93,10 +98,12 @@ async function whileLocked(disk: Disk, build: Build, fill: () => Promise<void>):
       await removeMarker();
       for (const path of created) await disk.remove(path);
     };
+
     await undo().catch(() => {});
     await lock.release();
     throw error;
   }
+
   await removeMarker().finally(() => lock.release());
 }
 
@@ -122,6 +129,7 @@ async function refuseUsed(disk: Disk, { dataDir, walDir, allowsOtherFiles }: New
     allowsOtherFiles === true ||
     [member, `${dataDir}/LOCK`, `${dataDir}/${markerName}`].includes(path) ||
     (walDir !== undefined && normalized(path) === normalized(walDir));
+
   const used =
     (await contentsOf(disk, dataDir)).find((path) => path === dataDir || !isExpected(path)) ??
     (await contentsOf(disk, member))[0];

@@ -31,7 +31,7 @@ for (const walDir of [undefined, "/logs/etcd/wal"]) {
   }
 }
 
-test("a data directory that others may enter is told", async () => {
+test("a data directory that other users can access is reported", async () => {
   const fake = new FakeDisk({ random: new SeededRandom(1) });
   const stat = async (path: string) => {
     const found = await fake.stat(path);
@@ -78,7 +78,7 @@ async function writtenDisk({ unrecorded }: { unrecorded: boolean }): Promise<Fak
   return disk;
 }
 
-/** Opens the storage; tells where the log begins and ends, and how often each segment was opened. */
+/** Opens the storage. Returns the log's first and last index, and how often each segment was opened. */
 async function reopened(disk: FakeDisk) {
   const opens = new Map<string, number>();
   const open: Disk["open"] = (path, mode) => {
@@ -107,12 +107,12 @@ test("the log is read once, from the segment of the newest snapshot on", async (
   assert.deepEqual(new Set(opens), new Set([1]));
 });
 
-test("a snapshot file that a crash kept out of the log is passed over for the one before", async () => {
+test("a snapshot file without a WAL record is skipped in favour of the previous one", async () => {
   const { first, last } = await reopened(await writtenDisk({ unrecorded: true }));
   assert.deepEqual([first, last], [40, 60]);
 });
 
-test("a damaged log is refused, whether its newest snapshot fits or not", async () => {
+test("a corrupt log is refused, whether or not its newest snapshot matches", async () => {
   for (const unrecorded of [false, true]) {
     const disk = await writtenDisk({ unrecorded });
     const names = (await disk.readdir("/data/etcd/member/wal")).filter((name) => name.endsWith(".wal"));

@@ -51,6 +51,7 @@ export async function openStorage(
     const error = `directory "${options.dataDir}" exist, but the permission is "${openMode}". ${advice}`;
     log.warn("check file permission", { error });
   }
+
   await disk.mkdir(paths.member);
   const lock = await whenFree(ports, options.dataDir, () => disk.lockDirectory(options.dataDir));
   try {
@@ -62,9 +63,11 @@ export async function openStorage(
       acceptsLostEnd: options.forceNewCluster,
       ...walTuning,
     };
+
     // Go etcd locks the WAL files, not the directory, so wait for that lock too.
     if (await Wal.exists(disk, paths.wal))
       return await whenFree(ports, options.dataDir, () => reopen({ ports, paths, lock, snapshots, tuning }));
+
     const identity = await create();
     await syncNewDirectories(disk, paths);
     const metadata = etcdserverpb.Metadata.encode({ nodeId: identity.memberId, clusterId: identity.clusterId });
@@ -131,9 +134,11 @@ async function reopen(reopening: Reopening): Promise<MemberStorage> {
   const { snapshot, opened } = (await openAtNewest(reopening)) ?? (await openAtKnown(reopening));
   const { wal, metadata, hardState, entries } = opened;
   const raftLog = new MemoryStorage();
+
   if (snapshot !== undefined) raftLog.applySnapshot(snapshot);
   raftLog.setHardState(hardState);
   if (entries.length > 0) raftLog.append(entries);
+
   const { nodeId: memberId, clusterId } = etcdserverpb.Metadata.decode(metadata);
   const fresh = snapshot === undefined && entries.length === 0;
   return { identity: { memberId, clusterId }, lock, wal, snapshots, raftLog, snapshot, fresh };
@@ -188,6 +193,7 @@ export function checkStoreBehindLog(raftLog: MemoryStorage, appliedIndex: number
   if (appliedIndex > lastIndex) {
     throw new Error(`the store holds entry ${appliedIndex} but the log ends at ${lastIndex}: log segments are missing`);
   }
+
   const firstIndex = raftLog.firstIndex();
   if (appliedIndex < firstIndex - 1) {
     throw new StoreCorruptionError(

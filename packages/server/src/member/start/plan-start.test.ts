@@ -33,7 +33,7 @@ interface Others {
 
 const clusterId = 0xabcn;
 
-/** Answers of a running cluster at every address but a's. */
+/** The responses of a running cluster at every peer URL except that of `a`. */
 class RunningCluster extends LonelyNetwork {
   readonly #others: Others;
 
@@ -67,7 +67,7 @@ function hostOf({ others, discovery }: Start): BareHost {
   return host;
 }
 
-test("founding: ids follow from the addresses and the token, whatever the order of the flag", async () => {
+test("bootstrap: IDs derive from the peer URLs and the token, in any order of the flag", async () => {
   const host = new BareHost();
   const member = await host.begin(flags({ initialCluster: three.split(",").reverse().join(",") }));
   const ids = Object.values(urls).map(idOf);
@@ -78,13 +78,13 @@ test("founding: ids follow from the addresses and the token, whatever the order 
   );
 });
 
-test("founding: a member that the others know, but that never served, may still found", async () => {
+test("bootstrap: a member that its peers know, but that has never served, may still bootstrap", async () => {
   const host = hostOf({ others: { members: Object.values(urls).map((url) => memberAt(url)) } });
   const member = await host.begin(flags());
   assert.equal(member.memberId, idOf(urls.a));
 });
 
-test("founding: others that do not answer are waited for a second, not longer", async () => {
+test("bootstrap: unresponsive peers delay the start by at most a second", async () => {
   const host = new BareHost();
   host.peerClient = { ask: () => new Promise<PeerResponse>(() => {}) };
   const begun = host.begin(flags());
@@ -97,7 +97,7 @@ test("founding: others that do not answer are waited for a second, not longer", 
   assert.ok(host.clock.nowMs() <= 1_100);
 });
 
-test("joining: the cluster's own ids count, found by the peer addresses", async () => {
+test("joining: the IDs come from the cluster, matched by peer URL", async () => {
   const members = [memberAt(urls.a, { id: 77n, isLearner: true }), memberAt(urls.b), memberAt(urls.c)];
   const host = hostOf({ others: { members } });
   const member = await host.begin(flags({ initialClusterState: "existing" }));
@@ -105,7 +105,7 @@ test("joining: the cluster's own ids count, found by the peer addresses", async 
   assert.equal(member.membership.members.length, 0, "who belongs to it comes through the log");
 });
 
-test("joining: the cluster may know the members by other names for the same addresses", async () => {
+test("joining: peer URLs may use other host names for the same addresses", async () => {
   const members = ["http://m-a:2380", "http://m-b:2380", urls.c].map((url) => memberAt(url));
   const host = hostOf({ others: { members } });
   const addresses: Record<string, string> = { "m-a": "10.0.0.1", "m-b": "10.0.0.2" };
@@ -115,7 +115,7 @@ test("joining: the cluster may know the members by other names for the same addr
   await joined.stop();
 });
 
-test("meeting: the id comes from this member's own addresses, the cluster from all that met", async () => {
+test("discovery: the member ID derives from its own peer URLs, and the cluster from all registered members", async () => {
   const asked: DiscoveringMember[] = [];
   const join = async (self: DiscoveringMember) => {
     asked.push(self);
@@ -128,7 +128,7 @@ test("meeting: the id comes from this member's own addresses, the cluster from a
   assert.deepEqual(asked, [{ memberId: ids[0]!, entry: `a=${urls.a}`, resuming: false }]);
 });
 
-test("looking up: what was found is read as if it stood in --initial-cluster", async () => {
+test("DNS lookup: the result is treated like --initial-cluster", async () => {
   const host = hostOf({ discovery: { kind: "look-up", lookUp: async () => three } });
   const member = await host.begin(flags({ initialCluster: "" }));
   assert.equal(member.clusterId, computeClusterId(Object.values(urls).map(idOf)));
@@ -248,7 +248,7 @@ for (const [name, options, start, message] of refusals) {
   });
 }
 
-test("a member that was started before ignores every flag for starting, right or wrong", async () => {
+test("a restarted member ignores the bootstrap flags, valid or not", async () => {
   const host = new BareHost();
   const first = await host.start();
   const { memberId, clusterId } = first;
@@ -269,7 +269,7 @@ test("a member that was started before ignores every flag for starting, right or
   await second.stop();
 });
 
-test("a first start that was interrupted goes on with the same flags and is refused with others", async () => {
+test("an interrupted first start resumes with the same flags, and is refused with others", async () => {
   const host = new BareHost();
   host.discovery = { kind: "join", token, join: async () => three };
   await madeLogOnly(host);
@@ -292,7 +292,7 @@ test("a first start that was interrupted goes on with the same flags and is refu
 
 const foundedId = computeClusterId(Object.values(urls).map(idOf));
 
-/** Ends a first start when the log is there and nothing is in it. */
+/** Interrupts a first start once its log exists and is still empty. */
 async function madeLogOnly(host: BareHost): Promise<void> {
   for (let operation = 1; operation < 100; operation++) {
     const trial = new BareHost();
@@ -307,7 +307,7 @@ async function madeLogOnly(host: BareHost): Promise<void> {
   assert.fail("no log was made");
 }
 
-test("versions are read from what a member tells, and only whole ones", () => {
+test("only complete version numbers are read from a peer's response", () => {
   const encode = (text: string) => new TextEncoder().encode(text);
   assert.equal(clusterVersionIn(encode('{"etcdserver":"3.4.23","etcdcluster":"3.4.0"}')), "3.4.0");
   assert.deepEqual(versionsIn(encode('{"etcdserver":"3.4.23","etcdcluster":"not_decided"}')), {

@@ -3,6 +3,7 @@
  * `--initial-cluster` or discovery, or joins a running cluster to which it has been added. All checks run before anything is
  * written.
  */
+import { assert } from "../../lib/assert.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
 import type { Clock, ClusterDiscovery, PeerClient, PeerResponse } from "../../ports/index.ts";
 import {
@@ -51,6 +52,7 @@ export async function planStart(
 ): Promise<StartPlan> {
   const { discovery } = ports;
   if (discovery?.kind === "join") return planDiscovery(ports, options, { discovery, resuming });
+
   const cluster = accepted(parseOwnCluster(await initialClusterOf(ports, options), options.name));
   return options.initialClusterState === "existing"
     ? planJoin(ports, { options, cluster })
@@ -75,7 +77,9 @@ async function planBootstrap(ports: StartPorts, { options, cluster }: Planning):
   const problem = checkBootstrap(cluster, await comparedAddresses(ports, { options, cluster }));
   if (problem !== undefined) throw new Error(problem);
   const { clusterId, members } = accepted(bootstrapCluster(cluster, options.initialClusterToken));
-  const self = members.find((member) => member.name === options.name)!;
+  const self = members.find((member) => member.name === options.name);
+  assert(self !== undefined, "a checked initial cluster contains this member");
+
   await checkNotBootstrapped(ports, { others: othersOf(cluster, options.name), memberId: self.id });
   return { identity: { memberId: self.id, clusterId }, bootstrapMembers: members, members };
 }
@@ -130,6 +134,7 @@ async function planDiscovery(ports: StartPorts, options: MemberOptions, start: D
   if (options.initialClusterState === "existing") {
     throw new Error("discovery URL should not be set when joining existing initial cluster");
   }
+
   const { discovery, resuming } = start;
   const { name, advertisePeerUrls } = options;
   const alone = accepted(parseOwnCluster(advertisePeerUrls.map((url) => `${name}=${url}`).join(","), name));
@@ -141,6 +146,7 @@ async function planDiscovery(ports: StartPorts, options: MemberOptions, start: D
   const cluster = accepted(parseInitialCluster(met));
   const problem = checkDiscoveredCluster(cluster, options);
   if (problem !== undefined) throw new Error(problem);
+
   ports.log.info("discovered the initial cluster members", { "initial-cluster": formatInitialCluster(cluster) });
   await checkNotBootstrapped(ports, { others: othersOf(cluster, name), memberId });
   const { clusterId, members: bootstrapMembers } = accepted(bootstrapCluster(cluster, discovery.token));
@@ -150,6 +156,7 @@ async function planDiscovery(ports: StartPorts, options: MemberOptions, start: D
 async function planJoin(ports: StartPorts, { options, cluster }: Planning): Promise<StartPlan> {
   const problem = checkJoin(cluster, options);
   if (problem !== undefined) throw new Error(problem);
+
   const others = othersOf(cluster, options.name);
   const answers = await queryMembers(ports.peerClient, others);
   if (answers.length === 0) {
@@ -157,6 +164,7 @@ async function planJoin(ports: StartPorts, { options, cluster }: Planning): Prom
       "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs",
     );
   }
+
   const resolved = await resolvedAddresses(ports, { answers, cluster });
   const { self, running } = accepted(findPlace(answers, { name: options.name, cluster, resolved }));
   await checkVersions(ports.peerClient, { urls: others, version: options.version });
@@ -195,6 +203,7 @@ async function queryMembers(client: PeerClient, urls: readonly string[]): Promis
     const members = decodeMembers(new TextDecoder().decode(response.body));
     if (members.ok && members.value.length > 0) running.push({ clusterId, members: members.value });
   }
+
   return running;
 }
 

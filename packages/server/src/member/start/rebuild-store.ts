@@ -46,6 +46,7 @@ export async function rebuildStore(starting: StartingMember): Promise<Pick<Start
   const { ports, options, storage, backend } = starting;
   const damaged = damagedStorePath(options.dataDir);
   if ((await ports.disk.stat(damaged)) === undefined) return starting;
+
   const neededIndex = storage.raftLog.firstIndex() - 1;
   const rebuilt = readAppliedIndex(backend) < neededIndex ? await installFromPeer(starting, neededIndex) : starting;
   await ports.disk.remove(damaged);
@@ -65,6 +66,7 @@ async function installFromPeer(starting: StartingMember, neededIndex: number): R
         `backup with "etcdutl snapshot restore". The damaged store is kept in ${damagedStorePath(options.dataDir)}`,
     );
   }
+
   const { memberId } = identity;
   const { snapshot, network } = await fetchSnapshot({
     ...ports,
@@ -73,6 +75,7 @@ async function installFromPeer(starting: StartingMember, neededIndex: number): R
     inbox,
     neededIndex,
   });
+
   const { index, term } = snapshot.metadata;
   if (index > neededIndex) {
     const old = raftLog.initialState().hardState;
@@ -82,6 +85,7 @@ async function installFromPeer(starting: StartingMember, neededIndex: number): R
     raftLog.setHardState(hardState);
     beginLogAt(raftLog, snapshot);
   }
+
   await inbox.install(snapshot, backend);
   return { storage: { ...storage, snapshot }, network };
 }

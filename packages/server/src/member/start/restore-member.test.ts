@@ -1,4 +1,4 @@
-/** Members restored from one snapshot become one cluster, with what the snapshot holds and ids of their own. */
+/** Members that are restored from one snapshot form one cluster, with the snapshot's data and new IDs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KeyValue } from "@etcd-ts/proto";
@@ -50,7 +50,7 @@ function restore(
   return host.done((done) => void restoring.then((identity) => done(undefined, identity), done));
 }
 
-test("a restored member serves the keys at their revisions and goes on behind them", async () => {
+test("a restored member serves the keys at their revisions, and continues from the last one", async () => {
   const host = new BareHost();
   const identity = await restore(host);
   const member = await host.start();
@@ -86,7 +86,7 @@ test("a member that joins a restored cluster gets what was restored, not only wh
   assert.equal(member.membership.members.length, 4);
 });
 
-test("revisions that jump count as compacted up to the last, where etcd's tool leaves an empty record", async () => {
+test("revisions that a bump skips count as compacted, as with etcd's tool", async () => {
   const host = new BareHost();
   await restore(host, { revisionBump: 1000 });
   const member = await host.start();
@@ -113,7 +113,7 @@ for (const [what, changes, complaint] of [
   });
 }
 
-test("restoreMember() leaves a data directory alone that is in use", async () => {
+test("restoreMember() does not modify a data directory that is in use", async () => {
   const host = new BareHost();
   await restore(host);
   await assert.rejects(restore(host), /data-dir "m1.etcd" not empty/);
@@ -145,7 +145,7 @@ test("the largest bump leaves exact revisions", async () => {
   assert.equal(KeyValue.decode(member.store.get(text("later"), 9e15 + 1)!).modRevision, 9e15 + 1);
 });
 
-test("a bump passes a compaction that removed the last record", async () => {
+test("a revision bump works after a compaction that removed the last record", async () => {
   const host = new BareHost();
   async function* compacted() {
     yield* snapshot([2]);
@@ -158,7 +158,7 @@ test("a bump passes a compaction that removed the last record", async () => {
   assert.equal((await host.start()).store.currentRevision, 600);
 });
 
-test("while the snapshot is being checked, neither a member nor a second restore takes the directory", async () => {
+test("while the snapshot is being verified, neither a member nor a second restore can lock the directory", async () => {
   const host = new BareHost();
   const verify = async () => {
     await assert.rejects(host.begin(), /has not finished/);
@@ -168,7 +168,7 @@ test("while the snapshot is being checked, neither a member nor a second restore
   assert.equal(countOf(await host.start()), 1);
 });
 
-test("a directory whose member was removed by hand is restored into, unless that member still runs", async () => {
+test("a restore may reuse a directory whose member folder was deleted, unless that member still runs", async () => {
   const host = new BareHost();
   await host.start();
   await host.disk.remove("m1.etcd/member");
@@ -189,7 +189,7 @@ for (const isRetry of [false, true]) {
   });
 }
 
-test("what a killed restore of an earlier release left does not start as an empty cluster", async () => {
+test("a directory that an earlier release's interrupted restore left does not start as an empty cluster", async () => {
   const host = new BareHost();
   await host.disk.mkdir("m1.etcd/member/store");
   await assert.rejects(host.begin(), /a restore was interrupted: remove m1.etcd\/member/);

@@ -75,7 +75,9 @@ export async function restoreMember(
   const bootstrap = bootstrapCluster(cluster.value, options.initialClusterToken);
   if (!bootstrap.ok) throw new Error(bootstrap.error);
   const { clusterId, members } = bootstrap.value;
-  const identity = { memberId: members.find(({ name }) => name === options.name)!.id, clusterId };
+  const self = members.find(({ name }) => name === options.name);
+  assert(self !== undefined, "a checked initial cluster contains this member");
+  const identity = { memberId: self.id, clusterId };
 
   const { revisionBump, verify } = options;
   checkBump(0, revisionBump);
@@ -87,9 +89,11 @@ export async function restoreMember(
       verify?.(),
       fillStore(backend, { content, members, revisionBump }),
     ]);
+
     // A wrong checksum explains whatever else went wrong.
     if (verified.status === "rejected") throw verified.reason;
     if (filled.status === "rejected") throw filled.reason;
+
     const snapshot = filled.value;
     const { index: commit, term } = snapshot.metadata;
     const metadata = etcdserverpb.Metadata.encode({ nodeId: identity.memberId, clusterId });
@@ -120,6 +124,7 @@ async function fillStore(backend: Backend, { content, members, revisionBump }: S
     if (typeof content === "function") newest.revision = await content(backend);
     else await backend.replace(revisionBump === 0 ? content : noting(content, newest));
     if (revisionBump > 0) bumpRevision(backend, { from: newest.revision, revisionBump });
+
     const snapshot = stageBootstrap(backend, members);
     await backend.commit();
     return snapshot;
@@ -134,11 +139,13 @@ function stageBootstrap(backend: Backend, bootstrapMembers: readonly ReadonlyMem
   const v2 = V2Store.open({ backend });
   const membership = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
   const replay = new ClusterReplay({ v2, membership });
+
   for (const [at, { id, context }] of bootstrapPeers(bootstrapMembers, {}).entries()) {
     const data = encodeConfChange({ id: 0n, type: ConfChangeType.addNode, nodeId: id, context });
     const entry: Entry = { term, index: at + 1, type: EntryType.confChange, data };
     assert(replay.apply(entry), "the founders of a cluster do not contradict each other");
   }
+
   v2.stage();
   const confState = { ...emptyConfState(), voters: bootstrapMembers.map(({ id }) => id) };
   const metadata = { index: bootstrapMembers.length, term, confState };
@@ -157,6 +164,7 @@ function bumpRevision(
 ): void {
   const finished = backend.get(buckets.meta, new TextEncoder().encode("finishedCompactRev"));
   const compacted = finished === undefined ? 0 : decodeRevisionKey(finished).main;
+
   // Counting from the last record agrees with etcd's tool. A compaction may have removed that record, and the bump must still pass it.
   const base = from + revisionBump > compacted ? from : compacted;
   checkBump(base, revisionBump);

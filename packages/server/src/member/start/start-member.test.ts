@@ -7,7 +7,7 @@ import type { Member } from "../member.ts";
 import type { RequestDone } from "../requests/proposer.ts";
 import { BareHost, countOf, put, text } from "../testing/bare-host.ts";
 
-test("a member founds its cluster with etcd's ids and serves what was put", async () => {
+test("a member bootstraps its cluster with etcd's IDs, and serves a put", async () => {
   const host = new BareHost();
   const member = await host.start();
   await put(host, member, "a");
@@ -20,7 +20,7 @@ test("a member founds its cluster with etcd's ids and serves what was put", asyn
   await member.stop();
 });
 
-test("an orderly stop keeps everything, ids included", async () => {
+test("a graceful shutdown keeps all data and IDs", async () => {
   const host = new BareHost();
   const first = await host.start();
   const { memberId, clusterId } = first;
@@ -32,7 +32,7 @@ test("an orderly stop keeps everything, ids included", async () => {
   await second.stop();
 });
 
-test("a power cut loses nothing that was answered, though the store had committed none of it", async () => {
+test("a power loss loses no acknowledged write, even if the backend had committed none", async () => {
   const host = new BareHost();
   const first = await host.start();
   for (let i = 0; i < 50; i++) await put(host, first, `key ${i}`);
@@ -43,7 +43,7 @@ test("a power cut loses nothing that was answered, though the store had committe
   await second.stop();
 });
 
-test("a single member answers a put when its log is synced, and not before (etcd-io/etcd#14370)", async () => {
+test("a single member acknowledges a put only after the WAL fsync (etcd-io/etcd#14370)", async () => {
   const host = new BareHost();
   let syncMs = 0;
   const { clock, random } = host;
@@ -67,7 +67,7 @@ test("a single member answers a put when its log is synced, and not before (etcd
   await second.stop();
 });
 
-test("raft snapshots let go of the log, and a member starts from the last one", async () => {
+test("Raft snapshots compact the log, and a member restarts from the last one", async () => {
   const host = new BareHost();
   const options = { snapshotCount: 20, snapshotCatchupEntries: 5, maxSnapshots: 2 };
   const first = await host.start(options);
@@ -85,7 +85,7 @@ test("raft snapshots let go of the log, and a member starts from the last one", 
   await second.stop();
 });
 
-test("a second member waits while the first holds the directory, says so once, and has its data then", async () => {
+test("a second member waits for the lock of the data directory, logs that once, and then serves the data", async () => {
   const host = new BareHost();
   const first = await host.start();
   await put(host, first, "a");
@@ -122,7 +122,7 @@ test("an expired lease is revoked through the log, with its keys, at one revisio
   await member.stop();
 });
 
-test("a disk that only pretended to sync is found out when the store went further than the log (etcd-io/etcd#14102)", async () => {
+test("a disk that ignores fsync is detected if the store is ahead of the log (etcd-io/etcd#14102)", async () => {
   const host = new BareHost();
   let isLying = false;
   const fault = ({ kind }: { kind: string }) => (isLying && kind === "datasync" ? "skip" : undefined);
@@ -136,7 +136,7 @@ test("a disk that only pretended to sync is found out when the store went furthe
   await assert.rejects(host.start(), /log segments are missing/);
 });
 
-test("a store from a longer log than the one at hand is refused: synced writes were lost (etcd-io/etcd#14102)", async () => {
+test("a store that is ahead of the log is refused, because synced writes were lost (etcd-io/etcd#14102)", async () => {
   const host = new BareHost();
   const first = await host.start();
   await put(host, first, "a");
@@ -145,13 +145,13 @@ test("a store from a longer log than the one at hand is refused: synced writes w
   await assert.rejects(host.start(), /entries up to 0: log segments are missing/);
 });
 
-test("a store whose log is elsewhere is no empty directory, and gets no log of its own", async () => {
+test("a directory with a store but no log is not treated as empty, and gets no new log", async () => {
   const host = new BareHost();
   const walDir = "/fast/wal";
   const first = await host.start({ walDir });
   await put(host, first, "a");
   await first.stop();
-  // Where the live store would lie, which the fake keeps apart.
+  // The path of the live store, whose content the fake keeps elsewhere.
   await host.disk.mkdir("m1.etcd/member/store");
   const refusal = /member\/store belongs to a member whose WAL is not in m1\.etcd\/member\/wal: .*--wal-dir/;
   await assert.rejects(host.start(), refusal);

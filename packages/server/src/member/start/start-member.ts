@@ -58,9 +58,10 @@ export async function startRaftMember<Created extends Member>(
   options: MemberOptions,
   { create, planner, ...events }: MemberCallbacks & { readonly create: CreateMember<Created> },
 ): Promise<Created> {
+  await refuseIncomplete(ports.disk, options.dataDir);
+
   // As in etcd, a restarted member reads its cluster from disk and ignores the bootstrap flags.
   let plan: StartPlan | undefined;
-  await refuseIncomplete(ports.disk, options.dataDir);
   const storage = await openStorage(ports, options, async () => {
     await refuseStoreWithoutLog(ports, options);
     await refuseDatabaseWithoutLog(ports, options);
@@ -68,6 +69,7 @@ export async function startRaftMember<Created extends Member>(
     plan = await planStart(ports, options, { resuming: false });
     return plan.identity;
   });
+
   let network: PeerNetwork | undefined;
   try {
     // A restore may have begun while this process waited for the lock.
@@ -76,6 +78,7 @@ export async function startRaftMember<Created extends Member>(
     if (planner !== undefined) plan = await planner.opened(storage.identity, storage.fresh);
     else if (storage.fresh) plan ??= await resumeStart(ports, options, storage);
     else if (ports.discovery?.kind === "join") ports.log.warn(ignoredDiscovery, { "data-dir": options.dataDir });
+
     const { version, advertisePeerUrls } = options;
     network = ports.openNetwork({ ...storage.identity, version, advertisePeerUrls });
     const member = await openMember({ ports, options, events, storage, network, plan, planner }, create);
@@ -100,9 +103,10 @@ async function resumeStart(
   const plan = await planStart(ports, options, { resuming: true });
   const { memberId, clusterId } = plan.identity;
   if (memberId === identity.memberId && clusterId === identity.clusterId) return plan;
-  const [planned, kept] = [plan.identity, identity].map(
-    (one) => `${formatId(one.memberId)} of ${formatId(one.clusterId)}`,
-  );
+
+  const describe = (one: Identity) => `${formatId(one.memberId)} of ${formatId(one.clusterId)}`;
+  const planned = describe(plan.identity);
+  const kept = describe(identity);
   throw new Error(`the flags identify this member as ${planned}, but its data directory was made for member ${kept}`);
 }
 
@@ -123,12 +127,19 @@ async function openMember<Created extends Member>(opening: Opening, create: Crea
   const { ports, options, events, plan } = opening;
   const { memberId, clusterId } = opening.storage.identity;
   const { store, snapshots: dir } = memberPaths(options);
+
+  // Finish an interrupted snapshot installation first: the later steps read the store that it leaves.
   let backend = ports.openBackend(store);
   const inbox = new SnapshotInbox({ ...ports, dir, replacements: backend.replacements });
   await inbox.complete(opening.storage.snapshot, backend);
+
   const { storage, network } = await rebuildStore({ ...opening, inbox, backend });
-  const left = { ports, options, storage, backend };
-  if ((await importDatabase(left)) || (await importSnapshot(left))) backend = ports.openBackend(store);
+
+  // An import closes the backend.
+  const source = { ports, options, storage, backend };
+  if ((await importDatabase(source)) || (await importSnapshot(source))) backend = ports.openBackend(store);
+
+  // Watch responses carry the term and the leader, which are known only once the member exists.
   let member: Created | undefined;
   const state = openState(ports, options, {
     backend,
@@ -136,12 +147,13 @@ async function openMember<Created extends Member>(opening: Opening, create: Crea
     term: () => member?.term ?? 0,
     leaderId: () => member?.leaderId ?? 0n,
   });
+
   try {
     await alignLog({ ports, options, storage, state });
     checkStoreBehindLog(storage.raftLog, state.store.appliedIndex, store);
     await removeStaleDatabases({ ports, options, storage, backend });
     await opening.planner?.loaded?.(storage.identity, state.membership, state.store.appliedIndex);
-    await force(storage, { ports, options, state });
+    await forceIfRequested(storage, { ports, options, state });
     await compareData({ ports, options, storage, network, state });
   } catch (error) {
     state.watchHub.close();
@@ -149,12 +161,14 @@ async function openMember<Created extends Member>(opening: Opening, create: Crea
     await backend.close();
     throw error;
   }
+
   ports.log.info("starting local member", {
     "local-member-id": formatId(memberId),
     "cluster-id": formatId(clusterId),
     "applied-index": state.store.appliedIndex,
     "last-index": storage.raftLog.lastIndex(),
   });
+
   const { identity, lock } = storage;
   const ids = new RequestIds({ memberId, wallMs: ports.clock.wallMs() });
   const members = { bootstrapMembers: plan?.bootstrapMembers ?? [], known: plan?.members ?? state.membership.members };
@@ -162,6 +176,7 @@ async function openMember<Created extends Member>(opening: Opening, create: Crea
     { ports, options, identity, lock, state, ids, ...events },
     raftReplication({ storage, network, inbox, ...members }),
   );
+
   return member;
 }
 
@@ -180,11 +195,13 @@ async function compareData({
   await checkBeforeServing({ memberId, store, peers, log, timeoutMs: requestTimeoutMs(options) });
 }
 
-async function force(storage: MemberStorage, { ports, options, state }: Forcing): Promise<void> {
+async function forceIfRequested(storage: MemberStorage, { ports, options, state }: Forcing): Promise<void> {
   if (options.forceNewCluster !== true) return;
+
   const { log } = ports;
   // etcd ignores the flag silently here. Warn, because the operator may have meant another data directory.
   if (storage.fresh) return log.warn("--force-new-cluster is ignored: the data directory is empty");
+
   const { appliedIndex } = state.store;
   const { advertisePeerUrls: peerUrls } = options;
   const { members, witness } = state.membership;

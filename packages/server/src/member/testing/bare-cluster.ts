@@ -83,6 +83,7 @@ export abstract class ClusterFixture<Started extends Member = Member> {
       member: undefined,
       ends: [],
     };
+
     this.hosts.push(host);
     return host;
   }
@@ -92,6 +93,7 @@ export abstract class ClusterFixture<Started extends Member = Member> {
     const { random, network } = this;
     const clock = new LifeClock(this.clock);
     host.clock = clock;
+
     const starting = this.startMember(
       {
         clock,
@@ -119,6 +121,7 @@ export abstract class ClusterFixture<Started extends Member = Member> {
         onRemoved: () => host.ends.push("removed"),
       },
     );
+
     const member = await this.finish(starting, () => clock.isOver);
     host.member = member;
     void member.published().catch(() => {});
@@ -167,6 +170,7 @@ export abstract class ClusterFixture<Started extends Member = Member> {
     const watched = promise.finally(() => {
       isSettled = true;
     });
+
     watched.catch(() => {});
     await this.until(() => isSettled || isAbandoned());
     return watched;

@@ -53,6 +53,7 @@ export abstract class HostFixture<Started extends Member = Member> {
     const dns = { address: addressOf, services: async () => [] };
     const openNetwork = () => new LonelyNetwork();
     const metrics = new RecordedMetrics();
+
     const ports = {
       clock,
       random,
@@ -66,6 +67,7 @@ export abstract class HostFixture<Started extends Member = Member> {
       passwords,
       dns,
     };
+
     const onFatal = (error: Error) => assert.fail(error.message);
     return this.startMember(ports, { ...baseOptions, ...options }, { onFatal, onRemoved() {} });
   }

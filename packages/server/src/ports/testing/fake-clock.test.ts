@@ -70,7 +70,7 @@ test("every timer is followed by the end of its own turn", () => {
   assert.deepEqual(ran, ["timer 1", "flush", "timer 2"]);
 });
 
-test("the calendar follows time and can jump on its own", () => {
+test("the wall clock follows the monotonic clock, and can also jump", () => {
   const clock = new FakeClock({ wallMs: 1000 });
   clock.advance(5);
   assert.equal(clock.wallMs(), 1005);

@@ -25,7 +25,7 @@ export const recordedEntries = {
   },
 } as const;
 
-/** The bytes of hexadecimal digits. */
+/** Returns the bytes that hexadecimal digits encode. */
 export function fromHex(digits: string): Uint8Array {
   return Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
 }
