@@ -1,6 +1,6 @@
 /**
- * The big store: filled with 1,000,000 keys once per server, then its memory, its counts and pages, and a restart. Each
- * side is measured alone, ours first; the memory of one must not press on the other.
+ * The big store: filled with 1,000,000 keys once per server, to measure memory, counts, pages and a restart. Each
+ * server is measured alone, ours first, so that they do not compete for memory.
  */
 import { rmSync } from "node:fs";
 import { bigStoreLoads, type Load } from "./loads.ts";

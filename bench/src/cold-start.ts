@@ -1,6 +1,6 @@
 /**
- * How long people wait for processes that just began: one empty member or three until all answer `/health`, and three that were killed
- * until they take a write again. `cpuUsPerOp` is the processor time that the members used until then, `rssMb` their memory at that time.
+ * Measures startup time: until one or three empty members pass `/health`, and until three killed members accept a write
+ * again. `cpuUsPerOp` is the members' CPU time until then, and `rssMb` their memory at that time.
  */
 import { once } from "node:events";
 import { request } from "node:http";
@@ -13,14 +13,14 @@ import { type Row, rowOf } from "./report.ts";
 import { type Binaries, cpuUsOf, type Effort, type Side, sides, targetOf } from "./servers.ts";
 
 const attemptMs = 250;
-/** Between two looks at a member that starts: whoever looks takes the processors that it needs. */
+/** Interval between polls of a starting member. Polling faster would take CPU time away from it. */
 const lookMs = 10;
 const giveUpMs = 60_000;
-/** Between the writes that a restart finds and the kill. */
+/** The pause between the last writes and the kill. */
 const settleMs = 1_000;
 const keysBefore = 100;
 
-/** Measures of starting, by the names of their rows. */
+/** The startup measurements, keyed by row name. */
 export const coldStarts = {
   "start-1": (binary: string) => bootstrap(binary, 1),
   "start-3": (binary: string) => bootstrap(binary, 3),
@@ -87,7 +87,7 @@ async function waitUntilHealthy(member: ServerProcess): Promise<void> {
   await member.waitUntilHealthy(giveUpMs);
 }
 
-/** Whether anybody takes connections there, which costs less to find out than a request that fails. */
+/** Returns whether the endpoint accepts connections, which is cheaper to test than a failing request. */
 function isListening(endpoint: string): Promise<boolean> {
   const [host, port] = endpoint.split(":");
   return new Promise((resolve) => {
@@ -99,7 +99,7 @@ function isListening(endpoint: string): Promise<boolean> {
   });
 }
 
-/** Asks every member to put a key, again and again, until one of them has; resolves then. */
+/** Sends puts to every member until one succeeds. */
 async function writeUntilAnswered(members: readonly ServerProcess[], key: string): Promise<void> {
   const giveUp = AbortSignal.timeout(giveUpMs);
   let isWritten = false;
@@ -113,7 +113,7 @@ async function writeUntilAnswered(members: readonly ServerProcess[], key: string
   if (!isWritten) throw new Error("no member took a write");
 }
 
-/** Puts a key over a new connection, so that no client's patience is measured; false when that failed or took too long. */
+/** Puts a key over a new connection, so that no client's reconnect backoff is measured. Returns false on failure or timeout. */
 async function put(endpoint: string, key: string): Promise<boolean> {
   const body = JSON.stringify({ key: btoa(key), value: btoa("x".repeat(256)) });
   const call = request(`http://${endpoint}/v3/kv/put`, { method: "POST", agent: false, timeout: attemptMs });

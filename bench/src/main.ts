@@ -1,6 +1,6 @@
 /**
- * `npm run bench`: our server and the real etcd under the same loads, in alternation, on fresh directories, on this
- * machine, now. A ratio of two figures taken a minute apart says more than either figure. See bench/README.md.
+ * `npm run bench`: runs etcd-ts and the real etcd alternately under the same loads, on fresh directories. The ratio of
+ * two figures taken a minute apart is more reliable than either figure. See bench/README.md.
  */
 import { spawnSync } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
@@ -37,7 +37,7 @@ const quickEffort = {
 export interface Measuring {
   readonly binaries: Binaries;
   readonly effort: Effort;
-  /** Receives the lines that tell what each member did; missing when nobody wants to know. */
+  /** Receives lines with each member's operation counts; absent if they are not requested. */
   readonly onCounts?: ((lines: readonly string[]) => void) | undefined;
 }
 
@@ -55,13 +55,13 @@ export async function measureLoad(load: Load, measuring: Measuring): Promise<Row
   return rowOf(load.name, rounds);
 }
 
-/** Tells for each round whether it counts. That takes one of its own, the last: reading the counts delays the requests beside it. */
+/** Returns, for each round, whether it collects operation counts. That needs an extra last round, because reading the counts delays requests. */
 function roundsOf({ effort, onCounts }: Measuring): boolean[] {
   const timed = new Array<boolean>(effort.rounds).fill(false);
   return onCounts === undefined ? timed : [...timed, true];
 }
 
-/** Measures both servers in turn, after they have run for a while. */
+/** Warms up both servers, then measures them alternately. */
 async function measureWarm(load: Load, measuring: Measuring): Promise<Rounds> {
   const { binaries, effort } = measuring;
   const servers: Partial<Record<Side, ProcessCluster>> = {};
@@ -76,7 +76,7 @@ async function measureWarm(load: Load, measuring: Measuring): Promise<Rounds> {
     await Promise.all(sides.map(start));
     for (const side of sides) {
       const fill = load.filled === true;
-      // At full speed: a load of few requests would take minutes to have a server compiled.
+      // Warm up at full speed: at a low request rate, JIT compilation would take minutes.
       const unmeasured = { ...load, perSecond: undefined };
       const seconds = effort.unmeasuredSeconds * (load.unmeasuredTimes ?? 1);
       if (servers[side] !== undefined)
@@ -94,7 +94,7 @@ async function measureWarm(load: Load, measuring: Measuring): Promise<Rounds> {
   return rounds;
 }
 
-/** Measures servers from their first request on; each round starts them anew. */
+/** Measures servers without a warm-up, and restarts them for each round. */
 async function measureCold(load: Load, measuring: Measuring): Promise<Rounds> {
   const { binaries, effort } = measuring;
   const rounds: Rounds = { ours: [], etcd: [] };
@@ -117,7 +117,7 @@ async function measureCold(load: Load, measuring: Measuring): Promise<Rounds> {
 interface Settings {
   readonly effort: Effort;
   readonly isQuick: boolean;
-  /** Tell also what each member did for an operation. */
+  /** Also report each member's work per operation. */
   readonly counts: boolean;
   readonly json: string | undefined;
   readonly only: readonly string[];
@@ -164,7 +164,7 @@ export async function main(args: readonly string[], ourBinary: string): Promise<
   return failures === 0 ? 0 : 1;
 }
 
-/** Loads by name: `put-1` is that load alone, `put` every load whose name contains it. */
+/** Selects loads by name: `put-1` is only that load, and `put` is every load whose name contains it. */
 function selectionOf(only: readonly string[]): (name: string) => boolean {
   const known = new Set([
     ...Object.keys(coldStarts),
@@ -204,7 +204,7 @@ function isOnPath(program: string): boolean {
   return spawnSync(program, ["--version"], { stdio: "ignore" }).status === 0;
 }
 
-/** etcd's own opinion of a server, where etcdctl is installed: a fixed rate for a minute, then pass or fail. */
+/** Runs `etcdctl check perf`, if etcdctl is installed: a fixed rate for a minute, then pass or fail. */
 async function checkPerf(binaries: Binaries): Promise<void> {
   if (!isOnPath("etcdctl")) return;
   for (const side of sides) {

@@ -1,6 +1,6 @@
 /**
- * Counts what the members of a cluster did while they were measured, by figures that the kernel and the servers keep anyway: the same for
- * every server. Divided by the operations they tell where a put spends its time, when times are too noisy to.
+ * Counts the work of a cluster's members during a measurement, from counters that the kernel and every server already
+ * keep. Divided by the operations, they show where a put spends its effort when timings are too noisy.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { processFigures } from "@etcd-ts/test";
@@ -27,7 +27,7 @@ export interface MemberCounts extends Readonly<Record<CountName, number>> {
   readonly isLeader: boolean;
 }
 
-/** A moment of a whole cluster. */
+/** The counters of a whole cluster at one time. */
 export interface ClusterCounts {
   readonly members: readonly MemberCounts[];
   /** Segments with data that went over connections between members: about one for each write; undefined without `ss`. */

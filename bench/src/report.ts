@@ -11,7 +11,7 @@ export interface Row {
   readonly ours: Figures;
   readonly etcd: Figures;
   readonly ratio: Figures;
-  /** The generator used a processor up in the median round of either server: that server may be faster than told. */
+  /** The servers for which the generator saturated a core in the median round. They may be faster than reported. */
   readonly generatorBound: readonly string[];
 }
 

@@ -10,7 +10,7 @@ import type { LoadClient } from "./load-client.ts";
 import { benchUser, type Load } from "./loads.ts";
 
 const gatheringClock = new NodeClock();
-/** etcd's gRPC library pings and opens windows for nearly every call; a client need not defend itself against that. */
+/** etcd's gRPC library sends a ping and a window update for nearly every call, so the client's flood limits are off. */
 const limits = { idleFrameBurst: Number.POSITIVE_INFINITY, idleFramesPerSecond: Number.POSITIVE_INFINITY };
 const empty = new Uint8Array(0);
 
@@ -19,7 +19,7 @@ export type WireOptions = Pick<Load, "isSecure" | "hasAuth" | "isGoLike"> & {
   readonly tls?: ConnectionOptions | undefined;
 };
 
-/** Opens a connection; settles when it has answered a call, so that no load measures its beginning. */
+/** Opens a connection, and resolves after its first call, so that no load measures the connection setup. */
 export async function connectWire(
   endpoint: string,
   { isSecure, hasAuth, isGoLike, tls = isSecure ? { rejectUnauthorized: false } : undefined }: WireOptions = {},
@@ -57,7 +57,7 @@ export async function connectWire(
   return isGoLike ? oneByOne(calls) : calls;
 }
 
-/** Returns the metadata that shows who calls. */
+/** Logs in, and returns the metadata that authenticates later calls. */
 async function logIn(call: (path: string, request: Uint8Array) => Promise<Uint8Array>): Promise<Metadata> {
   const response = await call("/etcdserverpb.Auth/Authenticate", AuthenticateRequest.encode(benchUser));
   return Metadata.of([["token", AuthenticateResponse.decode(response).token]]);

@@ -27,7 +27,7 @@ const rows: Readonly<Record<string, { readonly members: number; readonly load: S
 };
 /** Each thread compiles its own code, from its share of the load. */
 const warmUpRounds = 3;
-/** Not a row of the table: whether one thread beside the main one helps on two cores. */
+/** An extra measurement outside the table: whether one I/O thread helps on two cores. */
 const parallel = "parallel";
 const tableHead = [
   "| load | I/O threads | busiest thread, µs | all threads, µs | etcd, µs | cores with which etcd catches up | per second: ours / etcd | anonymous MB |",

@@ -7,7 +7,7 @@ import type { SeededRandom } from "../harness/index.ts";
 import { flags, frame, frameTypes, greeting, headerBlock, preface, requestHeaders } from "./frames.ts";
 import type { Talk } from "./raw-socket.ts";
 
-/** An attack makes one connection's talk from randomness. */
+/** An attack, which generates the bytes for one connection from random numbers. */
 export interface Attack {
   readonly name: string;
   readonly make: (random: SeededRandom) => Talk;

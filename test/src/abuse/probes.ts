@@ -1,7 +1,7 @@
 /**
- * The table of probes: wrong calls that have a right answer. Each is made against our server and, where it is
- * installed, the real etcd; gRPC code and text must be the same. `codeOnly` marks texts that Go's libraries make
- * (protobuf, gRPC), which clients do not match and which change between releases.
+ * The probes: invalid calls that have a defined error. Each is sent to our server and, if it is installed, the real
+ * etcd; gRPC code and text must be equal. `codeOnly` marks texts from Go's libraries (protobuf, gRPC), which clients do
+ * not match and which change between releases.
  */
 import { framed, type RawCall } from "./raw-call.ts";
 

@@ -89,7 +89,7 @@ async function runProbes(server: ServerProcess, options: Comparison): Promise<st
   return complaints;
 }
 
-/** Attacks for a time; an honest client puts and gets all along. */
+/** Runs attacks for some time, while a normal client puts and gets. */
 async function runStorm({ server, random, seconds }: Storm): Promise<string[]> {
   const port = server.ports[0];
   const deadline = performance.now() + seconds * 1_000;

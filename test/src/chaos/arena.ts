@@ -16,7 +16,7 @@ export interface Arena {
   readonly kind: "namespaces" | "simulated" | "proxies";
   /** Makes a place for a member. */
   place(name: string): Promise<Place>;
-  /** Nothing gets from one member to another any more. */
+  /** Drops all traffic from one member to another. */
   cut(from: string, to: string): void;
   /** Ends all cuts between members. */
   heal(): void;

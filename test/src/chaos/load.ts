@@ -21,7 +21,7 @@ export interface LoadParts {
   readonly recorder: Recorder;
   readonly random: SeededRandom;
   readonly seed: number;
-  /** Whether members of etcd are among those asked. */
+  /** Whether the load also goes to Go etcd members. */
   readonly hasEtcd: boolean;
   /** Returns any member that runs, if there is one. */
   pick(): Seat | undefined;

@@ -42,7 +42,7 @@ export interface StageParts {
   programOf(name: string): OtherServer | undefined;
 }
 
-/** The stage; `start` founds the cluster. */
+/** The cluster and its surroundings; `start` bootstraps the cluster. */
 export class Stage {
   readonly cluster: ProcessCluster;
   readonly arena: Arena;
@@ -72,7 +72,7 @@ export class Stage {
     return this.#programOf(name) === undefined;
   }
 
-  /** Founds a cluster of three. */
+  /** Bootstraps a cluster of three members. */
   async start(): Promise<void> {
     for (const name of ["m1", "m2", "m3"]) await this.cluster.plan(name);
     await Promise.all(this.cluster.members.map((member) => this.run(member)));
@@ -124,12 +124,12 @@ export class Stage {
     this.#bystander?.follow(members.map(({ endpoint }) => endpoint));
   }
 
-  /** Any member that lives, for clients. */
+  /** Returns the connection to any running member. */
   pick(): Seat | undefined {
     return this.#seats.size === 0 ? undefined : this.random.pick([...this.#seats.values()]);
   }
 
-  /** Clients' ways to these members. */
+  /** Returns the client connections to these members. */
   seatsOf(members: readonly ClusterMember[]): Seat[] {
     return members.flatMap(({ name }) => this.#seats.get(name) ?? []);
   }

@@ -125,7 +125,7 @@ async function checkLeases(client: EtcdClient): Promise<void> {
   const lease = await client.lease(1);
   await client.put("l/a", "x", { lease });
   assert.equal((await client.get("l/a"))?.lease, lease.id);
-  // Longer than its time: only signs of life keep it.
+  // Wait longer than the TTL, so that only keep-alives can preserve the lease.
   const gone = client.watch("l/a", { only: "delete" });
   const first = await Promise.race([gone.next(), new Promise((resolve) => setTimeout(resolve, 2_500, "alive"))]);
   assert.equal(first, "alive");
@@ -243,7 +243,7 @@ async function checkAccess(client: EtcdClient, endpoint: string): Promise<void> 
   }
 }
 
-/** Every check; the last one asks everybody for a password while it runs, so checks follow each other. */
+/** All checks. The last one enables authentication while it runs, so they must run sequentially. */
 export const clientChecks: readonly ClientCheck[] = [
   { name: "keys", run: checkKeys },
   { name: "pages", run: checkPages },

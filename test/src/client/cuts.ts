@@ -8,12 +8,12 @@ import { EtcdClient, EtcdError } from "@etcd-ts/client";
 import { SeededRandom } from "../harness/index.ts";
 import { type Faults, FlakyProxy } from "./flaky-proxy.ts";
 
-/** The length of the ordeal and its course. */
+/** The length and the seed of a run. */
 export interface CutOptions {
   /** Host and port of a server. */
   readonly endpoint: string;
   readonly seed: number;
-  /** Ends when the way has broken this often. */
+  /** The run ends after this many disconnects. */
   readonly cutCount: number;
 }
 
@@ -50,7 +50,7 @@ export async function surviveCuts({ endpoint, seed, cutCount }: CutOptions): Pro
   }
 }
 
-/** Parts of an ordeal that its checks share. */
+/** The state that the checks of a run share. */
 export interface Ordeal {
   readonly isOver: () => boolean;
   readonly direct: EtcdClient;
@@ -85,7 +85,7 @@ async function checkWatchers({ isOver, direct, cut }: Ordeal): Promise<number> {
     while (!isOver() && all.some((heard, index) => index % 2 === 0 && heard.length < count - behindMax)) await sleep(1);
   }
   for (let index = 0; index < watcherCount; index++) await direct.put(`w/${index}`, "end");
-  // Watchers of everything leave with the first end, those of one key with theirs.
+  // Watchers of all keys stop at the first end marker, and single-key watchers at their own.
   const counts = await Promise.all(hearing);
   return counts.reduce((sum, count) => sum + count, 0);
 }

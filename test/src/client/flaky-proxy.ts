@@ -8,7 +8,7 @@ import type { SeededRandom } from "../harness/index.ts";
 /** How often and how the connection breaks. */
 export interface Faults {
   readonly random: SeededRandom;
-  /** Most bytes that pass a connection before it breaks. */
+  /** Maximum number of bytes that a connection carries before it breaks. */
   readonly bytesMax: number;
   /** Share of the breaks in which the connection stays open and nothing passes any more. */
   readonly hangShare: number;

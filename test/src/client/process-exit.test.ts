@@ -1,4 +1,4 @@
-/** When a program that never closes its client exits, and that fake timers do not hang one. Runs the built packages. */
+/** Checks when a program exits that never closes its client, and that fake timers do not hang it. Runs the built packages. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";

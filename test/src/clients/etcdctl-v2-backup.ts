@@ -1,7 +1,7 @@
 /**
- * `etcdctl backup` in the way of API 2: it reads the newest snapshot file of a member that was stopped, and the log from there on.
- * The real etcd and our own server must then found a cluster on the backup and hold every key; most of them are in the
- * snapshot file alone.
+ * `etcdctl backup` with API 2, which reads a stopped member's newest snapshot file and the log after it. The real etcd
+ * and etcd-ts must then bootstrap a cluster from the backup and have every key, most of which are only in the snapshot
+ * file.
  */
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { Etcd3 } from "etcd3";
 
-/** Uses the client on a server; rejects at the first surprise. */
+/** Uses the client on a server, and rejects at the first unexpected result. */
 export async function checkNpmEtcd3(endpoint: string): Promise<void> {
   const client = new Etcd3({ hosts: `http://${endpoint}` });
   try {

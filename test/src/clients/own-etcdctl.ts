@@ -9,7 +9,7 @@ import { runCommand } from "./run-command.ts";
 
 const stepTimeoutMs = 20_000;
 const silenceMs = 300;
-/** Both servers call themselves so, that both clusters have the same ids. */
+/** Both servers advertise this peer URL, so that both clusters have the same IDs. */
 const peerUrl = "http://127.0.0.1:9";
 
 /** The ids that follow from the name of the peer; all others are random. */

@@ -14,7 +14,7 @@ import { freePorts, Program, postgresProgram, runProgram, type ServerProcess } f
 const waitMs = 90_000;
 const pollMs = 200;
 const outputKept = 8_192;
-/** The shortest that Patroni allows. */
+/** The shortest TTL that Patroni allows. */
 const ttlSeconds = 20;
 
 /** Patroni's names for its two ways to use etcd: API 2, and the JSON gateway of API 3. */
@@ -30,7 +30,7 @@ interface PatroniOptions {
   readonly readLeader?: () => Promise<string>;
 }
 
-/** Runs the whole story; the list of complaints is empty when it ended well. */
+/** Runs the whole scenario, and returns the violations. */
 export async function checkPatroni(api: PatroniApi, server: Server, options: PatroniOptions = {}): Promise<string[]> {
   const { command = ["patroni"], login, readLeader } = options;
   const folder = mkdtempSync(join(tmpdir(), "etcd-patroni-"));

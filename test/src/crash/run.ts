@@ -120,7 +120,7 @@ class CrashRun {
       ...writers.map((writer, index) => writer.run(clientOf(index), stopped)),
       leases.run(clientOf(0), stopped),
     ]);
-    // A failure while the server lives must not wait for its end unobserved.
+    // The failure is awaited later, and must not count as unhandled until then.
     work.catch(() => {});
 
     // On a slow machine, every kill could come before the first response, and there would be nothing to lose.

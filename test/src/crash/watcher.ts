@@ -28,7 +28,7 @@ export class Watcher {
     this.#name = name;
   }
 
-  /** The last revision seen whole. */
+  /** The last revision that was received completely. */
   get revision(): number {
     return this.#revision;
   }

@@ -79,7 +79,7 @@ export class EtcdClient {
     return metadata;
   }
 
-  /** Closes the connection; calls under way fail. */
+  /** Closes the connection, which fails in-flight calls. */
   close(): void {
     this.#client.close();
   }

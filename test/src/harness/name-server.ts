@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 
 const srvType = 33;
 const nameError = 3;
-/** Answer, recursion asked for and available. */
+/** The DNS flags of a response, with recursion desired and available. */
 const answerFlags = 0x8180;
 
 /** Target of an SRV record: host and port. */

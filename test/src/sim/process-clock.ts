@@ -41,7 +41,7 @@ export class ProcessClock implements Clock {
     return Math.floor(this.#world.wallMs() + this.#wallOffsetMs);
   }
 
-  /** Moves the calendar of this process. */
+  /** Moves the wall clock of this process. */
   jumpWall(byMs: number): void {
     this.#wallOffsetMs += byMs;
   }

@@ -10,7 +10,7 @@ interface Interference {
   receiving?(message: Message, send: (message: Message) => void): void;
 }
 
-/** Ports whose network interferes with the consensus core. */
+/** Returns ports whose network tampers with Raft messages. */
 export function withNetwork(ports: MemberPorts, { sending, receiving }: Interference): MemberPorts {
   return {
     ...ports,
@@ -36,7 +36,7 @@ export function withNetwork(ports: MemberPorts, { sending, receiving }: Interfer
   };
 }
 
-/** A leader that counts entries as acknowledged when it has sent them: it answers before they are committed. */
+/** A leader that counts entries as acknowledged once it has sent them, and so responds before they are committed. */
 export const acknowledgedBySending: Interference = {
   sending: (message, receive) => {
     const { type, to, from, index, entries } = message;

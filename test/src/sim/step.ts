@@ -144,7 +144,7 @@ export interface Plan {
   readonly bootstrapMembers: number;
   readonly durationMs: number;
   readonly snapshotCount: number;
-  /** Whether members hurry with their first election. */
+  /** Whether members shorten the wait for their first election. */
   readonly tickAdvance: boolean;
   /** Whether members use pre-vote, which is off by default in 3.4. */
   readonly preVote: boolean;

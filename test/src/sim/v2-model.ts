@@ -48,7 +48,7 @@ export class V2Model {
     return { event: { action: "get", node: this.#listing(key, recursive) } };
   }
 
-  /** Returns the right event for the end of a node's time, and removes the node. */
+  /** Returns the expected event for a node's expiry, and removes the node. */
   expire(key: string, index: number): Predicted {
     const node = this.nodes.get(key);
     if (node === undefined) return { failure: { code: 100, cause: key } };

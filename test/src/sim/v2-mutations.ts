@@ -19,7 +19,7 @@ export function applying(change: (request: Request, store: Store, life: Life) =>
   };
 }
 
-/** Nodes end by each member's own calendar. */
+/** A bug: nodes expire by each member's own wall clock. */
 export const endsByOwnCalendar = applying((request, _store, life) =>
   request.method === syncMethod ? { ...request, time: BigInt(life.clock.wallMs()) * nanosPerMs } : request,
 );
@@ -37,7 +37,7 @@ export const endsEarly = applying((request) =>
   request.method === syncMethod ? { ...request, time: request.time + 1000n * nanosPerMs } : request,
 );
 
-/** A renewal is a write like any other. */
+/** A bug: a refresh notifies watchers like any other write. */
 export const renewalsNotify = applying((request, store) => {
   if (request.refresh !== true) return request;
   return { ...request, refresh: false, val: store.peek(request.path)?.value ?? request.val };

@@ -79,7 +79,7 @@ export class V2Simulation {
     for (const { client, host } of this.#watches) if (host === index) client.drop();
   }
 
-  /** Reads everything everywhere, and looks into every member. */
+  /** Reads all keys at every member, and dumps every member's tree. */
   readEverything(): void {
     const read = { method: "GET", key: "/", form: { recursive: "true" } } as const;
     for (const [index, host] of this.#parts.hosts.entries()) {
@@ -89,7 +89,7 @@ export class V2Simulation {
     }
   }
 
-  /** Looks into every member that runs. */
+  /** Dumps the tree of every running member. */
   dumpEverything(calm: boolean): void {
     for (const index of this.#parts.hosts.keys()) this.#keep(this.#dump(index, calm));
   }
@@ -119,7 +119,7 @@ export class V2Simulation {
     return count;
   }
 
-  /** Looks at every member now. */
+  /** Takes a sample of every member. */
   sample(): void {
     const { world, hosts } = this.#parts;
     const at = world.nextSequence();

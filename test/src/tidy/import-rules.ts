@@ -60,7 +60,7 @@ const serverLevels: readonly (readonly string[])[] = [
 /** Top folders of the server whose subfolders are modules of their own, each with an `index.ts`. */
 const serverGroups = new Set(["storage", "state", "features", "api"]);
 
-/** Below `api/` everybody may read `http`, and these one more; all others are islands. */
+/** Every folder below `api/` may import `http`, and these one more folder. No other imports between them are allowed. */
 const apiArrows: Readonly<Record<string, readonly string[]>> = { gateway: ["v3"], legacy: ["v2"] };
 const apiShared = "http";
 

@@ -1,6 +1,6 @@
 /**
- * Counts durations in steps fine enough for a graph: four to each doubling, from a microsecond to half an hour. The buckets of metrics
- * begin at a millisecond, below which most of what happens here is over.
+ * A histogram of durations that is fine enough for a graph, with four steps per doubling, from a microsecond to half an hour. The buckets of metrics
+ * begin at a millisecond, and most operations are faster than that.
  *
  *   step        0  1  2  3  4  5  6  7  8   9   10  …
  *   from µs on  0  1  2  3  4  5  6  7  8   10  12  …
@@ -17,7 +17,7 @@ export class DurationCounts {
   /** The number of durations in all steps. */
   total = 0;
 
-  /** Counts one duration; what is too long counts as half an hour. */
+  /** Counts one duration. Longer ones count as half an hour. */
   add(seconds: number): void {
     this.counts[stepOf(Math.min(seconds * 1e6, microsecondsMax) | 0)]!++;
     this.total++;

@@ -2,9 +2,9 @@
  * An ordered map from byte strings to values: a list of sorted chunks of bounded length, so that a lookup is two binary
  * searches and an insertion moves at most one chunk. Ascending insertion, the common case of revisions, only appends.
  *
- * Invariants: chunks are never empty (but for an empty map), each is sorted, and each sorts before the next.
- * Keys are kept as given: the caller does not change them afterwards. Copies share their chunks; a map that changes one that is not its own
- * makes itself one first.
+ * Invariants: chunks are never empty (except in an empty map), each is sorted, and each sorts before the next. Keys are
+ * kept as given: the caller does not change them afterwards. Copies share their chunks; a map copies a shared chunk
+ * before it changes it.
  */
 import { compareBytes } from "./bytes.ts";
 
@@ -35,7 +35,7 @@ export class SortedBytesMap<V> {
     return at < chunk.keys.length && compareBytes(chunk.keys[at]!, key) === 0 ? chunk.values[at] : undefined;
   }
 
-  /** Returns a map with the same entries, to be changed independently; copies one reference for some hundred entries. */
+  /** Returns an independent map with the same entries. It copies only one reference per chunk of a few hundred entries. */
   copy(): SortedBytesMap<V> {
     const copy = new SortedBytesMap<V>();
     copy.#chunks = this.#chunks.slice();
@@ -44,7 +44,7 @@ export class SortedBytesMap<V> {
     return copy;
   }
 
-  /** Sets and returns the value the key had before. */
+  /** Sets a key's value, and returns the previous one. */
   set(key: Uint8Array, value: V): V | undefined {
     if (this.#append(key, value)) return undefined;
 
@@ -64,7 +64,7 @@ export class SortedBytesMap<V> {
     return undefined;
   }
 
-  /** Removes and returns the value the key had. */
+  /** Removes a key, and returns its value. */
   delete(key: Uint8Array): V | undefined {
     const index = this.#chunkOf(key);
     const found = this.#chunks[index];

@@ -8,7 +8,7 @@ import type { Message } from "@etcd-ts/raft";
 import type { FollowerStats } from "../ports/index.ts";
 
 const timedMax = 1_024;
-/** The least latency that etcd shows before there was a response. */
+/** The minimum latency that etcd reports before the first response. */
 const noMinimum = 2 ** 63;
 
 interface Timed {
@@ -31,7 +31,7 @@ export class FollowerCounters {
     this.#id = id;
   }
 
-  /** An append is on its way. */
+  /** Records that an append was sent. */
   sent({ entries, index }: Message, nowMs: number): void {
     if (entries.length > 0 && this.#timed.length < timedMax)
       this.#timed.push({ lastIndex: index + entries.length, sentMs: nowMs });
@@ -43,7 +43,7 @@ export class FollowerCounters {
     this.#timed = [];
   }
 
-  /** The follower holds everything up to an index. */
+  /** Records that the follower has acknowledged everything up to an index. */
   answered(index: number, nowMs: number): void {
     let count = 0;
     while (count < this.#timed.length && this.#timed[count]!.lastIndex <= index) {

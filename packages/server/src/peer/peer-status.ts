@@ -54,7 +54,7 @@ export class PeerStatus {
     log.warn("peer became inactive (message send to peer failed)", { "peer-id": formatId(remote), error: reason });
   }
 
-  /** An attempt to reach the peer failed; logged when it failed otherwise than the time before. */
+  /** Records a failed attempt to reach the peer. It is logged if the reason differs from the previous one. */
   failed(action: string, reason: string): void {
     if (reason === this.#lastFailure) return;
     this.#lastFailure = reason;

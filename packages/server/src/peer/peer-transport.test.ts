@@ -133,7 +133,7 @@ test("a peer is identified again on each stream, and a late probe of the process
   assert.equal(dataIn(read)[1], toHex(authEnable));
 });
 
-test("a peer that went away may come back as another release: until it tells, nothing is sent that could end it", () => {
+test("a reconnecting peer may run another release, so nothing that could crash it is sent until its version is known", () => {
   const { network, lost, connect, send } = fixture();
   const { disconnect } = connect({ "x-server-version": "3.5.21" });
   disconnect();

@@ -48,7 +48,7 @@ const driftMsMax = 1_000;
 export const streamKinds = ["msgapp", "message"] as const;
 export type StreamKind = (typeof streamKinds)[number];
 
-/** Identities of both ends, and the collaborators for talking. */
+/** The identities of both ends, and the dependencies of the connection. */
 export interface PeerParts {
   readonly self: PeerIdentity;
   readonly remote: bigint;
@@ -139,7 +139,7 @@ export class Peer {
     this.#release.heard(headers);
   }
 
-  /** Sends a message by the best way there is, or drops it and says so. */
+  /** Sends a message over the best available connection, or drops it and reports that. */
   send(message: Message): void {
     this.#parts.stats.sending(message);
     const { type } = message;
@@ -149,7 +149,7 @@ export class Peer {
       const { msgapp, message: general } = this.#writers;
       const writer = message.type === MessageType.app && msgapp.isOpen ? msgapp : general;
       if (writer.push(readable)) return;
-      // A stream that is open and full is no reason to overtake it.
+      // If the stream is open but full, do not bypass it through the pipeline.
       if (!general.isOpen && this.#pipeline.push(readable)) return;
     }
     this.#failed(message);
@@ -208,7 +208,7 @@ export class Peer {
     return this.#writers[kind].attach(sink);
   }
 
-  /** Says something on streams that may have been silent. */
+  /** Sends a keep-alive on streams that may have been idle. */
   keepAlive(): void {
     for (const kind of streamKinds) this.#writers[kind].keepAlive();
   }
@@ -226,7 +226,7 @@ export class Peer {
         onOpen: () => this.status.streamOpened(),
         onClosed: (reason) => {
           this.status.streamClosed(reason);
-          // Messages on their way may be lost: the consensus core must not wait for a response.
+          // In-flight messages may be lost, so Raft must not wait for their responses.
           this.#reportUnreachable();
         },
         onSent: (bytes) => this.metrics.sentBytes.inc(bytes),

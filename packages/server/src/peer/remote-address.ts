@@ -12,7 +12,7 @@ export interface CertificateNames {
   readonly hosts: readonly string[];
 }
 
-/** Names beyond are not looked up: a certificate that needs more is not one of a member. */
+/** Maximum number of names to look up. No member's certificate needs more. */
 const lookupsMax = 64;
 
 /** Why the certificate is not that of the machine at an IP address, in Go's words; undefined when it is. */

@@ -11,9 +11,9 @@ import type { StreamEncoder } from "./stream-codec.ts";
 /** Bytes that may wait for a slow peer, on top of the last message. */
 const queuedBytesMax = 64 * 1024 * 1024;
 
-/** Receives the life of the stream, and the wish to be flushed. */
+/** Receives the stream's open and close events, and its flush requests. */
 export interface StreamWriterEvents {
-  /** There is something to flush. */
+  /** Called when there is something to flush. */
   onPending(writer: StreamWriter): void;
   onOpen(): void;
   onClosed(reason: string): void;

@@ -1,4 +1,4 @@
-/** The addresses of a peer; the one in use is given up when it fails, and the next one is tried. */
+/** The URLs of a peer. When the current one fails, the next is tried. */
 export class UrlPicker {
   #urls: readonly string[];
   #at = 0;

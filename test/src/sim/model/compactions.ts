@@ -1,4 +1,4 @@
-/** Which revisions were compacted when: for certain once a compaction was acknowledged, perhaps once it was asked for. */
+/** Tracks which revisions were compacted when: certainly once a compaction was acknowledged, and possibly once it was requested. */
 import type { Call, History } from "../history.ts";
 import { endOf } from "./outcome.ts";
 

@@ -15,7 +15,7 @@ async function run({ ask }: ServedDialect, steps: readonly Step[]): Promise<void
 
 const kv = (read: string[] | null, write: string[] | null): unknown => ({ kv: { read, write } });
 
-test("roles are made, changed and removed, and every mistake is named", async () => {
+test("roles are created, updated and deleted, and every invalid request has its error", async () => {
   const shown = '{"role":"r","permissions":{"kv":{"read":["/a"],"write":null}}}';
   const granted = '{"role":"r","permissions":{"kv":{"read":["/a","/b"],"write":[]}}}';
   const revoked = '{"role":"r","permissions":{"kv":{"read":["/b"],"write":[]}}}';

@@ -9,7 +9,7 @@ const basic = (name: string, password: string): Asked["headers"] => ({
 });
 const asRoot = basic("root", "pw");
 
-/** Puts users and roles into the tree as any member of the cluster might have, and turns checking on. */
+/** Writes users and roles directly into the tree, and enables authentication. */
 function withAuth(dialect: Dialect): ServedDialect {
   const served = serveDialect(dialect);
   const role = (name: string, kv: unknown): [string, string] => [
@@ -98,7 +98,7 @@ for (const { dialect, line } of legacyRights) {
   });
 }
 
-test("the peer port of 0.4 lets root alone change machines and configuration", async () => {
+test("the peer port of 0.4 lets only root change machines and configuration", async () => {
   const { peer } = withAuth("0.4");
   assert.equal((await askHandler(peer, "PUT /v2/admin/config", { json: {} })).status, 401);
   assert.equal((await askHandler(peer, "DELETE /v2/admin/machines/m0")).status, 401);
@@ -116,7 +116,7 @@ test("a previously accepted password is rejected after it is changed", async () 
   assert.equal(await read(), 401);
 });
 
-test("a guest with exactly one key has nothing below it", async () => {
+test("a guest with permission for one key has no access below it", async () => {
   const { ask, member } = withAuth("3.4");
   const permissions = { kv: { read: ["/d"], write: ["/d"] } };
   const guest = JSON.stringify({ role: "guest", permissions });

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { etcdError } from "@etcd-ts/proto";
 import { serveDialect, settled, textOf } from "./testing/index.ts";
 
-test("a key is set, read and removed in the words of 3.4", async () => {
+test("a key is set, read and deleted in the format of 3.4", async () => {
   const { ask } = serveDialect("3.4");
   const set = await ask("PUT /v2/keys/a", { form: "value=one" });
   assert.equal(set.status, 201);
@@ -42,7 +42,7 @@ for (const dialect of ["0.4", "2.3", "3.4"] as const) {
 }
 
 for (const dialect of ["0.2", "0.3", "0.4", "2.3", "3.4"] as const) {
-  test(`no watcher is left behind by a client of ${dialect} that goes before or while it waits`, async () => {
+  test(`a client of ${dialect} that disconnects before or during its wait leaks no watcher`, async () => {
     const { ask, member } = serveDialect(dialect);
     const lines = [
       "GET /v2/keys/a?wait=true",
@@ -78,7 +78,7 @@ test("a bug in the member is not converted into a response", async () => {
   await assert.rejects(ask("PUT /v2/keys/a", { form: "value=x" }), TypeError);
 });
 
-test("paths deeper than any stack could follow, and much longer than keys are, are refused on every API", async () => {
+test("extremely deep or long paths are rejected on every API", async () => {
   const deep = "/x".repeat(5000);
   assert.equal((await serveDialect("3.4").ask(`PUT /v2/keys${deep}`)).status, 400);
   assert.equal((await serveDialect("0.4").ask(`PUT /v2/keys${deep}`)).status, 400);

@@ -7,7 +7,7 @@ import type { Clock } from "../../ports/index.ts";
 import { type V2Result, v2Methods } from "../../state/v2/index.ts";
 import type { MembershipOutcome, V2Member } from "./v2-member.ts";
 
-/** Collaborators of the view: a clock, and what passed between members. */
+/** The dependencies of the view: a clock, and the peer statistics. */
 export interface V2MemberParts {
   readonly clock: Clock;
   readonly stats: PeerStats | undefined;
@@ -17,7 +17,7 @@ export interface V2MemberParts {
 const nodeOverheadBytes = 256;
 const noAppends = { sendAppendRequestCount: 0, recvAppendRequestCount: 0 };
 
-/** Returns a view of the member that holds nothing of its own but the time it was made, which clients see as the member's start. */
+/** Returns a view of the member. Its only own state is its creation time, which clients see as the member's start time. */
 export function createV2Member(member: FullMember, { clock, stats }: V2MemberParts): V2Member {
   const startTimeMs = clock.wallMs();
   const { v2, membership } = member;
@@ -58,7 +58,7 @@ export function createV2Member(member: FullMember, { clock, stats }: V2MemberPar
 /** @deprecated The old name of `createV2Member`, which does the same. */
 export const v2MemberOf = createV2Member;
 
-/** Puts a request into the log, unless the store is full; removals are the way out of that, and always go through. */
+/** Proposes a request, unless the store is full. Deletes free space, so they are always proposed. */
 function propose(member: FullMember, request: Request, isAwaited: IsAwaited | undefined): Promise<V2Result> {
   const { method, path, val } = request;
   const grows = method === v2Methods.put || method === v2Methods.post || method === v2Methods.compareAndSwap;

@@ -149,7 +149,7 @@ export class LiveServers {
     if (isCurrent && !hasLeader) journal.claim(term, id);
   }
 
-  /** Of two processes with one ID, the established one takes its row back, and the one that has just taken it over stops. */
+  /** Resolves a duplicate server ID: the established process reclaims its row, and the one that has just taken it over stops. */
   #onTaken(): Promise<void> {
     const { clock, log } = this.#parts.core.local.ports;
     const { core, ttlMs } = this.#parts;

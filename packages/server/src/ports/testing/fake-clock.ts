@@ -9,7 +9,7 @@ import type { Clock, Timer } from "../index.ts";
 
 interface PendingTimer {
   readonly dueMs: number;
-  /** Position among all timers ever set: breaks ties. */
+  /** The creation order among all timers, which breaks ties. */
   readonly sequence: number;
   readonly run: () => void;
   /** Ran or was cancelled; a cancelled timer stays in the heap until its turn comes. */
@@ -34,7 +34,7 @@ export class FakeClock implements Clock {
   #pending = 0;
   #turn: (() => void)[] = [];
 
-  /** `wallMs` is the calendar time at the start; the default is 2020-01-01. */
+  /** `wallMs` is the initial wall-clock time; the default is 2020-01-01. */
   constructor(options: { wallMs?: number } = {}) {
     this.#wallOffsetMs = options.wallMs ?? startOf2020Ms;
   }
@@ -47,7 +47,7 @@ export class FakeClock implements Clock {
     return this.#wallOffsetMs + this.#nowMs;
   }
 
-  /** Moves the calendar and nothing else, as an operator or NTP does. */
+  /** Moves only the wall clock, as an operator or NTP does. */
   jumpWall(byMs: number): void {
     this.#wallOffsetMs += byMs;
   }

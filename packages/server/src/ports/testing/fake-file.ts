@@ -8,7 +8,7 @@
 import { pageBytes, SparseBytes } from "../../lib/sparse-bytes.ts";
 import type { Random } from "../index.ts";
 
-/** Bytes that a disk writes all of or nothing of. */
+/** The size of an atomic disk write. */
 export const sectorBytes = 512;
 
 /** Which unsynced changes survive a power cut: none, all, the earliest ones, or a mix of sectors. */

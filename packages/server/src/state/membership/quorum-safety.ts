@@ -4,7 +4,7 @@
  */
 import type { ReadonlyMember } from "./member-json.ts";
 
-/** May a voter be added? A lone member may always grow to two: that is how a restored cluster starts over. */
+/** Returns whether a voter may be added. A single member may always grow to two, which is how a restored cluster is rebuilt. */
 export function canAddVoter(members: readonly ReadonlyMember[]): boolean {
   const voters = votersOf(members);
   const started = startedOf(voters);
@@ -12,13 +12,13 @@ export function canAddVoter(members: readonly ReadonlyMember[]): boolean {
   return (started === 1 && count === 2) || started >= quorum(count);
 }
 
-/** May this voter be removed? */
+/** Returns whether this voter may be removed. */
 export function canRemoveVoter(members: readonly ReadonlyMember[], id: bigint): boolean {
   const left = votersOf(members).filter((member) => member.id !== id);
   return startedOf(left) >= quorum(left.length);
 }
 
-/** May a learner become a voter? It counts as started, being in sync is checked elsewhere. */
+/** Returns whether a learner may become a voter. It counts as started; whether it is in sync is checked elsewhere. */
 export function canPromote(members: readonly ReadonlyMember[]): boolean {
   const voters = votersOf(members);
   return startedOf(voters) + 1 >= quorum(voters.length + 1);

@@ -84,7 +84,7 @@ function meaningOf(urls: readonly string[], resolved: ResolvedUrls | undefined):
   return meanings.sort(compareText).join(",");
 }
 
-/** Ids are numbers up to 2^64-1 there, more than `JSON.parse` can hold: they are read as texts. */
+/** Parses JSON with IDs as strings, because numbers up to 2^64-1 exceed the precision of `JSON.parse`. */
 function parseObjects(text: string): Record<string, unknown>[] | undefined {
   try {
     const value: unknown = JSON.parse(text.replace(/"id":\s*(\d{1,20})/g, '"id":"$1"'));

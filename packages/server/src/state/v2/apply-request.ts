@@ -80,7 +80,8 @@ function operationOf(request: Request): WriteOperation | undefined {
     case v2Methods.post:
       return "createInOrder";
     case v2Methods.delete:
-      // Releases before 2.0 also compared where there was nothing to: only then they are named. Go members remove the same node.
+      // Releases before 2.0 also reported a compare when there was nothing to compare, and only then is the dialect set. Go members remove the same
+      // node.
       return compares || request.dialect !== undefined ? "compareAndDelete" : "delete";
     case v2Methods.compareAndSwap:
       return "compareAndSwap";

@@ -16,7 +16,7 @@ export interface TreeNode extends HeapItem, Linked<TreeNode> {
   readonly parent: TreeNode | undefined;
   createdIndex: number;
   modifiedIndex: number;
-  /** Unix nanoseconds; 0 for a node that stays. */
+  /** The expiry time in Unix nanoseconds; 0 for no expiry. */
   expiration: bigint;
   /** The value of a file, set by `setValue`. */
   value: string;

@@ -1,6 +1,6 @@
 /**
- * Where generations change the tree in different ways. A request in the log names its generation only where that makes
- * a difference to the tree, so that everything else reads the same to every member, Go's included.
+ * The differences in how releases change the tree. A logged request names its release only where that affects the tree,
+ * so that all other requests read the same on every member, including Go members.
  */
 
 /** The ways in which releases before 2.0 change the tree. */

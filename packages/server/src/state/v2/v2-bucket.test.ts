@@ -87,7 +87,7 @@ test("changes made while a commit is staged in slices are included in their fina
   for (let i = 0; i < 10_000; i++) apply("PUT", `/1/${i}`);
   let turns = 0;
   backend.beforeCommit(() => {
-    // Behind the first slice: nodes that were staged, and others that were not.
+    // After the first slice, change both nodes that were staged and nodes that were not.
     if (++turns === 1) for (const i of [0, 1, 9_998]) apply("DELETE", `/1/${i}`);
     if (turns === 2) for (const i of [1, 2, 9_999, 10_000]) apply("PUT", `/1/${i}`);
     return turns > 2;

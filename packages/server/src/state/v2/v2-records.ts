@@ -100,7 +100,7 @@ export interface NodeTexts {
   readonly nameJson: string;
   readonly createdIndex: number;
   readonly modifiedIndex: number;
-  /** Unix nanoseconds; 0 for a node that stays. */
+  /** The expiry time in Unix nanoseconds; 0 for no expiry. */
   readonly expiration: bigint;
   readonly valueJson: string;
 }

@@ -8,7 +8,7 @@ import type { WatchRules } from "./event-history.ts";
 import type { TreeNode } from "./node.ts";
 import { isHiddenBelow } from "./paths.ts";
 
-/** Events a streaming watcher may be behind. */
+/** Maximum number of unread events of a streaming watcher. */
 export const watcherQueueMax = 100;
 
 /** The path to watch, and how. */

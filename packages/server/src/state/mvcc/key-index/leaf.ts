@@ -15,8 +15,8 @@ import { assert } from "../../../lib/assert.ts";
 import { headOf, SharedPrefix } from "./shared-prefix.ts";
 
 /**
- * Most keys in one leaf. Leaves are large because V8 runs a full garbage collection for about every 64 MB of values that are written,
- * and each collection marks the dozen objects of every leaf.
+ * Maximum number of keys in one leaf. Leaves are large because V8 runs a full garbage collection for about every 64 MB
+ * of values that are written, and each collection marks the dozen objects of every leaf.
  */
 export const leafKeysMax = 1024;
 /** A leaf with more key bytes than this splits too, if it has two keys. */
@@ -172,7 +172,7 @@ export class Leaf {
 
   state(slot: number): KeyState {
     const flags = this.words[slot * 4 + 2]!;
-    // Whole already, but floats to V8, which would box these fields in every state and KeyValue from then on.
+    // These are already integers, but V8 sees them as floats, and would box these fields in every state and KeyValue from then on.
     return {
       createRevision: Math.trunc(this.numbers[slot * 3]!),
       modRevision: Math.trunc(this.numbers[slot * 3 + 1]!),

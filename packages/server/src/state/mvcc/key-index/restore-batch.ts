@@ -17,7 +17,7 @@ import { headOf } from "./shared-prefix.ts";
 const changesMax = 2 ** 17;
 const positions = 2 ** 21;
 const keyOffset = 36;
-/** Up to so many changes are sorted by comparing their keys. */
+/** Groups of up to this many changes are sorted by comparing their keys. */
 const fewChanges = 12;
 const headBytes = 4;
 

@@ -28,7 +28,7 @@ export interface CompactorParts {
   readonly meta: MetaBucket;
   readonly pins: Pins;
   readonly metrics: StoreMetrics;
-  /** Gets a hash from every compaction that is not cut short. */
+  /** Receives a hash from every compaction that is not interrupted. */
   readonly hashes: CompactionHashes;
 }
 
@@ -55,7 +55,7 @@ const hashedBacklogMax = 3;
 
 interface Job {
   readonly revision: number;
-  /** Revision of the compaction before; undefined when a restart has cut this one short. */
+  /** The revision of the previous compaction; undefined if a restart has interrupted this one. */
   readonly previous: number | undefined;
   readonly startedMs: number;
   /** The key from which the index is still to be compacted; undefined once only the records are left to delete. */

@@ -17,7 +17,7 @@ export interface SliceBudget {
 
 /** Counts down the budget of the current slice; sources read it again after each yield. */
 export class SliceWork {
-  /** Keys to look at, and items to sort, about. */
+  /** The approximate number of keys to examine, and of items to sort. */
   keysMax = 0;
   readonly #clock: Clock | undefined;
   #bytesLeft = 0;

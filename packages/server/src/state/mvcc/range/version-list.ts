@@ -13,7 +13,7 @@ export class VersionList {
     return this.#length;
   }
 
-  /** Adds a version behind the others. */
+  /** Appends a version to the list. */
   push(main: number, sub: number): void {
     let block = this.#blocks[this.#blocks.length - 1]!;
     if (block.length === blockNumbers) {

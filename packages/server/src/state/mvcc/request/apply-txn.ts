@@ -81,9 +81,9 @@ function isRead({ requestRange, requestTxn }: RequestOp): boolean {
 }
 
 /**
- * Does the operations of a branch and collects their encoded ResponseOps. Every member does that for every transaction, at its
- * start too: one whose response found no memory would end them all, again and again. So from `responseBytesMax` on no more key-values
- * are read or kept. The remaining writes still run, and the client gets an error that the response is too large, as from etcd.
+ * Runs the operations of a branch and collects their encoded ResponseOps. Every member does that for every transaction, also on replay at startup, so
+ * a response that exhausted memory would crash all of them repeatedly. Beyond `responseBytesMax`, no more key-values are therefore read or kept. The
+ * remaining writes still run, and the client gets an error that the response is too large, as from etcd.
  */
 class TxnReply {
   readonly #store: MvccStore;

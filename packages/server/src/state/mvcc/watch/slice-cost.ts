@@ -1,6 +1,6 @@
 /** The unit in which the catch-up accounts for its work: one small event. */
 
-/** Events read in one slice, about. */
+/** The approximate number of events read in one slice. */
 export const sliceEvents = 512;
 /** An event counts once more for every this many bytes, which limits a run of large events to about 1 MiB. */
 export const eventBytes = 256;

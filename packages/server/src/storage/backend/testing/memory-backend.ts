@@ -165,7 +165,7 @@ export class MemoryBackend implements Backend {
     });
   }
 
-  /** Loses the process: a running commit has reached the disk, whole, or does not reach it any more. */
+  /** Simulates a crash. A running commit either reaches the disk completely, or not at all. */
   crash({ keepsRunningCommit = false }: { keepsRunningCommit?: boolean } = {}): void {
     this.#closed = true;
     this.#hasCrashed = true;
