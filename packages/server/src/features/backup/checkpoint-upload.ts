@@ -45,6 +45,7 @@ export class CheckpointUpload {
     this.#timeline = timeline;
     this.#view = backend.view();
     const index = readAppliedIndex(this.#view);
+
     const newest = progress.checkpoints.at(-1);
     // A checkpoint that replaces a damaged one must sort after it, whatever the clock says.
     const timeMs = Math.max(Math.floor(clock.wallMs()), newest?.index === index ? newest.timeMs + 1 : 0);
@@ -99,6 +100,7 @@ export class CheckpointUpload {
       const quotaBytes = quota.quotaBytes ?? Number.POSITIVE_INFINITY;
       const nearsQuota = growthBytes > quotaBytes / 100 && !quota.admits(quotaBytes / 10);
       if (growthBytes <= start.growthBytesMax && !nearsQuota) return this.#watchGrowth(start);
+
       this.abort(
         new Error(
           `the destination is too slow: the store grew by ${growthBytes} bytes during the upload of a snapshot`,
@@ -123,5 +125,6 @@ function revisionOf(view: BackendView): number {
     if (view.slice(buckets.key, { start, limit: 1 }).length > 0) low = main;
     else high = main - 1;
   }
+
   return Math.max(low, readCompactRevision(view));
 }

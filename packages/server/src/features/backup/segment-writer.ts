@@ -1,7 +1,7 @@
 /** Appends this member's entries to a timeline, after checking that the timeline holds the same history. */
 
 import type { Entry } from "@etcd-ts/raft";
-import { assert } from "../../lib/assert.ts";
+import { assert, required } from "../../lib/assert.ts";
 import { ObjectStoreError } from "../../ports/index.ts";
 import { fingerprintOf, type Heartbeat, isArchiveDamage, type SegmentLink } from "./archive/index.ts";
 import type { ArchiveProgress } from "./archive-progress.ts";
@@ -68,12 +68,15 @@ export class SegmentWriter {
     const endIndex = Math.max(tail?.index ?? 0, checkpoint?.index ?? 0);
     if (!(await this.#hasApplied(endIndex)))
       return { reason: "divergence", detail: "the archive has entries that this cluster does not have" };
+
     this.#startIndex = this.#context.member.state.store.appliedIndex + 1;
     const own = tail && (await this.#entryAt(tail.index));
+
     let continuity: Continuity = "continues";
     let fingerprint = own && fingerprintOf(own);
     try {
-      const archived = tail && fingerprintOf((await timeline.read(tail)).entries.at(-1)!);
+      const archived =
+        tail && fingerprintOf(required((await timeline.read(tail)).entries.at(-1), "a segment has entries"));
       fingerprint ??= archived;
       if (fingerprint !== archived)
         return { reason: "divergence", detail: "the archive has other entries than this cluster" };
@@ -87,6 +90,7 @@ export class SegmentWriter {
       });
       continuity = "damaged";
     }
+
     this.#link = tail && { name: tail.name, fingerprint: fingerprint ?? "" };
     return continuity;
   }
@@ -96,6 +100,7 @@ export class SegmentWriter {
     const { member, recent, counters } = this.#context;
     const { ports } = member;
     const progress = this.#progress;
+
     const { lastIndex } = recent;
     const nextIndex = () => (progress.archivedIndex ?? this.#startIndex - 1) + 1;
     while (nextIndex() <= lastIndex) {
@@ -104,11 +109,14 @@ export class SegmentWriter {
         await this.#append(recent.from(firstIndex, segmentBytesMax));
         continue;
       }
+
       const consume = (entries: readonly Entry[]) => this.#append(entries);
       await member.log.readEarlier({ firstIndex, lastIndex: recent.firstIndex - 1, consume });
       if (nextIndex() > firstIndex) continue;
+
       const resumed = recent.from(recent.firstIndex, segmentBytesMax);
       if (resumed.length === 0) return;
+
       await this.#append(resumed);
       counters.gaps.inc();
       ports.log.warn("the backup has a gap, because the log no longer has the entries; uploading a new snapshot", {
@@ -125,6 +133,7 @@ export class SegmentWriter {
     const progress = this.#progress;
     const { tail, timeline } = progress;
     if (tail === undefined || options.retentionMs === Number.POSITIVE_INFINITY) return;
+
     try {
       await timeline.read(tail);
     } catch (error) {
@@ -146,6 +155,7 @@ export class SegmentWriter {
     const first = entries[0]!;
     const last = entries.at(-1)!;
     assert(last.index - first.index + 1 === entries.length, "a segment holds consecutive entries");
+
     const stamps = recent.stampsOf(first.index, last.index);
     const previous = progress.tail?.index === first.index - 1 && this.isAtTail ? this.#link : undefined;
     const known = stamps.findLast(({ revision }) => revision > 0) ?? progress.tail ?? progress.checkpoints[0];

@@ -52,8 +52,10 @@ export class Checkpointer {
     const { journal } = this.#parts;
     const { clock, log } = this.#parts.local.ports;
     if (this.#running !== undefined || !journal.leader.isSelf) return;
+
     const isDue = clock.nowMs() >= this.#notBeforeMs && this.#isDue(journal.head);
     if (!isDue && clock.nowMs() < this.#sweepAtMs) return;
+
     // The head has had time to show the last checkpoint. If it does not, a failover has lost that checkpoint.
     if (!isDue) this.#writtenIndex = 0;
     this.#running = (isDue ? this.#checkpoint() : this.#sweep())
@@ -85,17 +87,22 @@ export class Checkpointer {
     const startedMs = clock.nowMs();
     const draft = await database.beginCheckpoint({ clusterId: journal.head.clusterId, term: journal.leader.term });
     if (draft === undefined) return;
+
     await local.commitScheduler.commit();
     const view = local.state.backend.view();
     const index = readPosition(view)?.index;
     assert(index !== undefined, "a leader has applied the beginning of its term");
+
     const extent = await writeChunks(database, { draft, content: encodeContent(view) });
     if (extent === undefined) return;
+
     const trimmedIndex = this.#trimmedIndexFor(index);
     if (!(await database.publishCheckpoint(draft, { checkpoint: { ...extent, index }, trimmedIndex }))) return;
+
     this.#writtenIndex = index;
     this.#notBeforeMs = clock.nowMs() + intervalMs;
     written.inc();
+
     const tookMs = Math.round(clock.nowMs() - startedMs);
     log.info("saved checkpoint", { index, bytes: extent.sizeBytes, "trimmed-index": trimmedIndex, "took-ms": tookMs });
     await this.#sweep();

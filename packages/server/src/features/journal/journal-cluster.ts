@@ -112,6 +112,7 @@ export class JournalCluster implements ClusterOperations {
       moveTo: (target) => this.#moveLeader(target),
       transferToSuccessor: () => this.#transferToSuccessor(),
     };
+
     // No request passes through the leader, so no timeout is due to a lost connection to it.
     const network = { activeSinceMs: () => Number.NEGATIVE_INFINITY };
     this.leaders = new LeaderHistory({ ...shared, ...options, network });
@@ -125,6 +126,7 @@ export class JournalCluster implements ClusterOperations {
       },
       endDowngrade: async () => {},
     });
+
     const reachable = {
       get members() {
         return membership.members.map((one) => ({ ...one, peerUrls: ["journal"] }));
@@ -195,6 +197,7 @@ export class JournalCluster implements ClusterOperations {
     if (!core.leader.isSelf) return etcdError("notLeader");
     if (core.state.membership.member(target) === undefined) return etcdError("badLeaderTransferee");
     if (target === core.local.memberId) return undefined;
+
     const { term } = core.leader;
     const deadlineMs = ports.clock.nowMs() + limitMs;
     journal.claim(term, target);

@@ -77,6 +77,7 @@ export class JournalLeader implements LeaderView {
 
   #set(id: bigint): void {
     if (id === this.#id) return;
+
     const { clock, log } = this.#local.ports;
     const { counters, events } = this.#local;
     if (id === 0n) log.info("lost leader", { "leader-id": formatId(this.#id), term: this.term });
@@ -85,6 +86,7 @@ export class JournalLeader implements LeaderView {
       counters.leaderChanges.inc();
       events.leaderElected.emit();
     }
+
     this.#id = id;
     this.#sinceMs = clock.wallMs();
     events.leaderChanged.emit();

@@ -8,7 +8,7 @@
  */
 
 import { type Entry, EntryType, emptyConfState, noBytes, noNode, type ProposeResult } from "@etcd-ts/raft";
-import { assert } from "../../lib/assert.ts";
+import { assert, required } from "../../lib/assert.ts";
 import {
   type LocalState,
   type LogConsumer,
@@ -101,6 +101,7 @@ export class JournalLog implements ReplicatedLog {
     this.#head = parts.head;
     this.#positionBefore = this.#storedPosition;
     this.#milestone = { index: parts.head.index, timeMs: ports.clock.nowMs() };
+
     const writer = ports.random.uint64();
     const shared = {
       ...parts,
@@ -192,6 +193,10 @@ export class JournalLog implements ReplicatedLog {
     const { backend } = this.#parts.local.state;
     writePosition(backend, position);
     writeOrigin(backend, this.#tail.origin);
+  }
+
+  get #firstDelivery(): Delivery {
+    return required(this.#deliveries[0], "a delivery stays queued until all of it is applied");
   }
 
   get #isBusy(): boolean {
@@ -300,6 +305,7 @@ export class JournalLog implements ReplicatedLog {
     this.#parts.metrics.reads.inc();
     this.#head = head;
     this.#contactMs = this.#parts.local.ports.clock.nowMs();
+
     const { index } = this.#tail.position;
     this.#passMilestone(index);
     this.#milestone ??= { index: head.index, timeMs: askedMs };
@@ -333,13 +339,15 @@ export class JournalLog implements ReplicatedLog {
     const entries = entriesOf(batches, (index, message) => {
       if (index > headAtStart.index) messages.push(message);
     });
-    const last = batches.at(-1)!;
+    const last = required(batches.at(-1), "a delivery has at least one batch");
     if (!this.#isBusy) this.#busyBytes = 0;
     else for (const { data } of entries) this.#busyBytes += data.length + entryOverheadBytes;
+
     if (this.#deliveries.push({ entries, last, committedAfterMs: this.#completeMs }) === 1) {
       this.#applyQueued();
       this.#consumer.paused?.()?.catch(this.#parts.local.events.failed.emit);
     }
+
     if (this.#isStopped) return;
     this.leader.observe(last);
     for (const message of messages) onMessage(message);
@@ -348,7 +356,7 @@ export class JournalLog implements ReplicatedLog {
 
   #applyQueued(): void {
     while (this.#deliveries.length > 0 && !this.#isStopped) {
-      const { entries, last } = this.#deliveries[0]!;
+      const { entries, last } = this.#firstDelivery;
       this.#positionBefore = this.#storedPosition;
       // A backend commit can begin as soon as the last entry is applied, but not before.
       this.#storePosition(last);
@@ -358,7 +366,7 @@ export class JournalLog implements ReplicatedLog {
 
   /** Begins or continues the first delivery, and returns whether all of it is applied. */
   #applyFirst(apply: () => void): boolean {
-    const { last, committedAfterMs } = this.#deliveries[0]!;
+    const { last, committedAfterMs } = this.#firstDelivery;
     try {
       // A login carries no time, so its token's TTL counts from the earliest moment at which it can have been committed.
       this.#parts.local.state.auth.tokens.backdate(committedAfterMs, apply);
@@ -367,6 +375,7 @@ export class JournalLog implements ReplicatedLog {
       if (this.#consumer.appliedIndex() !== last.index && this.#consumer.paused?.() === undefined)
         this.#storePosition(this.#positionBefore);
     }
+
     if (this.#consumer.appliedIndex() !== last.index) return false;
     this.#deliveries.shift();
     return true;
@@ -374,11 +383,13 @@ export class JournalLog implements ReplicatedLog {
 
   async #loadCheckpoint(head: JournalHead): Promise<JournalPosition> {
     assert(head.checkpoint !== undefined, "a trimmed journal has a checkpoint");
+
     const { index } = head.checkpoint;
     const { term } = head;
     this.#head = head;
     this.#lose();
     await this.#consumer.paused?.();
+
     const snapshot = { data: noBytes, metadata: { index, term, confState: emptyConfState() } };
     await this.#consumer.installSnapshot(snapshot, { term, vote: noNode, commit: index });
     return this.#storedPosition;

@@ -184,6 +184,7 @@ async function publish(parts: JournalParts & Peers & { readonly clientUrls: read
     }
     await waitMs(ports.clock, isReady || !journal.leader.isCurrent ? options.heartbeatMs / 4 : startPollMs);
   }
+
   throw core.local.lifetime.failure ?? new Error("the server stopped before it had caught up with the journal");
 }
 
@@ -214,9 +215,11 @@ async function loadCheckpoint(parts: JournalParts): Promise<void> {
   const { applier } = core.requests;
   const { checkpoint } = journal.head;
   assert(checkpoint !== undefined, "a trimmed journal has a checkpoint");
+
   const { index, sizeBytes } = checkpoint;
   ports.log.info("loading checkpoint", { index, bytes: sizeBytes, "applied-index": applier.appliedIndex });
   counters.snapshotApplying.inc();
+
   try {
     const content = decodeContent(readChunks(database, checkpoint));
     await state.backend.replace(requireRevision(content, state.store.currentRevision), () => {
@@ -232,6 +235,7 @@ async function loadCheckpoint(parts: JournalParts): Promise<void> {
   } finally {
     counters.snapshotApplying.dec();
   }
+
   assert(readPosition(state.backend)?.index === index, "a checkpoint contains its own position");
   core.local.backendQuota.usage.reload();
   metrics.checkpointsLoaded.inc();

@@ -113,6 +113,7 @@ export class LiveServers {
     const { core, ttlMs, journal } = this.#parts;
     const { events } = core.local;
     if (this.#isStopped) return false;
+
     this.#timer?.cancel();
     try {
       await this.#exchange();
@@ -137,14 +138,17 @@ export class LiveServers {
     const takesOver = this.#tookOverMs === undefined;
     const rows = await database.heartbeat({ id, session, info, ttlMs, takesOver });
     if (this.#isStopped) return;
+
     if (takesOver) this.#tookOverMs = clock.nowMs();
     if (rows === "taken") return this.#onTaken();
+
     const others = new Map(rows.map((row) => [row.id, JSON.parse(row.info) as ServerInfo]));
     // The rows may be older than an announcement that arrived meanwhile.
     if (announcementCount === this.#announcementCount) {
       this.#others = others;
       this.#updateMembership();
     }
+
     const hasLeader = leaderId === id || (others.has(leaderId) && others.get(leaderId)!.isBehind !== true);
     if (isCurrent && !hasLeader) journal.claim(term, id);
   }
@@ -157,6 +161,7 @@ export class LiveServers {
     const problem = `another server has started with this server's ID ${formatId(memberId)}, on a copy of its data directory`;
     if (clock.nowMs() - (this.#tookOverMs ?? 0) < ttlMs)
       throw new JournalError(`${problem}. Start each server with an empty data directory of its own`);
+
     log.warn(problem);
     this.#tookOverMs = undefined;
     return this.#exchange();
@@ -178,6 +183,7 @@ export class LiveServers {
         return { id, name, clientUrls, peerUrls: [], isLearner: false };
       }),
     );
+
     const { members } = membership;
     if (members !== before && members.length !== before.length && before.length > 0)
       log.info("live servers changed", { servers: members.map(({ id, name }) => `${name} (${formatId(id)})`) });

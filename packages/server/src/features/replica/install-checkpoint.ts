@@ -33,6 +33,7 @@ export async function installCheckpoint(local: LocalState): Promise<void> {
   const { state, commitScheduler, lifetime, backendQuota, ports } = local;
   const { record } = state.extensions.stateOf(replicaExtension);
   assert(record?.loading !== undefined, "an install follows a load");
+
   const { loading: source, partCount, checkCount } = record;
   await commitScheduler.commit();
   const view = state.backend.view();
@@ -45,6 +46,7 @@ export async function installCheckpoint(local: LocalState): Promise<void> {
       yield part;
     }
   }
+
   const installed = replicapb.ReplicaRecord.create({ source, position: source.position, checkCount });
   const own = state.extensions.list.filter(({ scope }) => scope === "cluster");
   try {
@@ -56,6 +58,7 @@ export async function installCheckpoint(local: LocalState): Promise<void> {
   } finally {
     view.close();
   }
+
   if (lifetime.isOver) throw etcdError("stopped");
   ports.log.info("installed a checkpoint of the primary", {
     timeline: source.timeline,
@@ -74,6 +77,7 @@ async function* merged(
   const meta: BackendEntry[] = [{ key: stateKey(), value: replicapb.ReplicaRecord.encode(installed) }];
   const keptPrefixes = own.filter((one) => one !== replicaExtension).map(({ keyPrefix }) => keyPrefix);
   meta.push(...readExtensionRecords(view, keptPrefixes));
+
   for await (const slice of decodeContent(checkpoint).slices) {
     const { bucket, entries } = slice;
     if (bucket === buckets.meta) meta.push(...entries.filter(({ key }) => isSharedMeta(key, own)));
@@ -81,11 +85,13 @@ async function* merged(
       meta.push(...entries.map(({ key, value }) => ({ key: primaryKey(bucket, key), value })));
     else yield slice;
   }
+
   for (const bucket of clusterBuckets) yield* slicesOf(view, bucket);
   for (const key of ownMetaKeys) {
     const value = view.get(buckets.meta, key);
     if (value !== undefined) meta.push({ key: key.slice(), value });
   }
+
   yield { bucket: buckets.meta, entries: meta.sort((a, b) => compareBytes(a.key, b.key)) };
 }
 

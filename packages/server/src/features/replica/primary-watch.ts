@@ -84,12 +84,15 @@ export class PrimaryWatch {
     if (news.some(({ activity }) => activity === "writing")) this.wrote();
     if (news.some(({ notice }) => notice !== undefined)) this.#noticedMs = nowMs;
     if (news.some((one) => one.notice !== undefined || standingKeyOf(one) !== standingKeyOf(before))) this.refresh();
+
     const isBlind = this.#heartbeats.newest === undefined || this.#heartbeats.isOverdue;
     this.#needsListing ||= news.length > 0 || (isBlind && nowMs - this.#listedMs >= blindListMs);
     if (nowMs >= this.#comparison.dueMs) await this.#compare();
     if (this.#verdict.isForked === true) throw new ArchiveError(this.#verdict.problem);
+
     const isActive = nowMs - this.#wroteMs <= (quietIntervals + 3) * this.intervalMs;
     if (this.#needsListing) return "all";
+
     // A primary of a release before 1.0 announces nothing.
     return isActive || this.#heartbeats.newest === undefined ? "segments" : "none";
   }
@@ -116,6 +119,7 @@ export class PrimaryWatch {
   /** Returns the report of a replica that has the entries up to `index`. Throws if the timeline is not the primary's. */
   check(index: number): replicapb.ReplicaCheck {
     if (this.#verdict.problem !== undefined) throw new ArchiveError(this.#verdict.problem);
+
     const { newest, isOverdue } = this.#heartbeats;
     const { complete = { index: 0, timeMs: 0 }, activity = "running" } = newest ?? {};
     const aheadMs = complete.timeMs - this.#clock.wallMs();
@@ -134,6 +138,7 @@ export class PrimaryWatch {
     const own = all.find(({ timeline }) => timeline.path === this.timeline.path);
     const problem = `timeline ${this.timeline.path} is no longer in ${this.timeline.store.url}`;
     this.#verdict = own === undefined ? { problem } : this.#verdictOn(own, all);
+
     const isDoubted = this.#verdict.problem !== undefined || own?.heartbeat === undefined;
     const pauseMs =
       all.length === 1 && !isDoubted
@@ -145,6 +150,7 @@ export class PrimaryWatch {
   #verdictOn(own: TimelineOverview, all: readonly TimelineOverview[]): Verdict {
     const { path } = own.timeline;
     const standing = standingOf(own, all);
+
     const current = currentTimelines(all);
     const childOf = (reason: string) =>
       current.find(({ parent, heartbeat }) => parent?.timeline === path && heartbeat?.header.reason === reason);
@@ -159,6 +165,7 @@ export class PrimaryWatch {
         isForked: childOf("fork") !== undefined,
       };
     }
+
     const isForked = childOf("fork") !== undefined;
     if (!isForked && this.#isChosen) return {};
     return { problem: whyNotDefault(own, all), isForked };

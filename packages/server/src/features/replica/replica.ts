@@ -1,6 +1,7 @@
 /** A member's role in a replica cluster: startup, following the archive as leader, status, promotion, and the refusal of client requests. */
 
 import { type EtcdError, etcdError, replicapb, wrapInternalRequest } from "@etcd-ts/proto";
+import { required } from "../../lib/assert.ts";
 import { ended } from "../../lib/ended.ts";
 import { waitMs } from "../../lib/wait.ts";
 import type { ClientRequest, Member, Refusal, Service } from "../../member/index.ts";
@@ -60,10 +61,12 @@ export class Replica implements Service {
       const { record, isEmpty } = this.#machine;
       if (record?.isPromoted === true) return ports.log.info("--replica-of is ignored: the cluster has been promoted");
       if (record !== undefined && (record.source !== undefined || record.problem !== "")) return;
+
       if (record === undefined && !isEmpty)
         throw new Error(
           "--replica-of needs a new cluster, but this one has data of its own: use empty data directories, or remove the flag",
         );
+
       if (record === undefined) await this.#propose({}).catch(() => {});
       await waitMs(ports.clock, waitStepMs);
     }
@@ -85,9 +88,11 @@ export class Replica implements Service {
     const { ports, leader, lifetime } = this.#member;
     const follows = leader.isSelf && this.#machine.readOnlyRefusal !== undefined && !lifetime.isOver;
     if (follows && this.#follower?.term === leader.term) return;
+
     this.#follower?.task.stop();
     this.#follower = undefined;
     if (!follows) return;
+
     const { term } = leader;
     const isWanted = () => leader.isSelf && leader.term === term && this.#follower?.task === task;
     const propose = async (commands: readonly Command[]) => {
@@ -116,6 +121,7 @@ export class Replica implements Service {
     const { revision = 0, timeMs: lastChangeMs = 0 } = position ?? {};
     const replicaState = source === undefined ? "loading" : "following";
     const state = this.isReadOnly ? replicaState : isPromoted === true ? "promoted" : "none";
+
     const nowMs = this.#member.ports.clock.wallMs();
     // A time from the future proves nothing.
     const sinceMs =
@@ -130,8 +136,10 @@ export class Replica implements Service {
     await ended((done) => this.#member.requests.reads.add(done));
     if (replica.record === undefined) throw etcdError("notReplica");
     if (!force) await this.#drained();
+
     // Members that cannot apply the command may have joined since the promotion.
     if (replica.record.isPromoted) return;
+
     await this.#propose({ promote: true, bumpRevision }, { by }).catch((error: unknown) => {
       if (replica.record?.isPromoted !== true) throw error;
     });
@@ -141,13 +149,16 @@ export class Replica implements Service {
   async #drained(): Promise<void> {
     const { ports, lifetime } = this.#member;
     const deadlineMs = ports.clock.nowMs() + drainTimeoutMs;
-    if (!this.#machine.record!.isPromoted) await this.#propose({ refresh: true });
+    const record = () => required(this.#machine.record, "a replica keeps its record");
+    if (!record().isPromoted) await this.#propose({ refresh: true });
+
     // The next check may already be in progress.
-    const wanted = this.#machine.record!.checkCount + 2;
+    const wanted = record().checkCount + 2;
     for (;;) {
-      const { isPromoted, checkCount, problem } = this.#machine.record!;
+      const { isPromoted, checkCount, problem } = record();
       if (isPromoted || checkCount >= wanted) return;
       if (lifetime.isOver) throw etcdError("stopped");
+
       if (problem !== "" || ports.clock.nowMs() > deadlineMs) {
         const { revision } = this.status();
         const reason = problem || "the replica is still reading it";
@@ -155,6 +166,7 @@ export class Replica implements Service {
           detail: `${reason}; try again, or use --force to promote at revision ${revision}`,
         });
       }
+
       await waitMs(ports.clock, waitStepMs);
     }
   }
@@ -184,6 +196,7 @@ export class Replica implements Service {
   /** Adds the admission check and the metrics, which only replica clusters need. */
   #activate(): void {
     if (this.#isActive) return;
+
     this.#isActive = true;
     this.#member.admission.addCheck((request) => (this.isReadOnly ? this.#refusalOf(request) : undefined));
     const gauge = (name: string, help: string, read: (status: replicapb.ReplicaStatusResponse) => number) =>
