@@ -17,7 +17,7 @@ export interface Row {
 
 const names = ["throughput", "p50Ms", "p99Ms", "cpuUsPerOp", "rssMb"] as const satisfies readonly (keyof Figures)[];
 
-/** Share of a processor from which on the generator counts as the bottleneck. */
+/** The CPU share at which the generator counts as the bottleneck. */
 const busyMost = 0.9;
 
 /** Makes a row of all rounds of one load. */

@@ -10,7 +10,7 @@ export interface Meta {
   readonly pageSizeBytes: number;
   /** Root page of the tree whose entries are the buckets. */
   readonly rootPage: number;
-  /** Undefined: the free pages are not listed, they are those that nothing uses. */
+  /** Undefined if there is no free list, in which case all unused pages are free. */
   readonly freeListPage: number | undefined;
   /** Pages in use or free; a file may be longer. */
   readonly pageCount: number;
@@ -23,7 +23,7 @@ export const metaPageBytes = 80;
 const magic = 0xed0cdaed;
 const version = 2;
 const noFreeList = 0xffff_ffff_ffff_ffffn;
-/** Places of the fields, from the start of the page. */
+/** The offsets of the fields from the start of the page. */
 const at = {
   magic: pageHeadBytes,
   version: pageHeadBytes + 4,

@@ -32,7 +32,7 @@ export class RestartableMember {
     return this.#isUp && !this.latest.member.lifetime.isOver;
   }
 
-  /** Whether a start is under way. */
+  /** Whether a start is in progress. */
   get isStarting(): boolean {
     return this.#starting !== undefined;
   }

@@ -18,7 +18,7 @@ import { RangeCache } from "./range-cache.ts";
 import { ReadOrder } from "./read-order.ts";
 import { WatchProxy } from "./watch-proxy.ts";
 
-/** Collaborators and settings of a proxy. */
+/** Dependencies and settings of a proxy. */
 export interface ProxyParts {
   readonly server: GrpcServer;
   /** The client for upstream requests without a token. */

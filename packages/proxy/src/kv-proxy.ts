@@ -31,7 +31,7 @@ import type { ReadOrder } from "./read-order.ts";
 
 const { KV } = services;
 
-/** Collaborators of the service for keys. */
+/** Dependencies of the service for keys. */
 export interface KvProxyParts extends ForwardParts {
   readonly namespace: Namespace;
   readonly cache: RangeCache;

@@ -43,7 +43,7 @@ export class WatchProxy {
     const stream = new ProxiedStream(call, { speaker, broadcasts, namespace });
     call.limitStalls();
     call.onMessage((message) => stream.receive(message));
-    // A half-close ends nothing: as on a member, the watches go on.
+    // As on a member, a half-close does not end the watches.
     call.onCancel(() => stream.close());
   }
 }
@@ -91,7 +91,7 @@ class ProxiedStream {
     const { speaker, namespace, broadcasts } = this.#parts;
     const { key, rangeEnd, startRevision } = wanted;
     try {
-      // In a watch, an empty key means the first key there is.
+      // In a watch, an empty key means the smallest possible key.
       const interval = namespace.rangeOf({ key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd });
       const { header } = await speaker.client.call(services.KV.Range, { ...interval, countOnly: true, limit: 1 });
       if (this.#isClosed) return;
@@ -143,8 +143,8 @@ class ProxiedStream {
   }
 
   /**
-   * Clients take a canceled watch for final, but resume their watches when the stream is unavailable. They log in again as they do,
-   * which the proxy cannot do for them.
+   * Ends the stream as unavailable. Clients treat a cancelled watch as final, but resume after this error, and log in
+   * again as they do, which the proxy cannot do for them.
    */
   #requestReconnect(reason: string): void {
     if (this.#isClosed) return;

@@ -63,7 +63,7 @@ export class ReadOnlyQueue {
     return confirmed;
   }
 
-  /** Forgets everything, for a new term. */
+  /** Discards all pending reads, for a new term. */
   reset(): void {
     this.#acks.clear();
     this.#waiting = [];

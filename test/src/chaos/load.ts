@@ -16,7 +16,7 @@ const timeoutMs = 2_000;
 const planSeconds = 3_000;
 const afterBystander = Uint8Array.of(bystanderPrefix.charCodeAt(0) + 1);
 
-/** Collaborators and settings of a load. */
+/** Dependencies and settings of a load. */
 export interface LoadParts {
   readonly recorder: Recorder;
   readonly random: SeededRandom;

@@ -30,7 +30,7 @@ export interface RoundResult {
   readonly revisions: number;
 }
 
-/** Settings and collaborators of a round. */
+/** Settings and dependencies of a round. */
 export interface RoundParts {
   readonly arena: Arena;
   readonly seed: number;

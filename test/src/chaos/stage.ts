@@ -33,7 +33,7 @@ export interface OtherServer {
   readonly flags: readonly string[];
 }
 
-/** Collaborators of a stage, and its random numbers. */
+/** Dependencies of a stage, and its random numbers. */
 export interface StageParts {
   readonly arena: Arena;
   readonly random: SeededRandom;

@@ -10,7 +10,7 @@ const againMs = 50;
 /** A watch that is silent for this long is reopened on another member, because its own may be partitioned. */
 const silentMs = 2_000;
 
-/** Collaborators of a watcher, and the log that it fills. */
+/** Dependencies of a watcher, and the log that it fills. */
 export interface WatcherParts {
   readonly recorder: Recorder;
   readonly log: WatchLog;

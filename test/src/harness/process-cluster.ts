@@ -241,7 +241,7 @@ export class ProcessCluster {
     });
   }
 
-  /** Appends so many entries, without changing a key, that a member which missed them needs a snapshot. */
+  /** Appends this many entries, without changing a key, that a member which missed them needs a snapshot. */
   async outrun(leader: ClusterMember): Promise<void> {
     const nothing = { key: Buffer.from("none") };
     for (let count = 0; count < manyEntries; count += entriesAtATime)

@@ -14,7 +14,7 @@ export interface ProcessFigures {
   readonly descriptors: number;
 }
 
-/** The kernel counts processor time in ticks of 10 ms on every Linux that Node supports. */
+/** The kernel counts CPU time in ticks of 10 ms on every Linux that Node supports. */
 const tickUs = 10_000;
 const pageBytes = 4096;
 

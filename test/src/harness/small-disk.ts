@@ -14,7 +14,7 @@ export interface SmallDisk {
   readonly kind: "tmpfs" | "simulated";
   /** Environment of servers that write there. */
   readonly env: Readonly<Record<string, string>>;
-  /** Leaves so many bytes free. */
+  /** Leaves this many bytes free. */
   fill(freeBytes: number): void;
   /** Frees the space that was taken. */
   makeRoom(): void;

@@ -14,7 +14,7 @@ import type { V2Simulation } from "./v2-simulation.ts";
 import type { V2CallSpec } from "./v2-step.ts";
 import type { World } from "./world.ts";
 
-/** Collaborators of the forced start, and the simulation around it. */
+/** Dependencies of the forced start, and the simulation around it. */
 export interface ForcedStartParts {
   readonly world: World;
   readonly hosts: readonly SimulatedHost[];

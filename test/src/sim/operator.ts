@@ -21,7 +21,7 @@ export interface Placing {
   readonly asLearner: boolean;
 }
 
-/** Collaborators of the operator, who changes the membership. */
+/** Dependencies of the operator, who changes the membership. */
 export interface OperatorParts {
   readonly world: World;
   readonly hosts: readonly SimulatedHost[];

@@ -39,7 +39,7 @@ export interface Mutation {
   v2?(route: HttpRoute, life: Life): HttpRoute;
 }
 
-/** Settings and collaborators of a simulated host. */
+/** Settings and dependencies of a simulated host. */
 export interface SimulatedHostParts {
   readonly world: World;
   readonly seed: number;

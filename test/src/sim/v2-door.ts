@@ -16,7 +16,7 @@ import {
   type V2Dialect,
 } from "@etcd-ts/server";
 
-/** Collaborators of the v2 API of one member. */
+/** Dependencies of the v2 API of one member. */
 export interface V2DoorParts {
   readonly member: Member;
   readonly clock: Clock;

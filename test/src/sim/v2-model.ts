@@ -62,7 +62,7 @@ export class V2Model {
     const modified = node!.modifiedIndex ?? 0;
     const { dir = false, value = "", expiration = "", createdIndex: created = 0 } = node!;
     const isUpdate = action === "update" || action === "compareAndSwap";
-    // A directory's own index stays when its time to live changes; only the event tells the index of the change.
+    // A directory's own index stays when its TTL changes; only the event tells the index of the change.
     const kept = isUpdate && dir ? (this.nodes.get(key)?.modified ?? modified) : modified;
     if (!isUpdate && prevNode === undefined) this.#makeParents(key, modified);
     this.nodes.set(key, { dir, value, created, modified: kept, expiration });

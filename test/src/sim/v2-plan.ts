@@ -80,7 +80,7 @@ class V2Draw {
     return { ...this.#bare(what, this.#file()), value, compare, ttl: this.#ttl(4), noValueOnSuccess: this.oneIn(12) };
   }
 
-  /** A renewal of a time to live, mostly of a key that has one. */
+  /** A renewal of a TTL, mostly of a key that has one. */
   #renewal(): V2CallSpec {
     const what = this.oneIn(4) ? "set" : "update";
     const compare = this.oneIn(4) ? this.pick(compares) : "none";

@@ -10,7 +10,7 @@ import { type ModelNode, V2Model } from "./v2-model.ts";
 import { endProblem, type V2Times } from "./v2-times.ts";
 
 const expireAction = "expire";
-/** Time stamp of a node without a time to live in stored trees. */
+/** Time stamp of a node without a TTL in stored trees. */
 const noTime = "0001-01-01T00:00:00Z";
 /** The error code that leaves the outcome of a request unknown. */
 const unknownOutcome = 300;

@@ -15,7 +15,7 @@ import type { World } from "./world.ts";
 const retryMs = 30;
 const decoder = new TextDecoder();
 
-/** Settings and collaborators of a client that watches. */
+/** Settings and dependencies of a client that watches. */
 export interface V2WatchParts {
   readonly world: World;
   readonly history: V2History;

@@ -14,7 +14,7 @@ const pauseMs = 40;
 /** The delay before it retries a rejected watch. Learners reject all watches. */
 const retryMs = 200;
 
-/** Settings and collaborators of a client that watches. */
+/** Settings and dependencies of a client that watches. */
 export interface WatchClientParts {
   readonly world: World;
   readonly spec: WatchSpec;

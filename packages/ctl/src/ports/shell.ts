@@ -13,7 +13,7 @@ export type Piece = string | Uint8Array;
 export interface Ending {
   /** Its exit code; undefined if it was killed by a signal or could not be started. */
   readonly code: number | undefined;
-  /** Go's words for an ending that was not good: `exit status 3`. */
+  /** Go's description of an unsuccessful exit: `exit status 3`. */
   readonly reason: string | undefined;
 }
 
@@ -123,7 +123,7 @@ export interface PageTls {
 /** The response to a request for a page. */
 export interface PageResponse {
   readonly status: number;
-  /** Values by names in small letters. */
+  /** Header values, keyed by lower-case name. */
   readonly headers: Readonly<Record<string, string>>;
   readonly text: string;
   /** When the server's certificate expires, in Unix milliseconds; undefined without TLS. */

@@ -17,7 +17,7 @@ export interface V2Command {
   readonly run?: (session: V2Session) => Promise<void> | void;
 }
 
-/** Flags and arguments, or the words of a refusal. */
+/** The parsed flags and arguments, or an error message. */
 export type V2Arguments =
   | {
       readonly ok: true;

@@ -10,7 +10,7 @@ import { keyRange } from "./get.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
-/** Time to think again before a range is deleted that was not called one. */
+/** The grace period before deleting a range that was not confirmed with a flag. */
 const gracePeriodMs = 2_000;
 
 /** Flags of `del`, which requests in a transaction take, too. */
@@ -52,7 +52,7 @@ export async function deleteRequest(
   return { ...keyRange(first, { end, isPrefix, isFromKey }), prevKv: flags.isOn("prev-kv") };
 }
 
-/** Describes `etcdctl del` and runs it. */
+/** Defines the command `etcdctl del`. */
 export const deleteCommand: Command<Session> = {
   use: "del [options] <key> [range_end]",
   short: "Removes the specified key or range of keys [key, range_end)",

@@ -128,7 +128,7 @@ const hashKvCommand: Command<Session> = {
   },
 };
 
-/** Describes `etcdctl endpoint` and runs it. */
+/** Defines the command `etcdctl endpoint`. */
 export const endpointCommand: Command<Session> = {
   use: "endpoint <subcommand>",
   short: "Endpoint related commands. Use `etcdctl endpoint --help` to see subcommands",

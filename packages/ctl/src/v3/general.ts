@@ -12,7 +12,7 @@ import { globalFlags } from "./global-flags.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
-/** Describes `etcdctl version` and runs it. */
+/** Defines the command `etcdctl version`. */
 export const versionCommand: Command<Session> = {
   use: "version",
   short: "Prints the version of etcdctl",
@@ -20,7 +20,7 @@ export const versionCommand: Command<Session> = {
   run: ({ shell }) => shell.out(versionText("etcdctl", shell)),
 };
 
-/** Describes `etcdctl options` and runs it. */
+/** Defines the command `etcdctl options`. */
 export const optionsCommand: Command<Session> = {
   use: "options",
   short: "Show the global command-line flags",
@@ -30,7 +30,7 @@ export const optionsCommand: Command<Session> = {
   },
 };
 
-/** Describes `etcdctl completion` and runs it. */
+/** Defines the command `etcdctl completion`. */
 export const completionCommand: Command<Session> = {
   use: "completion [bash|zsh|fish|powershell]",
   short: "Generate completion script",
@@ -51,7 +51,7 @@ To load it in every session, save it in the shell's completion directory:
   run: ({ shell, args }) => shell.out(completionScript(args[0] as ShellName, "etcdctl")),
 };
 
-/** Describes `etcdctl help` and runs it. */
+/** Defines the command `etcdctl help`. */
 export const helpCommand: Command<Session> = {
   use: "help [command]",
   short: "Help about any command",

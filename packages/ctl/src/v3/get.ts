@@ -114,7 +114,7 @@ function sortingOf(flags: FlagValues): { sortOrder: SortOrder; sortTarget: SortT
   const sortTarget = target === "" ? SortTarget.KEY : sortTargets[target.toUpperCase()];
   if (sortTarget === undefined) throw new ExitError(exitCodes.badFeature, `bad sort target ${target}`);
 
-  // Keys come in their order anyway; a member that is requested to sort would look at all of them first.
+  // Keys are already in order, and a sort request would make the member read all of them first.
   const isUsual = sortTarget === SortTarget.KEY && sortOrder === SortOrder.ASCEND;
   return { sortTarget, sortOrder: isUsual ? SortOrder.NONE : sortOrder };
 }
@@ -136,7 +136,7 @@ export function keyRange(
     : { key, rangeEnd: isPrefix ? prefixEnd(key) : openEnd };
 }
 
-/** Describes `etcdctl get` and runs it. */
+/** Defines the command `etcdctl get`. */
 export const getCommand: Command<Session> = {
   use: "get [options] <key> [range_end]",
   short: "Gets the key or a range of keys",

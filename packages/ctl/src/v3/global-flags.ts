@@ -107,7 +107,7 @@ export const overrideEndpointsFlag: Flag = {
 };
 
 const prefix = "ETCDCTL_";
-/** Variables that are no flags and mean something all the same. */
+/** Environment variables that are recognized although they are not flags. */
 const others = new Set(["ETCDCTL_API", "ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RANGE_END"]);
 
 /** Returns the variable that stands for a flag. */

@@ -15,7 +15,7 @@ import type { Session } from "./session.ts";
 const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 const { Maintenance } = services;
 
-/** Describes `etcdctl alarm` and runs it. */
+/** Defines the command `etcdctl alarm`. */
 export const alarmCommand: Command<Session> = {
   use: "alarm <subcommand>",
   short: "Alarm related commands. Use `etcdctl alarm --help` to see subcommands",
@@ -47,7 +47,7 @@ export const alarmCommand: Command<Session> = {
   ],
 };
 
-/** Describes `etcdctl compaction` and runs it. */
+/** Defines the command `etcdctl compaction`. */
 export const compactionCommand: Command<Session> = {
   use: "compaction [options] <revision>",
   short: "Compacts the event history in etcd",
@@ -65,7 +65,7 @@ export const compactionCommand: Command<Session> = {
   },
 };
 
-/** Describes `etcdctl defrag` and runs it. */
+/** Defines the command `etcdctl defrag`. */
 export const defragCommand: Command<Session> = {
   use: "defrag",
   short: "Defragments the storage of the etcd members with given endpoints",
@@ -98,7 +98,7 @@ export const defragCommand: Command<Session> = {
   },
 };
 
-/** Describes `etcdctl move-leader` and runs it. */
+/** Defines the command `etcdctl move-leader`. */
 export const moveLeaderCommand: Command<Session> = {
   use: "move-leader <transferee-member-id>",
   short: "Transfers leadership to another etcd cluster member.",
@@ -128,7 +128,7 @@ function targetOf(args: readonly string[]): string {
   return version;
 }
 
-/** Describes `etcdctl downgrade` and runs it. */
+/** Defines the command `etcdctl downgrade`. */
 export const downgradeCommand: Command<Session> = {
   use: "downgrade <TARGET_VERSION>",
   short: "Downgrade related commands. Use `etcdctl downgrade --help` to see subcommands",

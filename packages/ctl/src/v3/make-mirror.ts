@@ -19,7 +19,7 @@ const reportMs = 30_000;
 /** Below the 1.5 MiB that a member takes in one request. */
 const batchBytesMax = 1_000_000;
 
-/** Describes `etcdctl make-mirror` and runs it. */
+/** Defines the command `etcdctl make-mirror`. */
 export const makeMirrorCommand: Command<Session> = {
   use: "make-mirror [options] <destination>",
   short: "Makes a mirror at the destination etcd cluster",

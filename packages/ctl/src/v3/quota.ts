@@ -13,7 +13,7 @@ const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, 
 const countFlag = (name: string, usage: string): Flag => ({ name, kind: "uint", preset: "0", usage });
 const sizeFlag = (name: string, usage: string): Flag => ({ name, kind: "string", preset: "", usage });
 
-/** Describes `etcdctl usage` and runs it. */
+/** Defines the command `etcdctl usage`. */
 export const usageCommand: Command<Session> = {
   use: "usage [options] [prefix]",
   short: "Shows keys, live bytes and history bytes by prefix, largest first",
@@ -41,7 +41,7 @@ versions and deleted keys, which a compaction frees. A prefix includes the prefi
   },
 };
 
-/** Describes `etcdctl quota` and runs it. */
+/** Defines the command `etcdctl quota`. */
 export const quotaCommand: Command<Session> = {
   use: "quota <subcommand>",
   short: "Limits the keys and bytes below a prefix. Use `etcdctl quota --help` to see subcommands",
@@ -96,7 +96,7 @@ export const quotaCommand: Command<Session> = {
   ],
 };
 
-/** Describes `etcdctl rate-limit` and runs it. */
+/** Defines the command `etcdctl rate-limit`. */
 export const rateLimitCommand: Command<Session> = {
   use: "rate-limit <subcommand>",
   short: "Limits the requests of a user, certificate or address. Use `etcdctl rate-limit --help` to see subcommands",

@@ -73,7 +73,7 @@ as in a restore, and watchers and Kubernetes' caches resync.`,
   },
 };
 
-/** Describes `etcdctl replica` and runs it. */
+/** Defines the command `etcdctl replica`. */
 export const replicaCommand: Command<Session> = {
   use: "replica <subcommand>",
   short: "Replica cluster related commands. Use `etcdctl replica --help` to see subcommands",

@@ -86,7 +86,7 @@ export class ResumedWatch implements AsyncIterable<WatchResponse> {
     return this.#stream;
   }
 
-  /** A revision is delivered whole, so the next one is where to go on. */
+  /** A revision is delivered completely, so the watch resumes at the next one. */
   #note({ header, events, created }: WatchResponse): void {
     const last = events.at(-1)?.kv?.modRevision;
     const isCaughtUp = events.length === 0 && (!created || this.#nextRevision === 0);

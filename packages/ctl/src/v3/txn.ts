@@ -17,7 +17,7 @@ import { splitLine } from "./split-line.ts";
 
 const invalid = (message: string): ExitError => new ExitError(exitCodes.invalidInput, message);
 
-/** Describes `etcdctl txn` and runs it. */
+/** Defines the command `etcdctl txn`. */
 export const txnCommand: Command<Session> = {
   use: "txn [options]",
   short: "Txn processes all the requests in one transaction",

@@ -1,4 +1,4 @@
-/** Leases: times to live that keys hang on. */
+/** Leases, which give their attached keys a TTL. */
 import type { ByteString } from "../lib/byte-string.ts";
 import type { Connection } from "./connection.ts";
 import { decimalId, hexId } from "./key-values.ts";

@@ -1,7 +1,7 @@
 /** The form field for a key's TTL: a choice and a number of seconds. */
 import type { Lifetime } from "./key-space.ts";
 
-/** The choice that was made; `hasOne` means that the key has a time to live, which can be kept. */
+/** The choice that was made; `hasOne` means that the key has a TTL, which can be kept. */
 export interface LifetimeFieldOptions {
   readonly hasOne: boolean;
   readonly lifetime: Lifetime;

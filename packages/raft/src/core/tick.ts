@@ -9,7 +9,7 @@ import { broadcastHeartbeat } from "./replication.ts";
 import { step } from "./step.ts";
 import { tickWitness } from "./witness.ts";
 
-/** Lets one tick of time pass. */
+/** Advances the logical clock by one tick. */
 export function tick(raft: Raft): void {
   if (raft.witness !== undefined) tickWitness(raft, raft.witness);
   if (raft.role === Role.leader) tickLeader(raft);

@@ -86,7 +86,7 @@ export class Progress {
     this.sentCommit = index;
   }
 
-  /** Accounts for an append of so many entries starting at `next`; a full window or a probe pauses the flow. */
+  /** Accounts for an append of this many entries starting at `next`; a full window or a probe pauses the flow. */
   sentEntries(count: number, sizeBytes: number): void {
     if (this.state === ProgressState.replicate) {
       if (count > 0) {

@@ -7,7 +7,7 @@ import type { Clock, Logger } from "../ports/index.ts";
 import { formatId } from "../state/membership/index.ts";
 import type { PeerMetrics } from "./peer-metrics.ts";
 
-/** Collaborators of the status: a clock, a log, and the receiver of changes. */
+/** Dependencies of the status: a clock, a log, and the receiver of changes. */
 export interface PeerStatusParts {
   readonly clock: Clock;
   readonly log: Logger;

@@ -32,7 +32,7 @@ const requestTimeoutMs = 5_000;
 /** At this many peers, no more are added from request headers. */
 const peersMax = 64;
 
-/** Collaborators of the transport, and the identity of this member. */
+/** Dependencies of the transport, and the identity of this member. */
 export interface PeerTransportParts {
   readonly self: PeerIdentity;
   readonly connector: PeerConnector;

@@ -14,7 +14,7 @@ const parallelMax = 4;
 const queuedMax = 64;
 const responseTimeoutMs = 5_000;
 
-/** Collaborators of the pipeline, and the peer that it posts to. */
+/** Dependencies of the pipeline, and the peer that it posts to. */
 export interface PipelineParts {
   readonly self: PeerIdentity;
   readonly connector: PeerConnector;

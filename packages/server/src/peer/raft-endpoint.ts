@@ -28,7 +28,7 @@ const unknownForm = "unsupported snapshot format";
 /** Refusals remembered so that they are logged once. */
 const loggedRefusalsMax = 1_000;
 
-/** Collaborators of the endpoint: the member and its transport, which requests are handed to. */
+/** Dependencies of the endpoint: the member and its transport, which requests are handed to. */
 export interface RaftEndpointParts {
   readonly self: PeerIdentity;
   readonly clock: Clock;

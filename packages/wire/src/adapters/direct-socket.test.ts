@@ -37,7 +37,7 @@ function reading(socket: Socket) {
 }
 
 for (const kind of ["TCP", "TLS"]) {
-  test(`${kind}: what was put back is read first, the rest past the stream, and every chunk stays as it came`, async (t) => {
+  test(`${kind}: unshifted data is read first, the rest bypasses the stream, and no chunk is overwritten`, async (t) => {
     const { ours, theirs } = await connected(t, kind);
     const sent = [Buffer.from("put back")];
     ours.unshift(sent[0]);
@@ -75,7 +75,7 @@ for (const kind of ["TCP", "TLS"]) {
   });
 
   for (const pieceBytes of [1_000, much.length / 2]) {
-    test(`${kind}: writes of ${pieceBytes} bytes keep their order when the kernel takes no more`, async (t) => {
+    test(`${kind}: writes of ${pieceBytes} bytes keep their order when the kernel's buffer is full`, async (t) => {
       const { ours, theirs } = await connected(t, kind);
       const writer = new DirectWriter(ours);
       const heard = theirs.toArray();
@@ -92,7 +92,7 @@ for (const kind of ["TCP", "TLS"]) {
   }
 }
 
-test("a short write goes past the stream", async (t) => {
+test("a short write bypasses the stream", async (t) => {
   const { ours, theirs } = await connected(t, "TCP");
   assert.equal(new DirectWriter(ours).write(Buffer.from("word")), true);
   assert.equal(String(await once(theirs, "data")), "word");
@@ -108,7 +108,7 @@ test("a write to a broken connection is the socket's error", async (t) => {
   assert.match(error.code, /^(EPIPE|ECONNRESET)$/);
 });
 
-test("nothing is written for a closed socket, whose descriptor others may have", async (t) => {
+test("nothing is written to a closed socket, whose descriptor may have been reused", async (t) => {
   const closed = await connected(t, "TCP");
   const stale = new DirectWriter(closed.ours);
   await Promise.all([closed.ours, closed.theirs].map((end) => once(end.destroy(), "close")));

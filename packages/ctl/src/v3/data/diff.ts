@@ -22,7 +22,7 @@ interface Sides<Side> {
   readonly after: Side;
 }
 
-/** Describes `etcdctl diff` and runs it. */
+/** Defines the command `etcdctl diff`. */
 export const diffCommand: Command<Session> = dataCommand({
   use: "diff [options] [old source] <new source>",
   short: "Compares the cluster with a file, or any two sources of keys",

@@ -15,7 +15,7 @@ import { prefixRange, type Source } from "../sources/source.ts";
 import { fromFlags, sourceHelp } from "../sources/source-name.ts";
 import { countedKeys, dataCommand, prefixArgument } from "./data-command.ts";
 
-/** Describes `etcdctl export` and runs it. */
+/** Defines the command `etcdctl export`. */
 export const exportCommand: Command<Session> = dataCommand({
   use: "export [options] [prefix]",
   short: "Writes keys and values as JSON Lines",

@@ -16,7 +16,7 @@ import { ImportRun } from "./import-run.ts";
 
 const refuse = (message: string) => new ExitError(exitCodes.badArgs, message);
 
-/** Describes `etcdctl import` and runs it. */
+/** Defines the command `etcdctl import`. */
 export const importCommand: Command<Session> = dataCommand({
   use: "import [options] <source>",
   short: "Writes the keys of a file that differ from the cluster's",

@@ -26,7 +26,7 @@ const growthOf = {
   bytes: ({ current, target }: KeyChange) => sizeOf(target) - sizeOf(current),
 };
 
-/** Describes `etcdctl rollback` and runs it. */
+/** Defines the command `etcdctl rollback`. */
 export const rollbackCommand: Command<Session> = {
   use: "rollback [options] <prefix> --to-revision <revision>",
   short: "Puts the keys of a prefix back as they were at a revision",

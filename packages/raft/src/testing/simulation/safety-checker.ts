@@ -8,7 +8,7 @@
 import type { MemoryStorage } from "../../log/index.ts";
 import type { Entry } from "../../types.ts";
 
-/** A promise of Raft that was broken. */
+/** A violation of one of Raft's safety properties. */
 export class SafetyViolation extends Error {
   override readonly name = "SafetyViolation";
 }
@@ -20,7 +20,7 @@ interface Applied {
   seenInTerm: number;
 }
 
-/** Sees everything in one simulated group, and throws a SafetyViolation when a promise is broken. */
+/** Observes one simulated group, and throws a SafetyViolation when a safety property is violated. */
 export class SafetyChecker {
   readonly #leaders = new Map<number, bigint>();
   readonly #completeTerms = new Set<number>();

@@ -1,4 +1,4 @@
-// Random schedules with a witness keep Raft's promises through crashes before an fsync, snapshots and membership changes.
+// Random schedules with a witness keep Raft's safety properties through crashes before an fsync, snapshots and membership changes.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

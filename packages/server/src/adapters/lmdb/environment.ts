@@ -122,7 +122,7 @@ function assertOpenable(directory: string): void {
   }
 }
 
-/** Rejects with ENOSPC unless the file system has room for so many bytes and a reserve. */
+/** Rejects with ENOSPC unless the file system has room for this many bytes and a reserve. */
 export async function assertSpace(
   path: string,
   { bytes, operation }: { bytes: number; operation: string },

@@ -18,7 +18,7 @@ after(() => rmSync(root, { recursive: true, force: true }));
 const migrated = ["format2.1", "live.999999999"];
 let stores = 0;
 
-/** Writes a store of format 1 with so many commits; returns its directory and its content. */
+/** Writes a store of format 1 with this many commits; returns its directory and its content. */
 async function writeFormat1(commits: number): Promise<{ path: string; content: string; file: string }> {
   const path = join(root, `${stores++}`);
   const encodings = { keyEncoding: "binary", encoding: "binary" } as const;

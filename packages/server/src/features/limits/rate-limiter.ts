@@ -45,7 +45,7 @@ const writeResponseBytesMin = 1024;
 const watchRetryMs = 1_000;
 /** The allowance of a budget for probes, and separately for releases that release nothing. */
 const exemptPerSecond = 50;
-/** A response costs one more token of the allowance for each so many bytes. */
+/** A response costs one more token of the allowance for each this many bytes. */
 const exemptResponseBytes = 1024;
 
 /** Token buckets that refill at the limit's rates and hold one second's worth. */

@@ -231,7 +231,7 @@ export class FakeDisk implements Disk {
     this.#trace.push(`${kind} ${path}${suffix}`);
   }
 
-  /** Throws ENOSPC when growing a file by so many bytes passes the capacity. */
+  /** Throws ENOSPC when growing a file by this many bytes passes the capacity. */
   reserve(byBytes: number, path: string): void {
     const { capacityBytes } = this.#options;
     if (capacityBytes === undefined || byBytes <= 0) return;

@@ -1,9 +1,9 @@
 /**
- * The records of one bucket, by the name that each of them carries. All are in memory, because every request is authorized against
- * them; what changes is staged in the store.
+ * The records of one bucket, keyed by the name in each record. All are in memory, because every request is authorized against them,
+ * and changes are staged in the store.
  *
- * A record stands under its name, as in etcd. The live store has no room for the longest names that etcd's takes: such a
- * record stands under the beginning of its name and a number, so that a reader of the bucket goes by the record's own name.
+ * As in etcd, a record's key is its name. The live store cannot hold the longest keys that etcd's can, so such a record is stored
+ * under a prefix of its name plus a number. Readers of the bucket must therefore use the name inside the record.
  */
 import type { MessageType } from "@etcd-ts/proto";
 import { compareBytes } from "../../lib/bytes.ts";
@@ -38,11 +38,11 @@ export class NamedRecords<T extends { readonly name: Uint8Array }> {
     this.#codec = codec;
   }
 
-  /** Reads everything anew; throws the codec's `DecodeError` for a record that cannot be read. */
+  /** Reloads all records. Throws the codec's `DecodeError` for one that cannot be read. */
   reload(): void {
     this.#stored.clear();
     this.#backend.scan(this.#bucket, (key, value) => {
-      // Both are lent.
+      // The key and the value are valid only during this call, so copy them.
       const record = this.#codec.decode(value.slice());
       this.#stored.set(nameOf(record), { key: key.slice(), record });
     });

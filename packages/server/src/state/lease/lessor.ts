@@ -59,7 +59,7 @@ export interface LessorOptions {
   readonly expiriesPerSecond?: number;
 }
 
-/** Collaborators and settings of a `Lessor`. */
+/** Dependencies and settings of a `Lessor`. */
 export interface LessorParts {
   readonly backend: Backend;
   readonly clock: Clock;

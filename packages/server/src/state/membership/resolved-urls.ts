@@ -13,7 +13,7 @@ import { compareText, isIp, isUnix, type MemberUrl, parseUrls, quote } from "./u
 const timeoutMs = 30_000;
 const retryMs = 1_000;
 
-/** Collaborators for comparing resolved addresses: a resolver, and a clock for its deadline. */
+/** Dependencies for comparing resolved addresses: a resolver, and a clock for its deadline. */
 export interface ResolvingPorts {
   readonly dns: DnsResolver;
   readonly clock: Clock;

@@ -42,7 +42,7 @@ const hashLimits = { runningMax: 4, waitingMax: 256, tooMany: () => etcdError("r
 /** Maximum revision after a bump. Revisions are exact up to 2^53 - 1, so 7 * 10^12 remain: 22 years at 10,000 writes a second. */
 export const bumpedRevisionMax = 9e15;
 
-/** Collaborators of the store; the backend belongs to the caller. */
+/** Dependencies of the store; the backend belongs to the caller. */
 export interface StoreParts {
   readonly backend: Backend;
   readonly clock: Clock;

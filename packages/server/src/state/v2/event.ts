@@ -1,6 +1,6 @@
 /**
- * Outcomes of operations on the tree: an event, which is response, history and notice to watchers at once, or a
- * failure. Both are values without a dialect; the adapters in `api/v2` and `api/legacy` put them into words.
+ * The outcomes of operations on the tree: a failure, or an event, which serves as response, history record and watch
+ * notification. Both are independent of dialects; `api/v2` and `api/legacy` format them.
  */
 import type { V2ErrorCode } from "@etcd-ts/proto";
 import type { NodeView } from "./node.ts";
@@ -18,18 +18,18 @@ export const v2Actions = {
 } as const;
 export type V2Action = (typeof v2Actions)[keyof typeof v2Actions];
 
-/** One change of the tree, or one look at it. Never changed once made: history and watchers share it. */
+/** One change or read of the tree. It is immutable, because the history and watchers share it. */
 export interface V2Event {
   readonly action: V2Action;
   readonly node: NodeView;
   readonly prevNode: NodeView | undefined;
-  /** A renewal of a time to live that wakes no watcher. */
+  /** Whether this is a TTL refresh, which notifies no watcher. */
   readonly refresh: boolean;
   /** A file's value stayed although it was updated: only an update in the way of 0.2 does that. Not stored. */
   readonly keptValue?: boolean;
   /** Set only inside `EventHistory`, where the event's values are left in the backend. */
   readonly lacksValues?: true;
-  /** The index of the tree behind the operation: of a change its own, of a read the latest. */
+  /** The tree's index after the operation: a change's own index, or the latest one for a read. */
   readonly storeIndex: number;
 }
 
@@ -40,12 +40,12 @@ export interface Mismatch {
   readonly value: string;
   /** 0 when the index was not compared. */
   readonly wantedIndex: number;
-  /** The wanted index as it was sent, when it is beyond what numbers hold exactly. */
+  /** The requested index as it was sent, if it is too large for an exact number. */
   readonly wantedIndexText?: string;
   readonly index: number;
 }
 
-/** An expected outcome that is no event. */
+/** An expected failure of a v2 operation. */
 export interface V2Failure {
   readonly code: V2ErrorCode;
   /** Mostly the path at fault, the namespace included. */

@@ -7,7 +7,7 @@
 export interface TreeRules {
   /** In-order keys have 20 digits, so that they sort as text. */
   readonly paddedKeys: boolean;
-  /** An update or compare-and-swap without a time to live leaves the present one. */
+  /** An update or compare-and-swap without a TTL leaves the present one. */
   readonly keepsTtl: boolean;
   /** An update with an empty value leaves the value and the modified index. */
   readonly keepsValue: boolean;

@@ -1,6 +1,6 @@
 /**
- * A key space in etcd's form as the live store will hold it, for a store that is filled with it: the tree is built once, and leaves
- * its records behind.
+ * Converts a snapshot in etcd's format to the records of the live store, for filling a new store. The tree is built
+ * once, only to produce them.
  */
 
 import type { Request } from "@etcd-ts/proto";
@@ -14,15 +14,15 @@ import { createStats } from "./stats.ts";
 import { V2Tree } from "./tree.ts";
 import { V2Bucket } from "./v2-bucket.ts";
 
-/** The records, and the tree that they are of. */
+/** The records, and access to the tree that they describe. */
 export interface SnapshotRecords {
-  /** Returns a node with what it holds, if there is one. */
+  /** Returns a node with its content, if it exists. */
   peek(path: string): NodeView | undefined;
   /** Yields the pairs of the store's bucket, once. */
   pairs(): Generator<BackendPair>;
 }
 
-/** Reads a key space; throws `V2SnapshotError` when it is none. */
+/** Decodes a v2 snapshot into records. Throws `V2SnapshotError` if it is invalid. */
 export function snapshotRecords(data: Uint8Array): SnapshotRecords {
   const { nodes, index, events } = decodeV2Snapshot(data);
   return recordsOf((tree) => tree.load(nodes, index), events);

@@ -1,7 +1,7 @@
 /**
- * The key space as it stands in a live store, read without the tree in memory: for snapshots, which are made while the tree
- * changes. Two passes over the bucket. The first notes who holds whom, in twenty-odd bytes a node whatever its size; the second
- * reads each node again when it is its turn. Bound: 2^31 nodes.
+ * Reads the key space from a live store without the in-memory tree, for snapshots that are made while the tree changes.
+ * It makes two passes over the bucket. The first records the parent of each node, in a little over twenty bytes per
+ * node, and the second reads each node when it is written out. Limit: 2^31 nodes.
  */
 import { assert } from "../../lib/assert.ts";
 import { successor } from "../../lib/bytes.ts";
@@ -40,15 +40,15 @@ const none = -1;
 /** Statistics to write together with the tree, and the release that will read it. */
 export interface TreeReader {
   readonly stats?: V2Stats;
-  /** Release that will read it; absent: any that knows v2. */
+  /** The release that will read the snapshot; if absent, any release that supports v2. */
   readonly release?: string | undefined;
   /** Size of the newest events to write; absent: all. */
   readonly historyBytesMax?: number;
 }
 
 /**
- * Yields the whole key space of a view in etcd's form, in pieces; empty ones are pauses. Throws `V2CorruptError`. Left out is what the
- * reader would not start from: a cluster's version beyond its own, which it takes for a downgrade, and from 3.6 on the keys of clients.
+ * Yields the whole key space of a view in etcd's format, in pieces; empty ones are pauses. Throws `V2CorruptError`. It omits what would stop the
+ * reader from starting: a cluster version newer than the reader's, which it treats as a downgrade, and, from 3.6 on, client keys.
  */
 export function* storedSnapshotPieces(view: TreeView, reader: TreeReader = {}): Generator<Uint8Array> {
   const { stats = createStats(), release = newestVersion, historyBytesMax = Number.POSITIVE_INFINITY } = reader;
@@ -123,7 +123,7 @@ function nameJsonOf(path: string): string {
   return quote(nameOf(path));
 }
 
-/** Places of nodes, in the order of their ids, and who is whose. */
+/** The locations of the stored nodes in ID order, and their parent-child relations. */
 class StoredTree {
   readonly #view: TreeView;
   #ids = new Float64Array(initialNodes);

@@ -83,7 +83,7 @@ const rootId = 1;
 
 /** All nodes, and the operations on them; see the top of this file. */
 export class V2Tree {
-  /** Nodes with a time to live, the next to expire first. */
+  /** Nodes with a TTL, the next to expire first. */
   readonly #expiring = new PlacedHeap<TreeNode>(expiresBefore);
   readonly #observer: TreeObserver;
   #root: TreeNode;
@@ -116,7 +116,7 @@ export class V2Tree {
     return this.#index;
   }
 
-  /** Number of nodes that have a time to live. */
+  /** Number of nodes that have a TTL. */
   get expiringCount(): number {
     return this.#expiring.size;
   }

@@ -1,7 +1,7 @@
 /**
- * The key space in the live store, kept up with what changes: one record a node, one an event of the history. Both wait for
- * the commit: a node that changed a hundred times is written once, events that the history has dropped are not written at all,
- * and nodes in the order of their ids are staged for a fraction of what the order of changes costs. Until then the log has them.
+ * Persists the key space in the live store, with one record per node and one per history event. Both are staged only at
+ * the commit: a node that changed a hundred times is written once, events that have left the history are never written,
+ * and staging nodes in ID order is much cheaper than in order of change. Until then the log has them.
  */
 import { assert } from "../../lib/assert.ts";
 import { type Backend, buckets } from "../../ports/index.ts";
@@ -34,14 +34,14 @@ export interface LoadedV2 {
 const pageEntries = 10_000;
 /** Events beyond this are staged before the commit: they count against what the store may have staged. */
 const eventCharsMax = 1024 * 1024;
-/** Nodes beyond these, too. Up to them nodes wait, for one that changes again meanwhile is written once. */
+/** Nodes beyond this size are staged early too. Up to it they wait, so that a node that changes again is written once. */
 const nodeCharsMax = 16 * 1024 * 1024;
 const waitingNodesMax = 12_000;
 /** Staged in one turn: 2 to 4 ms of small nodes. */
 const sliceChars = 256 * 1024;
 /** Characters that a node counts in addition to its path and value. */
 const nodeChars = 64;
-/** For so many slices a commit waits while nodes go on changing. */
+/** Maximum number of slices that a commit waits for while nodes keep changing. */
 const slicesMax = 1_000;
 
 /** The part of the live store that changes are staged in. */
@@ -51,21 +51,21 @@ export type StagedStore = Pick<Backend, "put" | "delete" | "slice">;
 export class V2Bucket implements TreeObserver {
   readonly #backend: StagedStore;
   readonly #bytes = new RecordBytes();
-  /** Nodes on it are marked, and those that were staged or removed since are not any more. */
+  /** The changed nodes. Each is marked as listed until it is staged or removed. */
   #changed: TreeNode[] = [];
-  /** Nodes that had changed when staging began, marked alike; the smallest id is last, and the next to be staged. */
+  /** The nodes that had changed when staging began, marked in the same way. The smallest ID is last, and is staged next. */
   #leaving: TreeNode[] = [];
   readonly #removed = new Set<number>();
-  /** Staged for the commit that is to come. */
+  /** The number of slices staged for the upcoming commit. */
   #slices = 0;
   #stagedIndex = 0;
   /** Waits to be staged after `rewrite`. */
   #restoredIndex: number | undefined;
   /** The newest event whose size was counted. */
   #seenIndex = 0;
-  /** Of paths and values that changed and were not staged, about: a node counts with each of its changes. */
+  /** The approximate size of the unstaged paths and values. A node counts once per change. */
   #nodeChars = 0;
-  /** Of the keys and values in events that wait for a commit: of each, by its place in the history, and in all. */
+  /** The size of the keys and values of unstaged events: per event, by its position in the history, and in total. */
   readonly #charsOfEvents = new Float64Array(historyEventsMax);
   #eventChars = 0;
 
@@ -85,13 +85,13 @@ export class V2Bucket implements TreeObserver {
     this.#nodeChars += nodeChars;
   }
 
-  /** Stages a part of what is too much to wait for the commit; to be called after every batch of changes. */
+  /** Stages part of the changes if there are too many to wait for the commit. Call it after every batch of changes. */
   stage(history: EventHistory): void {
     for (let index = firstAfter(this.#seenIndex, history); index <= history.lastIndex; index++) {
       const { node, prevNode } = history.at(index);
       const previousChars = prevNode === undefined ? 0 : prevNode.key.length + (prevNode.value?.length ?? 0);
       const chars = node.key.length + (node.value?.length ?? 0) + previousChars;
-      // The event before it in the same place has left the history, and waits no more.
+      // The previous event in this slot has left the history, and is no longer pending.
       const place = index % historyEventsMax;
       this.#eventChars += chars - this.#charsOfEvents[place]!;
       this.#charsOfEvents[place] = chars;
@@ -103,8 +103,8 @@ export class V2Bucket implements TreeObserver {
   }
 
   /**
-   * Stages a slice of what waits, for the live store is about to commit: false when more is left for the turns that follow. When it
-   * is true, the commit has to take everything staged before anything changes again.
+   * Stages a slice of the pending changes before a commit. Returns false if more remains for later turns. Once it
+   * returns true, the commit must take everything staged before the next change.
    */
   stageForCommit(history: EventHistory): boolean {
     this.#stageNodes(++this.#slices < slicesMax ? sliceChars : Number.POSITIVE_INFINITY);
@@ -133,7 +133,7 @@ export class V2Bucket implements TreeObserver {
     }
     while (left > 0) {
       if (this.#leaving.length === 0) {
-        // The order of ids costs the store a fraction of the order of changes.
+        // Staging in ID order is much cheaper for the store than in order of change.
         this.#leaving = this.#changed.sort((left, right) => right.id - left.id);
         this.#changed = [];
       }
@@ -176,7 +176,7 @@ export class V2Bucket implements TreeObserver {
     this.forget();
   }
 
-  /** Leaves what was changed but not staged. */
+  /** Discards the changes that were not staged. */
   forget(): void {
     for (const list of [this.#changed, this.#leaving]) for (const node of list) node.isListed = false;
     this.#changed = [];
@@ -187,7 +187,7 @@ export class V2Bucket implements TreeObserver {
     this.loaded(0);
   }
 
-  /** Has every node below `root` staged, and the index, which no event may show. */
+  /** Schedules every node below `root` for staging, and also the index, because there may be no event that records it. */
   rewrite(root: TreeNode, index: number): void {
     this.#restoredIndex = index;
     const waiting = [root];

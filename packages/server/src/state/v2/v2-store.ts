@@ -1,7 +1,7 @@
 /**
- * The replicated v2 key space of a member: tree, history, watchers and statistics behind one door. Changes come only
- * from the log (`apply`), so every member holds the same tree and the same history; reads, watches and counts are this
- * member's own. What changed goes to the live store with its next commit, which then holds the entries that did it, too.
+ * The replicated v2 key space of a member: tree, history, watchers and statistics behind one interface. Changes come
+ * only from the log (`apply`), so every member has the same tree and history; reads, watches and statistics are local.
+ * Changes are written to the live store in the same commit as the applied index of their entries.
  */
 import type { Request } from "@etcd-ts/proto";
 import { joined } from "../../lib/bytes.ts";
@@ -45,7 +45,7 @@ export class V2Store {
   /** Recursive reads since this member started. */
   readonly #recursiveReads = { success: 0, fail: 0 };
   #watchRequests = 0;
-  /** The time the last entry with one carried; remaining times in events of those without are counted from it. */
+  /** The latest timestamp in an applied entry. Events of entries without one count their remaining TTLs from it. */
   #nowNs = 0n;
 
   private constructor(backend: Backend) {
@@ -159,18 +159,18 @@ export class V2Store {
     if (found !== undefined && "code" in found) return { ...found, index: startIndex };
     const leave = (one: HubWatcher): void => this.#hub.remove(one);
     const watcher = new HubWatcher({ ...options, path }, { sinceIndex, startIndex, leave });
-    // Who begins in the past gets that one event and, even streaming, no other: so it has always been.
+    // As in etcd, a watch from a past index gets only that one event, even if it is streaming.
     if (found !== undefined) watcher.push(found);
     else this.#hub.add(watcher);
     return watcher;
   }
 
-  /** To be called after every batch of changes: what is too large to wait for the live store's next commit is staged. */
+  /** Call it after every batch of changes. It stages the changes that are too large to wait for the next commit. */
   stage(): void {
     this.#bucket.stage(this.#history);
   }
 
-  /** Returns the whole key space as etcd's snapshots hold it, in one turn: for trees that are known to be small. */
+  /** Returns the whole key space in etcd's snapshot format, synchronously. Use it only for small trees. */
   encodeSnapshot(): Uint8Array {
     const { index, root } = this.#tree;
     const { firstIndex, lastIndex } = this.#history;
@@ -181,8 +181,8 @@ export class V2Store {
   }
 
   /**
-   * Takes over a key space in etcd's form and ends every watch. Throws `V2SnapshotError` when the
-   * data is none; nothing changes then.
+   * Replaces the key space with a snapshot in etcd's format, and ends every watch. Throws `V2SnapshotError` for invalid
+   * data, and then changes nothing.
    */
   restoreSnapshot(data: Uint8Array): void {
     const { nodes, index, events, stats } = decodeV2Snapshot(data);

@@ -29,7 +29,7 @@ export type VisitVersion = (main: number, sub: number) => boolean;
 export interface PutOutcome {
   readonly createRevision: number;
   readonly version: number;
-  /** The version before was attached to a lease. */
+  /** Whether the previous version was attached to a lease. */
   readonly wasLeased: boolean;
   /** Size of the version before; 0 if the key did not exist. */
   readonly bytesBefore: number;
@@ -41,7 +41,7 @@ export interface PutOutcome {
 export interface CompactOptions {
   readonly revision: number;
   readonly workMax: number;
-  /** Called for each change that is forgotten. */
+  /** Called for each change that is dropped. */
   readonly drop: (main: number, sub: number, tombstone: boolean) => void;
 }
 
@@ -56,7 +56,7 @@ class Path {
     this.indexes[this.length++] = index;
   }
 
-  /** The smallest key behind the leaf the path leads to; `undefined` for the last leaf. */
+  /** Returns the smallest key after the leaf at the end of the path; `undefined` for the last leaf. */
   boundAfter(): Uint8Array | undefined {
     for (let level = this.length - 1; level >= 0; level--) {
       const bounds = this.branches[level]!.bounds;
@@ -82,7 +82,7 @@ const nothingShared = new SharedPrefix();
 export class KeyIndex {
   #root: Node = new Leaf();
   readonly #histories = new HistoryPool();
-  /** Where the last descent went. */
+  /** The path of the last descent through the tree. */
   readonly #path = new Path();
   /** Number of all keys, those with a tombstone too. */
   #size = 0;
@@ -162,7 +162,7 @@ export class KeyIndex {
     let leaf: Leaf | undefined;
     let bound: Uint8Array | undefined;
     batch.drain((key, state) => {
-      // Neighbours mostly share a leaf, and the path still leads there.
+      // Consecutive keys usually share a leaf, and the path still points to it.
       if (leaf === undefined || (bound !== undefined && compareBytes(key, bound) >= 0)) {
         leaf = this.#descend(key, new SharedPrefix());
         bound = this.#path.boundAfter();
@@ -214,8 +214,8 @@ export class KeyIndex {
   }
 
   /**
-   * Visits in key order the versions visible at a revision, until `visit` returns false or
-   * `keysMax` keys have been looked at. Returns the key to go on from, `undefined` when there is nothing to go on with.
+   * Visits the versions visible at a revision in key order, until `visit` returns false or `keysMax` keys have been
+   * examined. Returns the key to resume from; `undefined` if there is none.
    */
   scan(
     interval: KeyInterval,
@@ -241,9 +241,9 @@ export class KeyIndex {
   }
 
   /**
-   * Forgets what a compaction at `revision` drops in the leaves from the given key on: of each key every change at or
-   * before `revision` but the newest, and that one too if it is a tombstone from before `revision`. Looks at about
-   * `workMax` keys and dropped changes, and returns the key to go on from, `undefined` at the end.
+   * Compacts the leaves from the given key on. For each key it drops every change at or before `revision` except the
+   * newest, and that one too if it is a tombstone from before `revision`. It handles about `workMax` keys and dropped
+   * changes, and returns the key to resume from, or `undefined` at the end.
    */
   compact(from: Uint8Array, options: CompactOptions): Uint8Array | undefined {
     let next: Uint8Array | undefined = from;
@@ -287,7 +287,7 @@ export class KeyIndex {
     return { leaf, first, end: leaf.lowerBound(end), next: undefined };
   }
 
-  /** The root of the tree. For this folder. */
+  /** The root of the tree, for use only within this folder. */
   get root(): Node {
     return this.#root;
   }
@@ -344,7 +344,7 @@ export class KeyIndex {
     return this.#histories.markAt(handle, position);
   }
 
-  /** Makes the newest change of the key found last an older one and puts another in its place. */
+  /** Moves the newest change of the key found last into its history, and sets the new state. */
   #replace(leaf: Leaf, slot: number, state: KeyState): void {
     const main = leaf.modRevision(slot);
     const mark = leaf.sub(slot) * 2 + (leaf.isDead(slot) ? 1 : 0);
@@ -359,7 +359,7 @@ export class KeyIndex {
     if (leaf.live !== before) this.#path.addLive(leaf.live - before);
   }
 
-  /** Returns the leaf for a key and leaves the way there in `#path`. */
+  /** Returns the leaf for a key, and records the path to it in `#path`. */
   #descend(key: Uint8Array, shared: SharedPrefix): Leaf {
     const path = this.#path;
     path.length = 0;
@@ -375,7 +375,7 @@ export class KeyIndex {
   /** Adds a key where the last descent led. */
   #insert(leaf: Leaf, position: number, { key, state }: { key: Uint8Array; state: KeyState }): void {
     if (leaf.isFull(this.#leafKeysMax)) {
-      // Keys that arrive in order leave full leaves behind.
+      // Keys that arrive in order should leave the earlier leaves full.
       const appending = position === leaf.count && this.#path.boundAfter() === undefined;
       const right = new Leaf();
       leaf.moveTail(appending ? leaf.count - 1 : leaf.count >> 1, right);

@@ -323,7 +323,7 @@ export class Leaf {
     this.#setPrefix(this.#commonBytes(0, this.count - 1));
   }
 
-  /** Makes room for more keys of so many bytes in total. The arena grows toward the size of a full leaf of such keys. */
+  /** Makes room for more keys of this many bytes in total. The arena grows toward the size of a full leaf of such keys. */
   #reserve(bytes: number, keys: number): void {
     const needed = this.arenaUsed + bytes;
     if (needed <= this.arena.length) return;

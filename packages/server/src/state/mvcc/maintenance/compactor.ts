@@ -19,7 +19,7 @@ import { DroppedRevisions } from "./dropped-revisions.ts";
 import { type HashKv, hashInSlices } from "./hash-kv.ts";
 import type { Pins } from "./pins.ts";
 
-/** Collaborators of the compactor: the store's parts that it changes, and those that it waits for. */
+/** Dependencies of the compactor: the store's parts that it changes, and those that it waits for. */
 export interface CompactorParts {
   readonly backend: Backend;
   readonly clock: Clock;

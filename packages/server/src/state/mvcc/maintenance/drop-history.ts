@@ -15,7 +15,7 @@ import { DroppedRevisions } from "./dropped-revisions.ts";
 
 /** Deletions per commit, which bounds the memory for staged writes. */
 const commitRecords = 8192;
-/** Dropping visits every key, so it waits for one old revision per so many keys: the cost per revision is then constant. */
+/** Dropping visits every key, so it waits for one old revision per this many keys: the cost per revision is then constant. */
 const keysPerDroppedRevision = 16;
 
 /** Bounds the history of one index, and of its store. */

@@ -8,7 +8,7 @@
 const entryOverheadBytes = 150;
 const typicalRecordBytes = 350;
 const placesFirst = 512;
-/** Places of the table that remembers what scans have read. */
+/** The number of slots in the table that tracks what scans have read. */
 const scannedPlaces = 8192;
 /** Number of expired records that stay: watchers read the previous version of a key after its batch of writes is applied. */
 const expiringMax = 256;
@@ -25,7 +25,7 @@ export class RecordCache {
   #hand = 0;
   /** Bytes that scans have read past the cache. */
   #scannedBytes = 0;
-  /** For each place, a pair: the revision that a scan read last, and `#scannedBytes` at that time. */
+  /** For each slot, a pair: the revision that a scan read last, and `#scannedBytes` at that time. */
   #scanned: Float64Array | undefined;
   /** A ring of pairs: the main and sub revision of the records that expired last. */
   readonly #expiring = new Float64Array(2 * expiringMax);
@@ -103,7 +103,7 @@ export class RecordCache {
     return (main + sub * 7919) & this.#mask;
   }
 
-  /** Doubles the table; revisions that had different places still have. */
+  /** Doubles the table. Revisions that had different slots still do. */
   #grow(): void {
     const mains = this.#mains;
     const subs = this.#subs;

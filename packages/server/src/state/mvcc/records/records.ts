@@ -22,7 +22,7 @@ class RecordSlab {
   #slab = new Uint8Array(0);
   #used = 0;
 
-  /** Returns the encoded KeyValue, which copies what it is given. */
+  /** Returns the encoded KeyValue, which shares no memory with `kv`. */
   encode(kv: KeyValue): Uint8Array {
     const size = KeyValue.sizeOf(kv);
     const record = size > slabRecordBytesMax ? new Uint8Array(size) : this.take(size);
@@ -58,8 +58,8 @@ export class Records {
   }
 
   /**
-   * Says that the backend's content was replaced by that of a later time. Reads begun before may go on, since a version is the same in
-   * every store that has it; one that is compacted there throws `compacted`.
+   * Marks the backend's content as replaced by a newer state. Reads in progress may continue, because a version is
+   * identical in every store that has it. Reading a version that the new store has compacted throws `compacted`.
    */
   retire(): void {
     this.#isRetired = true;
@@ -76,12 +76,12 @@ export class Records {
     return record;
   }
 
-  /** Does the same for one of many: a large range would wash everything else out of the cache. */
+  /** Returns a record for a large range, without letting that range evict everything else from the cache. */
   oneOfMany(revision: Revision): Uint8Array {
     return this.#cache.get(revision.main, revision.sub) ?? this.#read(revision);
   }
 
-  /** Does the same where a record is only looked at: it is valid until the next reading. */
+  /** Returns a borrowed record, which is valid only until the next read. */
   peek(revision: Revision): Uint8Array {
     const cached = this.#cache.get(revision.main, revision.sub);
     if (cached !== undefined) return cached;

@@ -31,7 +31,7 @@ const quantumBytes = 256 * 1024;
 /** Bytes that one slice may be sent as, over all streams. The streams beyond that read it again in their own turn. */
 const fanOutBytes = 1024 * 1024;
 
-/** Collaborators of the catch-up: history and clock, and the hub it belongs to. */
+/** Dependencies of the catch-up: history and clock, and the hub it belongs to. */
 export interface CatchUpParts {
   readonly clock: Clock;
   readonly history: WatchHistory;

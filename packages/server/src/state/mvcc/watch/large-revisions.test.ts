@@ -15,7 +15,7 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 const keyOf = (index: number) => `k${String(index).padStart(6, "0")}`;
 const prefix = { rangeEnd: "l", prevKv: true };
 
-/** A store with one revision that has put so many keys, and a hub. */
+/** A store with one revision that has put this many keys, and a hub. */
 class Member {
   readonly clock = new FakeClock();
   readonly store: MvccStore;

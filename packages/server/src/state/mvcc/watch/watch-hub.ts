@@ -1,12 +1,12 @@
 /**
- * Hands every event of the store to everybody who watches its key.
+ * Delivers every event of the store to the watchers of its key.
  *
- * `notify` announces each write revision, in order and without a gap; `flush` sends what came together. An event is looked
- * up once, encoded once, and shared. A watcher that cannot take events now lets a few wait, then falls behind and reads the history.
- * So do the watchers of a large revision, which is never held in memory.
+ * `notify` reports each write revision, in order and without a gap; `flush` sends the accumulated events. An event is
+ * matched once, encoded once, and shared. A watcher that cannot receive now queues a few events, then falls behind and
+ * reads the history. So do the watchers of a large revision, which is never held in memory.
  *
- * Promises, for each watcher: every event of its range and filters from its start revision on, in order, each once, a
- * revision's events together; or else an explicit cancel with the compacted revision.
+ * Guarantee for each watcher: it gets every event that matches its range and filters from its start revision on, once,
+ * in order, and grouped by revision; or else an explicit cancellation with the compacted revision.
  */
 import { assert } from "../../../lib/assert.ts";
 import { keyString } from "../../../lib/key-string.ts";
@@ -48,7 +48,7 @@ export interface WatchHubOptions {
   readonly pendingPerStreamMax?: number;
 }
 
-/** Collaborators and settings of a hub. */
+/** Dependencies and settings of a hub. */
 export interface WatchHubParts {
   readonly history: WatchHistory;
   readonly clock: Clock;
@@ -61,7 +61,7 @@ export interface WatchHubParts {
 const grpcOverheadBytes = 512 * 1024;
 /** More waiting events than this leave before the batch is complete. */
 const flushAtEvents = 16_384;
-/** An event above the default HTTP/2 window is queued even for a prompt reader, so only so many bytes of copies are made at once. */
+/** An event above the default HTTP/2 window is queued even for a prompt reader, so only this many bytes of copies are made at once. */
 const fanOut = { eventBytesMin: 64 * 1024, bytesMax: 4 * 1024 * 1024 } as const;
 
 /** Holds all watches of a member; see the top of this file. */
@@ -146,7 +146,7 @@ export class WatchHub {
     return this.#revision;
   }
 
-  /** Returns what is watched, and by how many; without watchers that catch up. To be read at once: it follows every change. */
+  /** Returns the watched ranges with their watcher counts, excluding watchers that are catching up. It is a live view, so read it at once. */
   watched(): Iterable<WatchedRange & { readonly count: number }> {
     return this.#synced.ranges();
   }
@@ -186,7 +186,7 @@ export class WatchHub {
   }
 
   /**
-   * Says that the store was replaced by a snapshot, further ahead: every watcher catches up from the new history, from where it was
+   * Reports that a newer snapshot has replaced the store. Every watcher catches up from its position in the new history
    * (etcd-io/etcd#15271).
    */
   restored(): void {
