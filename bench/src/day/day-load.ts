@@ -1,12 +1,12 @@
 /** The contract of a load of `npm run bench -- day`. */
 import type { ProcessCluster } from "@etcd-ts/test";
-import type { LatencyHistogram } from "../latency-histogram.ts";
+import type { PacedLatencies } from "./paced-calls.ts";
 
 /** The latencies that the clients saw. */
 export interface Latencies {
-  readonly writes: LatencyHistogram;
+  readonly writes: PacedLatencies;
   /** Undefined if the load has no reads of its own. */
-  readonly reads?: LatencyHistogram;
+  readonly reads?: PacedLatencies;
 }
 
 /** Clients that are connected and ready to send their requests. */

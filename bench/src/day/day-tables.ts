@@ -4,6 +4,7 @@ import { median } from "../median.ts";
 import type { Side } from "../servers.ts";
 import type { Costs } from "./cluster-costs.ts";
 import type { DayRun } from "./day-run.ts";
+import { warmUpSeconds } from "./paced-calls.ts";
 
 type Runs = Record<Side, readonly DayRun[]>;
 /** The name of a row, and its figure in one run. A row is left out if no run has the figure. */
@@ -25,19 +26,26 @@ export function summaryOf(runs: Runs, writeName: string): Comparison[] {
     ["CPU when idle, millicores", ({ idle }) => idle && idle.cpuMs / idle.seconds],
     ["RSS, MB", ({ rssMb }) => rssMb],
     ["anonymous memory, MB", ({ anonymousMb }) => anonymousMb],
-    [`${writeName} p50, ms`, ({ writes }) => writes.percentileMs(0.5)],
-    [`${writeName} p99, ms`, ({ writes }) => writes.percentileMs(0.99)],
-    ["get p50, ms", ({ reads }) => reads?.percentileMs(0.5)],
-    ["get p99, ms", ({ reads }) => reads?.percentileMs(0.99)],
-    [`KiB written to the device per ${writeName}`, ({ loaded, writes }) => loaded.deviceKib / writes.count],
-    ["the same in the median 10 s", ({ loaded, writes }) => loaded.steadyDeviceKib / writes.count],
+    [`${writeName} p50, ms`, ({ writes }) => writes.all.percentileMs(0.5)],
+    [`${writeName} p99, ms`, ({ writes }) => writes.all.percentileMs(0.99)],
+    [
+      `the same after the first ${warmUpSeconds} s`,
+      ({ writes }) => (writes.warm.count === 0 ? undefined : writes.warm.percentileMs(0.99)),
+    ],
+    ["get p50, ms", ({ reads }) => reads?.all.percentileMs(0.5)],
+    ["get p99, ms", ({ reads }) => reads?.all.percentileMs(0.99)],
+    [`KiB written to the device per ${writeName}`, ({ loaded, writes }) => loaded.deviceKib / writes.all.count],
+    ["the same in the median 10 s", ({ loaded, writes }) => loaded.steadyDeviceKib / writes.all.count],
   ]);
 }
 
 /** Returns the Markdown table of what a member does for each request, and in each idle second. */
 export function countsTable(runs: Runs): string {
   const perRequest = counts.map(([name, field]): Figure => {
-    return [`${name} per request`, ({ loaded, writes, reads }) => loaded[field] / (writes.count + (reads?.count ?? 0))];
+    return [
+      `${name} per request`,
+      ({ loaded, writes, reads }) => loaded[field] / (writes.all.count + (reads?.all.count ?? 0)),
+    ];
   });
   const perIdleSecond = counts.map(([name, field]): Figure => {
     return [`${name} per idle second`, ({ idle }) => idle && idle[field] / idle.seconds];

@@ -35,7 +35,7 @@ async function connect({ members }: ProcessCluster): Promise<DayClients> {
       const latencies = await putAndGet({ writers, readers }, seconds);
 
       lock.stop();
-      const hasSeenAll = () => watchers.every(({ events }) => events === latencies.writes.count);
+      const hasSeenAll = () => watchers.every(({ events }) => events === latencies.writes.all.count);
       await eventually("every watcher has seen every put", async () => hasSeenAll() || undefined);
       return latencies;
     },

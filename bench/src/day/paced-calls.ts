@@ -2,6 +2,16 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { LatencyHistogram } from "../latency-histogram.ts";
 
+/** The start of a run, in which V8 compiles the request path and etcd-ts preallocates its second WAL segment. */
+export const warmUpSeconds = 20;
+
+/** The latencies of a series of calls. */
+export interface PacedLatencies {
+  readonly all: LatencyHistogram;
+  /** Only the calls that began after `warmUpSeconds`. */
+  readonly warm: LatencyHistogram;
+}
+
 /** The rate and the duration of a series of calls. */
 export interface Pace {
   readonly perSecond: number;
@@ -15,8 +25,8 @@ export interface Pace {
 export async function runPaced(
   call: (number: number) => Promise<unknown>,
   { perSecond, seconds }: Pace,
-): Promise<LatencyHistogram> {
-  const latencies = new LatencyHistogram();
+): Promise<PacedLatencies> {
+  const latencies = { all: new LatencyHistogram(), warm: new LatencyHistogram() };
   const calls: Promise<void>[] = [];
   const failures: unknown[] = [];
   const startedMs = performance.now();
@@ -26,7 +36,11 @@ export async function runPaced(
     await sleep(Math.max(0, dueMs - performance.now()));
 
     const sentMs = performance.now();
-    const record = () => latencies.record(performance.now() - sentMs);
+    const record = () => {
+      const latencyMs = performance.now() - sentMs;
+      latencies.all.record(latencyMs);
+      if (number >= warmUpSeconds * perSecond) latencies.warm.record(latencyMs);
+    };
     calls.push(call(number).then(record, (error) => void failures.push(error)));
   }
 

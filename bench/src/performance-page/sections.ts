@@ -81,7 +81,7 @@ async function failover({ binaries, scale }: SectionOptions): Promise<Section> {
     result.events,
     ...Object.values(columns).map((read) => `${read(result)} / ${read(etcd[index]!)}`),
   ]);
-  return { blocks: [markdownTable(["events", ...Object.keys(columns)], rows)], method: "Measured" };
+  return { blocks: [markdownTable(["events", ...Object.keys(columns)], rows)], method: "One cluster of each server" };
 }
 
 async function threeMembers(options: SectionOptions): Promise<Section> {
