@@ -11,8 +11,8 @@ import {
   tooManyConnections,
 } from "../net/connection-limit.ts";
 import { EvictingLimit } from "../net/evicting-limit.ts";
-import type { HttpTargets } from "../threads/io-thread.ts";
 import type { IoThreads } from "../threads/io-threads.ts";
+import type { HttpTargets } from "../threads/main-side/io-thread.ts";
 import { RejectionLog } from "../tls/rejection-log.ts";
 import type { TlsMaterial } from "../tls/tls-material.ts";
 import { ConnectionRouter } from "./connection-router.ts";

@@ -3,7 +3,7 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { remoteAddressOf } from "@etcd-ts/wire/node";
 import type { ClientSignal, HttpRequest, HttpTls } from "../../ports/index.ts";
-import { RelayedSocket } from "../threads/relayed-socket.ts";
+import { RelayedSocket } from "../threads/main-side/relayed-socket.ts";
 import { httpTlsOf, httpTlsOfSocket } from "../tls/tls-identity.ts";
 import { LeaveSignal } from "./leave-signal.ts";
 

@@ -3,7 +3,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import type { LogFields, Logger } from "../../ports/index.ts";
 import { NodeClock } from "../os/node-clock.ts";
 import type { ThreadCommand } from "./protocol.ts";
-import { type ThreadData, ThreadSockets } from "./thread-sockets.ts";
+import { type ThreadData, ThreadSockets } from "./thread-side/thread-sockets.ts";
 
 const port = parentPort!;
 const forward = (level: keyof Logger) => (message: string, fields?: LogFields) =>

@@ -31,9 +31,9 @@ import { NodeClock } from "../os/node-clock.ts";
 import { Authority } from "../testing/authority.ts";
 import { plainTls } from "../testing/tls-greeter.ts";
 import { TlsMaterial } from "../tls/tls-material.ts";
-import type { ThreadHandle } from "./io-thread.ts";
 import { canTransferSockets, IoThreads, ioThreadCount, startWorker } from "./io-threads.ts";
-import { type ThreadData, ThreadSockets } from "./thread-sockets.ts";
+import type { ThreadHandle } from "./main-side/io-thread.ts";
+import { type ThreadData, ThreadSockets } from "./thread-side/thread-sockets.ts";
 
 const clock = new NodeClock();
 const log = silentLogger;

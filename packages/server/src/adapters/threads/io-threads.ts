@@ -9,9 +9,9 @@ import type { GrpcServer, WireLimits, WireObserver } from "@etcd-ts/wire";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { descriptorLimit } from "../net/connection-limit.ts";
 import { containerCores } from "../os/container-limits.ts";
-import { IoThread, type ThreadedListener, type ThreadHandle } from "./io-thread.ts";
+import { IoThread, type ThreadedListener, type ThreadHandle } from "./main-side/io-thread.ts";
 import { sharedWords, type ThreadSettings, threadKinds } from "./protocol.ts";
-import type { ThreadData } from "./thread-sockets.ts";
+import type { ThreadData } from "./thread-side/thread-sockets.ts";
 
 /** With less than this, `auto` starts no threads. Their event loops take file descriptors from the reserve for files. */
 const autoFrom = { cores: 4, memoryBytes: 1024 ** 3, descriptors: 1024 } as const;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { UnaryCall } from "@etcd-ts/wire";
-import type { Clock } from "../../ports/index.ts";
-import type { Channel } from "./channel.ts";
+import type { Clock } from "../../../ports/index.ts";
+import type { Channel } from "../channel/channel.ts";
+import { responseKinds } from "../protocol.ts";
 import { ForwardedUnary } from "./forwarded-calls.ts";
-import { responseKinds } from "./protocol.ts";
 import { ThreadReads } from "./thread-kvs.ts";
 
 test("large responses take turns, and leave each turn of the thread to other calls", () => {

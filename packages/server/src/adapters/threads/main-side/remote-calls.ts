@@ -14,11 +14,11 @@ import {
   type UnaryCall,
   type WireObserver,
 } from "@etcd-ts/wire";
-import { assert } from "../../lib/assert.ts";
-import type { LocatedRecord, MaybeThreaded, RemoteKvs } from "../../ports/index.ts";
-import { type Channel, kept, SendWindow } from "./channel.ts";
-import { encodeJson, kvsKinds, requestKinds, responseKinds, type SentStatus } from "./protocol.ts";
-import type { ThreadRecord } from "./ring.ts";
+import { assert } from "../../../lib/assert.ts";
+import type { LocatedRecord, MaybeThreaded, RemoteKvs } from "../../../ports/index.ts";
+import { type Channel, kept, SendWindow } from "../channel/channel.ts";
+import type { ThreadRecord } from "../channel/ring.ts";
+import { encodeJson, kvsKinds, requestKinds, responseKinds, type SentStatus } from "../protocol.ts";
 
 /** Bytes that a handler may send beyond the call's own queue on the I/O thread. A response in pieces gets as much as one that is sent whole. */
 const windowBytes = { stream: 128 * 1024, pieces: 1024 * 1024 } as const;

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
-import { SeededRandom } from "../../ports/testing/index.ts";
+import { SeededRandom } from "../../../ports/testing/index.ts";
 import { Channel, kept, SendWindow } from "./channel.ts";
 import { Ring, type ThreadRecord } from "./ring.ts";
 

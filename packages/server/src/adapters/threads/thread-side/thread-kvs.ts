@@ -1,10 +1,10 @@
 /** On an I/O thread: collects the key-values of range responses, and reads those that are not in the main thread's memory from the store. */
-import { KvsBuffer, KvsMemory } from "../../api/v3/index.ts";
-import type { Clock } from "../../ports/index.ts";
-import { FileRecords } from "../lmdb/file-records.ts";
-import { type Channel, kept } from "./channel.ts";
-import { decodeJson, kvsKinds, requestKinds } from "./protocol.ts";
-import { copyBytes, type ThreadRecord } from "./ring.ts";
+import { KvsBuffer, KvsMemory } from "../../../api/v3/index.ts";
+import type { Clock } from "../../../ports/index.ts";
+import { FileRecords } from "../../lmdb/file-records.ts";
+import { type Channel, kept } from "../channel/channel.ts";
+import { copyBytes, type ThreadRecord } from "../channel/ring.ts";
+import { decodeJson, kvsKinds, requestKinds } from "../protocol.ts";
 
 /** A thread reads and sends large responses for this long, and then turns to other calls. */
 const sliceMs = 0.25;

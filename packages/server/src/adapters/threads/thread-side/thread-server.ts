@@ -15,10 +15,10 @@ import {
   UploadPool,
 } from "@etcd-ts/wire";
 import { gzipCodec } from "@etcd-ts/wire/node";
-import type { Clock } from "../../ports/index.ts";
-import { collectGarbage } from "../os/node-memory.ts";
-import { type Channel, SendWindow } from "./channel.ts";
-import { type Forwarded, ForwardedExchange, ForwardedStream, ForwardedUnary } from "./forwarded-calls.ts";
+import type { Clock } from "../../../ports/index.ts";
+import { collectGarbage } from "../../os/node-memory.ts";
+import { type Channel, SendWindow } from "../channel/channel.ts";
+import type { ThreadRecord } from "../channel/ring.ts";
 import {
   connectionKinds,
   encodeJson,
@@ -27,8 +27,8 @@ import {
   sharedWords,
   type ThreadSettings,
   threadKinds,
-} from "./protocol.ts";
-import type { ThreadRecord } from "./ring.ts";
+} from "../protocol.ts";
+import { type Forwarded, ForwardedExchange, ForwardedStream, ForwardedUnary } from "./forwarded-calls.ts";
 import { ThreadReads } from "./thread-kvs.ts";
 
 /** A connection is not read while the main thread has this much of it to take, so that it cannot delay the others for long. */

@@ -2,7 +2,7 @@
  * A queue of records in shared memory, for one writing and one reading thread. Neither ever blocks or allocates. A record is a header
  * of 32-bit words (kind, ID, size, three arguments) and its payload, and never wraps around the end of the ring.
  */
-import { assert } from "../../lib/assert.ts";
+import { assert } from "../../../lib/assert.ts";
 
 /** Words at the start of the memory. Each thread writes its position to a cache line of its own. */
 const writtenWord = 0;

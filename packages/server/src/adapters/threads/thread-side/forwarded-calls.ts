@@ -8,7 +8,8 @@ import {
   type StreamCall,
   type UnaryCall,
 } from "@etcd-ts/wire";
-import { type Channel, kept } from "./channel.ts";
+import { type Channel, kept } from "../channel/channel.ts";
+import { copyBytes, type ThreadRecord } from "../channel/ring.ts";
 import {
   decodeJson,
   kvsKinds,
@@ -17,8 +18,7 @@ import {
   requestKinds,
   responseKinds,
   type SentStatus,
-} from "./protocol.ts";
-import { copyBytes, type ThreadRecord } from "./ring.ts";
+} from "../protocol.ts";
 import { ThreadKvs, type ThreadReads } from "./thread-kvs.ts";
 
 const pieceCopies = new BufferPool(2 * 1024 * 1024);

@@ -1,9 +1,9 @@
 /** An HTTP/1.1 connection of an I/O thread, as a stream on the main thread. The HTTP/1.1 server takes it in place of a socket. */
 import { Duplex } from "node:stream";
 import type { PeerInfo } from "@etcd-ts/wire";
-import { type Channel, kept } from "./channel.ts";
-import { connectionKinds } from "./protocol.ts";
-import type { ThreadRecord } from "./ring.ts";
+import { type Channel, kept } from "../channel/channel.ts";
+import type { ThreadRecord } from "../channel/ring.ts";
+import { connectionKinds } from "../protocol.ts";
 
 /** As on a socket, a write is complete when the kernel has it. */
 export class RelayedSocket extends Duplex {

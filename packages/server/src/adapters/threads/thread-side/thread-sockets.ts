@@ -2,10 +2,11 @@
 import type { Socket } from "node:net";
 import type { ByteStream } from "@etcd-ts/wire";
 import { NodeByteStream } from "@etcd-ts/wire/node";
-import type { Clock, Logger } from "../../ports/index.ts";
-import { ConnectionRouter, type RouterTargets } from "../http/connection-router.ts";
-import { TlsContext } from "../tls/tls-context.ts";
-import { Channel, type ChannelMemory, kept, SendWindow } from "./channel.ts";
+import type { Clock, Logger } from "../../../ports/index.ts";
+import { ConnectionRouter, type RouterTargets } from "../../http/connection-router.ts";
+import { TlsContext } from "../../tls/tls-context.ts";
+import { Channel, type ChannelMemory, kept, SendWindow } from "../channel/channel.ts";
+import type { ThreadRecord } from "../channel/ring.ts";
 import {
   connectionKinds,
   encodeJson,
@@ -15,8 +16,7 @@ import {
   type ThreadCommand,
   type ThreadSettings,
   threadKinds,
-} from "./protocol.ts";
-import type { ThreadRecord } from "./ring.ts";
+} from "../protocol.ts";
 import { ForwardingConnection, ThreadServer } from "./thread-server.ts";
 
 /** The `workerData` with which an I/O thread starts. */

@@ -9,9 +9,10 @@ import {
   type Route,
   type WireObserver,
 } from "@etcd-ts/wire";
-import type { Clock, Logger } from "../../ports/index.ts";
-import type { TlsContext } from "../tls/tls-context.ts";
-import { Channel } from "./channel.ts";
+import type { Clock, Logger } from "../../../ports/index.ts";
+import type { TlsContext } from "../../tls/tls-context.ts";
+import { Channel } from "../channel/channel.ts";
+import { Ring, type ThreadRecord } from "../channel/ring.ts";
 import {
   connectionKinds,
   decodeJson,
@@ -22,7 +23,8 @@ import {
   type ThreadMessage,
   type ThreadSettings,
   threadKinds,
-} from "./protocol.ts";
+} from "../protocol.ts";
+import type { ThreadData } from "../thread-side/thread-sockets.ts";
 import { RelayedSocket } from "./relayed-socket.ts";
 import {
   type CallHead,
@@ -32,8 +34,6 @@ import {
   RemoteUnaryCall,
   type RequestOwner,
 } from "./remote-calls.ts";
-import { Ring, type ThreadRecord } from "./ring.ts";
-import type { ThreadData } from "./thread-sockets.ts";
 
 const mebibyte = 1024 * 1024;
 

@@ -2,7 +2,7 @@
  * The ordered records between the main thread and one I/O thread: a ring for each direction. A thread reads one batch per event loop
  * turn, and is notified only when it has run out of records.
  */
-import { setImmediate } from "../os/real-timers.ts";
+import { setImmediate } from "../../os/real-timers.ts";
 import { copyBytes, Ring, type ThreadRecord } from "./ring.ts";
 
 /** The memory of a channel, as one of its ends sees it. */
