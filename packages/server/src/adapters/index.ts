@@ -44,13 +44,11 @@ export { notifyServiceManager, type ServiceState } from "./os/service-manager.ts
 export { readStatefulSetSize, runProgram } from "./os/statefulset.ts";
 export { sizeYoungGenerationByLoad } from "./os/young-generation.ts";
 export { PostgresJournal } from "./postgres/postgres-journal.ts";
-export {
-  IoThreads,
-  type IoThreadsOptions,
-  ioThreadCount,
-  type ThreadMemory,
-  usableCores,
-} from "./threads/io-threads.ts";
+export { IoThreads, type IoThreadsOptions, type ThreadMemory } from "./threads/io-threads.ts";
+export { loadThreadProgram } from "./threads/main-side/thread-program.ts";
+export { ClientTraffic } from "./threads/scaling/client-traffic.ts";
+export { ioThreadLimit, usableCores } from "./threads/scaling/thread-limit.ts";
+export { ThreadScaler } from "./threads/scaling/thread-scaler.ts";
 export { certificateExpiries } from "./tls/certificate-expiry.ts";
 export { haveCommonCa } from "./tls/common-ca.ts";
 export { openPeerTls, type PeerTlsConfig, PeerTlsMaterial } from "./tls/peer-tls-material.ts";

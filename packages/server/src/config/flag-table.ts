@@ -167,7 +167,7 @@ const member: FlagGroup = {
       "io-threads",
       "threads",
       "auto",
-      "Threads for the TLS, HTTP/2 and socket I/O of client connections, 0 to 16 (auto: half the cores, at most 8 and one per 512MiB of --memory-limit; none below 4 cores, 1GiB or a limit of 1024 open files).",
+      "Threads for the TLS, HTTP/2 and socket I/O of client connections, 0 to 16 (auto: none until the main thread is busy with clients, then up to half the cores, at most 8 and one per 512MiB of --memory-limit; none below 4 cores, 1GiB or a limit of 1024 open files).",
     ),
     row("backend-bbolt-freelist-type", "text", "map", "Freelist type of the bbolt backend: array or map.", inert),
     row("backend-batch-interval", "duration", "0s", "Maximum time before a backend commit.", inert),

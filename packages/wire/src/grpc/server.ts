@@ -4,7 +4,14 @@
  */
 
 import type { HttpService } from "../http/index.ts";
-import { type ByteStream, defaultLimits, type UploadPool, type WireClock, type WireLimits } from "../http2/index.ts";
+import {
+  type ByteStream,
+  defaultLimits,
+  type PeerInfo,
+  type UploadPool,
+  type WireClock,
+  type WireLimits,
+} from "../http2/index.ts";
 import { assert } from "../lib/index.ts";
 import type { StreamCall, UnaryCall } from "./calls.ts";
 import type { MessageCodec } from "./compression.ts";
@@ -130,6 +137,16 @@ export class GrpcServer {
       if (this.#connections.size === 0) resolve();
       else this.#drained.push(resolve);
     });
+  }
+
+  /**
+   * Sends GOAWAY on the connection with this `peer` object, so that its client opens another for new calls. Calls in flight continue
+   * without a deadline, and the connection closes after the last one.
+   */
+  drainConnection(peer: PeerInfo): void {
+    for (const { connection } of this.#connections) {
+      if (connection.transport.peer === peer) connection.drain();
+    }
   }
 
   /** Destroys all connections immediately and rejects new ones. */

@@ -15,7 +15,7 @@ import type { IoThreads } from "../threads/io-threads.ts";
 import type { HttpTargets } from "../threads/main-side/io-thread.ts";
 import { RejectionLog } from "../tls/rejection-log.ts";
 import type { TlsMaterial } from "../tls/tls-material.ts";
-import { ConnectionRouter } from "./connection-router.ts";
+import { ConnectionRouter, type RouterTargets } from "./connection-router.ts";
 
 /** Handlers for the connections of a listener, one per protocol. */
 interface ConnectionTargets extends HttpTargets {
@@ -49,7 +49,11 @@ export class ClientListener {
 
   private constructor(options: ClientListenerOptions) {
     this.#options = options;
-    this.#router = new ConnectionRouter(options);
+    this.#router = new ConnectionRouter({
+      ...options,
+      targets: this.#registering(options.targets),
+      plainTargets: options.plainTargets && this.#registering(options.plainTargets),
+    });
     const rejections = new RejectionLog(options);
     // Only a socket that has not begun to read can go to another thread.
     this.#server = createServer({ ...socketOptions, pauseOnConnect: options.ioThreads !== undefined }, (socket) => {
@@ -59,13 +63,27 @@ export class ClientListener {
     });
   }
 
+  /** Returns handlers that also register the HTTP/2 connections that this thread serves, if a thread could take over their clients. */
+  #registering(targets: ConnectionTargets): RouterTargets {
+    const { ioThreads, where } = this.#options;
+    if (ioThreads === undefined || "path" in where) return targets;
+
+    return {
+      onHttp1: targets.onHttp1,
+      onHttp2: (stream, { socket }) => {
+        ioThreads.addUnthreaded(this.#options, { socket, peer: stream.peer });
+        targets.onHttp2(stream);
+      },
+    };
+  }
+
   /** Returns whether an I/O thread took the socket. Node cannot transfer Unix sockets. */
   #transfer(socket: Socket): boolean {
     const { ioThreads, limit, where } = this.#options;
     if (ioThreads === undefined || "path" in where || !(limit instanceof ConnectionLimit)) return false;
     const release = limit.reserve();
     if (release === undefined) return false;
-    if (ioThreads.accept(this.#options, socket, release)) return true;
+    if (ioThreads.accept(this.#options, { socket, onClosed: release })) return true;
     release();
     return false;
   }

@@ -8,10 +8,10 @@ import { routeSocket } from "@etcd-ts/wire/node";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { TlsAcceptor, type TlsAcceptorOptions } from "../tls/tls-acceptor.ts";
 
-/** Handlers for the connections of a router, one per protocol. `raw` is the socket that was accepted. */
+/** Handlers for the connections of a router, one per protocol. `raw` is the socket that was accepted, and `socket` the one that carries plaintext. */
 export interface RouterTargets {
   readonly onHttp1: (socket: Socket, raw: Socket) => void;
-  readonly onHttp2: (stream: ByteStream, raw: Socket) => void;
+  readonly onHttp2: (stream: ByteStream, sockets: { socket: Socket; raw: Socket }) => void;
 }
 
 /** The TLS configuration and connection handlers of a router. */
@@ -83,7 +83,7 @@ export class ConnectionRouter {
       },
       onHttp2: (stream) => {
         this.#pending.delete(socket);
-        onHttp2(stream, raw);
+        onHttp2(stream, { socket, raw });
       },
     });
   }

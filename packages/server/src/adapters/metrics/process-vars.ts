@@ -2,8 +2,8 @@
  * Process variables for `/debug/vars`, under Go's names: the command line, the memory statistics that have an
  * equivalent in Node, and the open file limit. Statistics specific to Go's garbage collector are omitted.
  */
-import { getHeapStatistics } from "node:v8";
 import { redactDatabaseUrl } from "../../lib/redact-url.ts";
+import { processHeapUse } from "../os/heap-use.ts";
 import { limitOf } from "./prom-metrics.ts";
 import { residentBytes } from "./resident-memory.ts";
 
@@ -12,7 +12,7 @@ export const runtimeVersion = process.version;
 
 /** Returns the current values of the variables. Never throws. */
 export function processVars(): Readonly<Record<string, unknown>> {
-  const { total_heap_size: heapTotal, used_heap_size: heapUsed } = getHeapStatistics();
+  const { totalBytes: heapTotal, usedBytes: heapUsed } = processHeapUse();
   const rss = residentBytes();
   const memstats = { Alloc: heapUsed, Sys: rss, HeapAlloc: heapUsed, HeapSys: heapTotal, HeapInuse: heapUsed };
   return { cmdline: process.argv.map(redactDatabaseUrl), memstats, file_descriptor_limit: limitOf("Max open files") };
@@ -29,6 +29,6 @@ export interface ProcessLoad {
 /** Returns the current memory usage and CPU time. Takes a few microseconds. */
 export function processLoad(): ProcessLoad {
   const { user, system } = process.cpuUsage();
-  const heapBytes = getHeapStatistics().used_heap_size;
+  const heapBytes = processHeapUse().usedBytes;
   return { heapBytes, rssBytes: residentBytes(), cpuSeconds: (user + system) / 1e6 };
 }

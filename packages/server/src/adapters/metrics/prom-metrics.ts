@@ -22,7 +22,7 @@ import type {
 import { usedDescriptors } from "../os/descriptor-watch.ts";
 import { nextTurn } from "../os/real-timers.ts";
 import { familyHead, type Labels, labelsText, numberText } from "./prom-text.ts";
-import { declareRuntimeMetrics } from "./runtime-metrics.ts";
+import { declareRuntimeMetrics, replacedNodeMetrics } from "./runtime-metrics.ts";
 
 /** Time after which a scrape yields to the event loop. */
 const sliceMs = 1;
@@ -115,6 +115,7 @@ export class PromMetrics implements Metrics, MetricsReader {
     const prometheus = createRequire(import.meta.url)("prom-client") as typeof import("prom-client");
     this.#registry = new prometheus.Registry();
     prometheus.collectDefaultMetrics({ register: this.#registry, eventLoopMonitoringPrecision: 100 });
+    for (const name of replacedNodeMetrics) this.#registry.removeSingleMetric(name);
     return this.#registry;
   }
 

@@ -4,35 +4,35 @@
  * more detail.
  */
 import { readFileSync } from "node:fs";
-import { getHeapStatistics } from "node:v8";
 import type { Metrics } from "../../ports/index.ts";
+import { processHeapUse } from "../os/heap-use.ts";
 import { residentBytes } from "./resident-memory.ts";
 
 const figures: readonly [name: string, help: string, read: () => number][] = [
   [
     "go_memstats_alloc_bytes",
     "Number of bytes allocated in heap and currently in use. Equals to /memory/classes/heap/objects:bytes.",
-    () => getHeapStatistics().used_heap_size,
+    () => processHeapUse().usedBytes,
   ],
   [
     "go_memstats_heap_alloc_bytes",
     "Number of heap bytes allocated and currently in use, same as go_memstats_alloc_bytes. Equals to /memory/classes/heap/objects:bytes.",
-    () => getHeapStatistics().used_heap_size,
+    () => processHeapUse().usedBytes,
   ],
   [
     "go_memstats_heap_inuse_bytes",
     "Number of heap bytes that are in use. Equals to /memory/classes/heap/objects:bytes + /memory/classes/heap/unused:bytes",
-    () => getHeapStatistics().used_heap_size,
+    () => processHeapUse().usedBytes,
   ],
   [
     "go_memstats_heap_idle_bytes",
     "Number of heap bytes waiting to be used. Equals to /memory/classes/heap/released:bytes + /memory/classes/heap/free:bytes.",
-    () => getHeapStatistics().total_heap_size - getHeapStatistics().used_heap_size,
+    () => processHeapUse().totalBytes - processHeapUse().usedBytes,
   ],
   [
     "go_memstats_heap_sys_bytes",
     "Number of heap bytes obtained from system. Equals to /memory/classes/heap/objects:bytes + /memory/classes/heap/unused:bytes + /memory/classes/heap/released:bytes + /memory/classes/heap/free:bytes.",
-    () => getHeapStatistics().total_heap_size,
+    () => processHeapUse().totalBytes,
   ],
   [
     "go_memstats_sys_bytes",
@@ -42,9 +42,19 @@ const figures: readonly [name: string, help: string, read: () => number][] = [
   ["go_threads", "Number of OS threads created.", threadCount],
 ];
 
+/** These replace prom-client's gauges of the same names, which leave out the I/O threads. */
+const nodeHeapFigures: typeof figures = [
+  ["nodejs_heap_size_total_bytes", "Process heap size from Node.js in bytes.", () => processHeapUse().totalBytes],
+  ["nodejs_heap_size_used_bytes", "Process heap size used from Node.js in bytes.", () => processHeapUse().usedBytes],
+  ["nodejs_external_memory_bytes", "Node.js external memory size in bytes.", () => processHeapUse().externalBytes],
+];
+
+/** The names of prom-client's metrics that `declareRuntimeMetrics` declares instead. */
+export const replacedNodeMetrics: readonly string[] = nodeHeapFigures.map(([name]) => name);
+
 /** Declares the runtime gauges, which are read on each scrape. */
 export function declareRuntimeMetrics(metrics: Metrics): void {
-  for (const [name, help, read] of figures) metrics.gaugeOf({ name, help }, read);
+  for (const [name, help, read] of [...figures, ...nodeHeapFigures]) metrics.gaugeOf({ name, help }, read);
 }
 
 /** Returns the thread count of this process; 0 if it is unavailable. */

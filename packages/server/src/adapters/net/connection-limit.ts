@@ -63,6 +63,11 @@ export class ConnectionLimit implements ConnectionGate {
     return this.#count;
   }
 
+  /** Number of further connections that the limit admits. */
+  get freeCount(): number {
+    return Math.floor((this.#most - clientDescriptors) / this.#descriptorsEach);
+  }
+
   admit(socket: Socket): boolean {
     const release = this.reserve();
     if (release === undefined) socket.destroy();

@@ -2,46 +2,32 @@ import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect as connectHttp2 } from "node:http2";
-import { connect as connectTcp, type Socket } from "node:net";
+import { connect as connectTcp } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
-import {
-  type CallEnd,
-  GrpcClient,
-  GrpcCode,
-  GrpcServer,
-  Metadata,
-  type RequestOptions,
-  type StreamCall,
-  silentObserver,
-  type UnaryCall,
-  type UnaryResult,
-} from "@etcd-ts/wire";
-import { connect } from "@etcd-ts/wire/node";
-import { type HttpHandler, silentLogger } from "../../ports/index.ts";
+import { GrpcCode, Metadata, type StreamCall, type UnaryCall } from "@etcd-ts/wire";
+import { silentLogger } from "../../ports/index.ts";
 import { FakeClock } from "../../ports/testing/index.ts";
-import { ClientListener } from "../http/client-listener.ts";
-import { PageServer } from "../http/page-server.ts";
-import { ConnectionLimit } from "../net/connection-limit.ts";
+import { PromMetrics } from "../metrics/prom-metrics.ts";
 import { NodeClock } from "../os/node-clock.ts";
 import { Authority } from "../testing/authority.ts";
+import { bytesOf, serve, startHere, threadStarts, until } from "../testing/threaded-server.ts";
 import { plainTls } from "../testing/tls-greeter.ts";
 import { TlsMaterial } from "../tls/tls-material.ts";
-import { canTransferSockets, IoThreads, ioThreadCount, startWorker } from "./io-threads.ts";
-import type { ThreadHandle } from "./main-side/io-thread.ts";
-import { type ThreadData, ThreadSockets } from "./thread-side/thread-sockets.ts";
+import type { StartThread } from "./main-side/thread-program.ts";
 
 const clock = new NodeClock();
 const log = silentLogger;
 const mebibyte = 1024 * 1024;
-const bytesOf = (size: number) => new Uint8Array(Buffer.alloc(size, "0123456789abcdefg"));
-const until = async (condition: () => boolean) => {
-  while (!condition()) await nextTurn();
-};
+
+/** Declares a test for each way to start threads. */
+function testBoth(name: string, run: (context: TestContext, start: StartThread) => Promise<void>): void {
+  for (const { where, start } of threadStarts) test(`${name} (${where})`, (context) => run(context, start));
+}
 
 /** A clock whose timers never fire. A client that uses it sends its deadlines, and leaves it to the server to enforce them. */
 class ClockWithoutTimers extends NodeClock {
@@ -50,103 +36,8 @@ class ClockWithoutTimers extends NodeClock {
   }
 }
 
-/** Runs the program of a thread on this one, so that every release of Node tests it. */
-function startHere(data: ThreadData): ThreadHandle {
-  const events = new EventEmitter();
-  const sockets = new Set<Socket>();
-  const thread = new ThreadSockets(data, {
-    clock,
-    log,
-    notify: () => void setImmediate(() => events.emit("message", 0)),
-  });
-  return Object.assign(events, {
-    postMessage(command: Parameters<ThreadHandle["postMessage"]>[0]) {
-      const isTransfer = command !== 0 && "socket" in command;
-      if (isTransfer) sockets.add(command.socket);
-      setImmediate(() => thread.onCommand(isTransfer ? command : structuredClone(command)));
-    },
-    terminate() {
-      for (const socket of sockets) socket.destroy();
-      setImmediate(() => events.emit("exit"));
-    },
-  });
-}
-
-const page: HttpHandler = async ({ tls, body, remoteAddress }) => ({
-  status: 200,
-  headers: { "X-Caller": `${tls?.clientCommonName} ${remoteAddress.split(":")[0]}` },
-  body: (async function* () {
-    for (let i = 0; i < 3; i++) yield body;
-  })(),
-});
-
-/** Serves `/t.T/Unary` and `/t.T/Stream` on two threads. The tests take the calls from `unary` and `streams`. */
-async function serve(
-  context: TestContext,
-  start: typeof startHere,
-  { tls, connectionBytes = 2 ** 30 }: { tls?: TlsMaterial; connectionBytes?: number } = {},
-) {
-  const seen = { unary: [] as UnaryCall[], streams: [] as StreamCall[], codes: [] as number[], shed: 0, sentBytes: 0 };
-  const grpc = new GrpcServer({ clock });
-  grpc.unary("/t.T/Unary", (call) => seen.unary.push(call));
-  grpc.stream("/t.T/Stream", (call) => seen.streams.push(call));
-  const observer = {
-    ...silentObserver,
-    onCallHandled: (_path: string, code: number) => void seen.codes.push(code),
-    onTraffic: (_received: number, sent: number) => {
-      seen.sentBytes += sent;
-    },
-  };
-  const memory = {
-    budgets: { uploadBytes: 8 * mebibyte, connectionBytes, responseBytes: 2 ** 30 },
-    isUnderPressure: () => false,
-    takesUploads: () => true,
-    onShed: (count: number) => {
-      seen.shed += count;
-    },
-  };
-  const handles: ThreadHandle[] = [];
-  const options = { count: 2, grpc, limits: {}, observer, memory, clock, log };
-  const threads = new IoThreads(options, (data) => handles[handles.push(start(data)) - 1]!);
-  await threads.started();
-  const pages = new PageServer({ handler: page, clock, log, grpc });
-  const limit = new ConnectionLimit({ descriptors: 1000 });
-  const where = { host: "127.0.0.1", port: 0 };
-  const listener = await ClientListener.open({ where, tls, targets: pages, limit, ioThreads: threads, clock, log });
-  context.after(async () => {
-    threads.close();
-    grpc.close();
-    await Promise.all([listener.close(), pages.close({ graceMs: 0 })]);
-  });
-  const port = Number(listener.address.split(":")[1]);
-  const dial = async (secure?: ConnectionOptions, clientClock = clock) => {
-    const stream = await connect({ port, ...(secure && { tls: secure }) });
-    const limits = { messageSizeMax: 64 * mebibyte };
-    const client = new GrpcClient(stream, { clock: clientClock, authority: "test", limits });
-    context.after(() => client.close());
-    const call = (message: Uint8Array = bytesOf(1), request: RequestOptions = {}) =>
-      new Promise<UnaryResult>((resolve) => client.unary("/t.T/Unary", message, request, resolve));
-    const open = () => {
-      const got = { messages: [] as Uint8Array[], end: undefined as CallEnd | undefined };
-      const onEnd = (end: CallEnd) => {
-        got.end = end;
-      };
-      return { got, stream: client.stream("/t.T/Stream", {}, { onMessage: (one) => got.messages.push(one), onEnd }) };
-    };
-    return { call, open };
-  };
-  const next = async <Call>(calls: Call[]) => until(() => calls.length > 0).then(() => calls.shift()!);
-  return { seen, threads, handles, limit, grpc, port, dial, next };
-}
-
-/** Declares a test for the threads' program on this thread, and one for real threads where Node allows them. */
-function testBoth(name: string, run: (context: TestContext, start: typeof startHere) => Promise<void>): void {
-  for (const start of canTransferSockets() ? [startHere, startWorker] : [startHere])
-    test(`${name} (${start.name})`, (context) => run(context, start));
-}
-
 testBoth(
-  "a unary call brings its own metadata, peer and deadline, and gets any kind of response",
+  "a handler gets the metadata, peer and deadline of its call, and can reply, reply in place or fail",
   async (context, start) => {
     const { seen, dial, next, grpc } = await serve(context, start);
     const { call } = await dial();
@@ -182,7 +73,7 @@ testBoth(
   "a deadline cancels the handler, and a request that is too large is counted without reaching one",
   async (context, start) => {
     const { seen, dial, next } = await serve(context, start);
-    const { call } = await dial(undefined, new ClockWithoutTimers());
+    const { call } = await dial({ clock: new ClockWithoutTimers() });
     await call(bytesOf(3 * mebibyte));
     await until(() => seen.codes.length === 1);
     assert.deepEqual([seen.codes, seen.unary], [[GrpcCode.resourceExhausted], []]);
@@ -238,7 +129,7 @@ testBoth(
 );
 
 testBoth(
-  "a client that does not read stops its handler, delays no other, and is shed above the budget",
+  "a client that does not read applies backpressure only to its own stream, and is shed above the budget",
   async (context, start) => {
     const { seen, dial, next } = await serve(context, start, { connectionBytes: 4 * mebibyte });
     const client = await dial();
@@ -266,7 +157,7 @@ testBoth(
   },
 );
 
-testBoth("many streams of a thread share their room", async (context, start) => {
+testBoth("the send window of a stream shrinks as its thread gets more streams", async (context, start) => {
   const { seen, dial, next } = await serve(context, start);
   const client = await dial();
   const roomOf = (call: StreamCall) => {
@@ -281,7 +172,7 @@ testBoth("many streams of a thread share their room", async (context, start) => 
   assert.equal(roomOf(seen.streams[0]!), 32);
 });
 
-testBoth("a graceful shutdown waits for the calls under way", async (context, start) => {
+testBoth("a graceful shutdown waits for in-flight calls", async (context, start) => {
   const { seen, dial, next, threads } = await serve(context, start);
   const result = (await dial()).call();
   const call = await next(seen.unary);
@@ -292,7 +183,7 @@ testBoth("a graceful shutdown waits for the calls under way", async (context, st
 });
 
 testBoth(
-  "when a thread ends, its calls are cancelled and its connections uncounted, and the rest go on",
+  "when a thread ends, its calls are cancelled and its connections released, and other threads keep serving",
   async (context, start) => {
     const { seen, dial, next, threads, handles, limit, grpc } = await serve(context, start);
     const first = await dial();
@@ -329,7 +220,7 @@ testBoth("HTTP/1.1 and HTTP/2 requests get streamed responses, also after a half
 });
 
 testBoth(
-  "every thread verifies client certificates, names them, and applies a new revocation list",
+  "every thread verifies client certificates, reports their common name, and applies a new revocation list",
   async (context, start) => {
     const folder = mkdtempSync(join(tmpdir(), "threads-"));
     context.after(() => rmSync(folder, { recursive: true }));
@@ -359,7 +250,7 @@ testBoth(
     assert.deepEqual(await onBoth(await otherCa.issue("CN=ann")), [undefined, undefined]);
     assert.deepEqual(await onBoth({}), [undefined, undefined]);
     await until(() => limit.count === 0);
-    void (await dial({ ca: ca.cert, ...ann })).call();
+    void (await dial({ tls: { ca: ca.cert, ...ann } })).call();
     const { tls } = (await next(seen.unary)).peer;
     assert.deepEqual([tls?.isVerified, tls?.certificate?.commonName], [true, "ann"]);
     file("crl", await ca.revoke(["0a", "0b"]));
@@ -368,24 +259,7 @@ testBoth(
   },
 );
 
-test("auto takes half of the cores, and none on a small machine or where Node cannot transfer sockets", () => {
-  const warnings: string[] = [];
-  const warning = { ...log, warn: (message: string) => void warnings.push(message) };
-  const countOf = (wanted: number | "auto", cores: number, gib: number) =>
-    ioThreadCount(wanted, { cores, memoryBytes: gib * 2 ** 30, log: warning });
-  const counts = [
-    countOf("auto", 3, 8),
-    countOf("auto", 8, 0.5),
-    countOf("auto", 4, 8),
-    countOf("auto", 64, 8),
-    countOf("auto", 64, 1),
-    countOf(3, 1, 0.5),
-  ];
-  assert.deepEqual(counts, canTransferSockets() ? [0, 0, 2, 8, 2, 3] : [0, 0, 0, 0, 0, 0]);
-  assert.equal(warnings.length, canTransferSockets() ? 0 : 1);
-});
-
-test("the start waits for a thread that is still loading, but not for one that has ended", async (context) => {
+test("startup waits for a thread that is still loading, but not for one that has ended", async (context) => {
   const loading = Object.assign(new EventEmitter(), { postMessage() {}, terminate() {} });
   const starts = [() => loading, startHere];
   let hasStarted = false;
@@ -398,7 +272,38 @@ test("the start waits for a thread that is still loading, but not for one that h
   assert.equal((await serving).threads.count, 1);
 });
 
-test("auto starts no threads under a low limit on open files", () => {
-  const countAt = (descriptors: number) => ioThreadCount("auto", { memoryBytes: 2 ** 34, log, cores: 8, descriptors });
-  assert.deepEqual([countAt(200), countAt(1024)], [0, canTransferSockets() ? 4 : 0]);
+testBoth(
+  "a small message is never a view of a larger buffer, which a queue would keep alive",
+  async (context, start) => {
+    const { seen, dial, next } = await serve(context, start);
+    const client = await dial();
+
+    void client.call(bytesOf(100));
+    const { message } = await next(seen.unary);
+    assert.equal(message.buffer.byteLength, 100);
+
+    client.open().stream.send(bytesOf(200));
+    const call = await next(seen.streams);
+    const streamed = await new Promise<Uint8Array>((resolve) => call.onMessage(resolve));
+    assert.equal(streamed.buffer.byteLength, 200);
+  },
+);
+
+test("the heap metrics include the heap that a thread reports, until it ends", async (context) => {
+  const { handles, threads } = await serve(context, startHere);
+  const metrics = new PromMetrics({ process: true });
+  const tebibyte = 2 ** 40;
+  const includesThread = async () => {
+    const page = await metrics.text();
+    const names = ["go_memstats_alloc", "nodejs_heap_size_used", "nodejs_heap_size_total", "nodejs_external_memory"];
+    const samples = names.flatMap((name) => [...page.matchAll(new RegExp(`^${name}_bytes (\\S+)$`, "gm"))]);
+    return samples.map(([, value]) => Number(value) > tebibyte);
+  };
+
+  const use = { usedBytes: tebibyte, totalBytes: tebibyte, externalBytes: tebibyte };
+  (handles[0] as unknown as EventEmitter).emit("message", { kind: "heap", use });
+  assert.deepEqual(await includesThread(), [true, true, true, true]);
+
+  threads.close();
+  assert.deepEqual(await includesThread(), [false, false, false, false]);
 });

@@ -1,23 +1,19 @@
 /**
- * The I/O threads of a server (ADR 0031). The main thread accepts each client connection and transfers its socket to the thread that
+ * The I/O threads of a server: see README.md. The main thread accepts each client connection and transfers its socket to the thread that
  * has the fewest. If a thread ends, its connections close and the others take its share; without any, the main thread serves.
  */
-import { Socket } from "node:net";
-import { availableParallelism } from "node:os";
-import { MessageChannel, Worker } from "node:worker_threads";
-import type { GrpcServer, WireLimits, WireObserver } from "@etcd-ts/wire";
+import type { Socket } from "node:net";
+import type { GrpcServer, PeerInfo, WireLimits, WireObserver } from "@etcd-ts/wire";
+import { assert } from "../../lib/assert.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
-import { descriptorLimit } from "../net/connection-limit.ts";
-import { containerCores } from "../os/container-limits.ts";
-import { IoThread, type ThreadedListener, type ThreadHandle } from "./main-side/io-thread.ts";
-import { sharedWords, type ThreadSettings, threadKinds } from "./protocol.ts";
-import type { ThreadData } from "./thread-side/thread-sockets.ts";
+import { hasSpareDescriptors } from "../os/spare-descriptors.ts";
+import { IoThread, type ThreadedListener, type ThreadHost } from "./main-side/io-thread.ts";
+import type { StartThread } from "./main-side/thread-program.ts";
+import type { ClientTraffic } from "./scaling/client-traffic.ts";
+import { connectionExpiryMs } from "./scaling/connection-expiry.ts";
+import { SharedState } from "./shared-state.ts";
+import type { ThreadSettings } from "./thread-messages.ts";
 
-/** With less than this, `auto` starts no threads. Their event loops take file descriptors from the reserve for files. */
-const autoFrom = { cores: 4, memoryBytes: 1024 ** 3, descriptors: 1024 } as const;
-const autoCountMax = 8;
-/** `auto` starts one thread for this much of the memory limit, of which the thread uses about a tenth. */
-const limitBytesEach = 512 * 1024 ** 2;
 /** The interval at which the threads learn that memory is no longer short. */
 const publishMs = 5;
 /** The interval at which the threads collect garbage while memory is short. */
@@ -34,101 +30,91 @@ export interface ThreadMemory {
 
 /** The server whose connections the threads take over. Its methods must all be registered. */
 export interface IoThreadsOptions {
-  readonly count: number;
+  /** The most threads that may run at one time. */
+  readonly countMax: number;
+  readonly start: StartThread;
   readonly grpc: GrpcServer;
   readonly limits: Partial<WireLimits>;
   readonly observer: WireObserver;
   readonly memory: ThreadMemory;
+  /** Receives all HTTP/2 connections that could be on a thread. Omit it if connections are never moved. */
+  readonly traffic?: ClientTraffic | undefined;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
-/** Returns the number of threads for a value of `--io-threads` in this process, and logs why if Node allows none. */
-export function ioThreadCount(
-  wanted: number | "auto",
-  {
-    memoryBytes,
-    log,
-    cores = usableCores(),
-    descriptors = descriptorLimit(),
-  }: { memoryBytes: number; log: Logger; cores?: number; descriptors?: number },
-): number {
-  // Half of the cores are left to the main thread, the store and V8.
-  const fitting =
-    cores < autoFrom.cores || memoryBytes < autoFrom.memoryBytes || descriptors < autoFrom.descriptors
-      ? 0
-      : Math.min(cores / 2, memoryBytes / limitBytesEach);
-  const count = wanted === "auto" ? Math.floor(Math.min(fitting, autoCountMax)) : wanted;
-  if (count === 0 || canTransferSockets()) return count;
-  const message = "running without I/O threads: this release of Node cannot transfer sockets";
-  log[wanted === "auto" ? "info" : "warn"](message, { "io-threads": wanted, runtime: process.version });
-  return 0;
-}
-
-/** Returns the cores that this process may use, within its CPU affinity and its cgroup's quota. */
-export function usableCores(): number {
-  return Math.min(availableParallelism(), containerCores());
-}
-
-/** Returns whether Node can transfer sockets to threads: it then objects only to the state of an unconnected one. */
-export function canTransferSockets(): boolean {
-  const socket = new Socket();
-  const { port1 } = new MessageChannel();
-  try {
-    port1.postMessage(socket, [socket as never]);
-    return false;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === "ERR_WORKER_HANDLE_NOT_TRANSFERABLE";
-  } finally {
-    port1.close();
-  }
-}
-
-/** The threads of one server; `close` ends them. */
+/** The threads of one server. None runs before `resize`, and `close` ends them. */
 export class IoThreads {
   readonly #options: IoThreadsOptions;
+  readonly #host: ThreadHost;
+  readonly #settings: Omit<ThreadSettings, "slot">;
+  readonly #shared: SharedState;
+  /** In the order of their start. */
   readonly #threads = new Set<IoThread>();
-  readonly #shared: Int32Array;
   #willPublish = false;
   #collectedMs = Number.NEGATIVE_INFINITY;
 
-  /** Starts the threads. Tests pass their own `start`. */
-  constructor(options: IoThreadsOptions, start: (data: ThreadData) => ThreadHandle = startWorker) {
-    const { count, grpc, limits, observer, memory, clock, log } = options;
+  constructor(options: IoThreadsOptions) {
+    const { countMax, start, grpc, limits, observer, memory, traffic, clock, log } = options;
     this.#options = options;
-    this.#shared = new Int32Array(new SharedArrayBuffer(4 * (sharedWords.held + count)));
+    this.#shared = SharedState.allocate(countMax);
+
     const routes = Array.from(grpc.routes, ([path, route]) => ({ ...route, path }));
+    this.#host = {
+      routes,
+      observer,
+      traffic,
+      clock,
+      log,
+      start,
+      onRecord: () => this.#publishSoon(),
+      onShed: memory.onShed,
+      onEnded: (thread) => this.#onEnded(thread),
+    };
+
+    // The settings are copied to another thread, so they must not contain functions.
     const { uploadBytes, connectionBytes, responseBytes } = memory.budgets;
-    const settings = {
+    this.#settings = {
       routes: routes.map(({ path, kind }) => ({ path, kind })),
       limits,
       budgets: { uploadBytes, connectionBytes, responseBytes },
+      shared: this.#shared.memory,
     };
-    for (let index = 0; index < count; index++) {
-      const onEnded = (thread: IoThread) => {
-        this.#threads.delete(thread);
-        Atomics.store(this.#shared, sharedWords.held + index, 0);
-      };
-      const host = {
-        routes,
-        observer,
-        clock,
-        log,
-        start,
-        onEnded,
-        onShed: memory.onShed,
-        onRecord: () => this.#publishSoon(),
-      };
-      this.#threads.add(new IoThread(host, { ...settings, shared: this.#shared, index }));
-    }
   }
 
-  /** The number of threads that are running. */
+  /** The number of threads that are running, including those that are retiring. */
   get count(): number {
     return this.#threads.size;
   }
 
-  /** Resolves once every thread has loaded its program or ended. A connection that comes earlier waits for that. */
+  /** The threads that take new connections, or will once they have started. */
+  get active(): IoThread[] {
+    return [...this.#threads].filter((thread) => !thread.isRetiring);
+  }
+
+  /** The threads that will end after their last connection. */
+  get retiring(): IoThread[] {
+    return [...this.#threads].filter((thread) => thread.isRetiring);
+  }
+
+  /** Starts or retires threads until `count` are active. Logs an error and leaves fewer if a thread cannot be created. */
+  resize(count: number): void {
+    assert(count <= this.#options.countMax, "more I/O threads were requested than have a slot");
+
+    for (const thread of this.active.slice(count)) thread.retire();
+
+    for (const thread of this.retiring) {
+      if (this.active.length < count) thread.reinstate();
+    }
+
+    try {
+      for (let missing = count - this.active.length; missing > 0; missing--) this.#startThread();
+    } catch (error) {
+      this.#options.log.error("failed to start an I/O thread", { error });
+    }
+  }
+
+  /** Resolves once every thread has loaded its program or ended. */
   async started(): Promise<void> {
     await Promise.all(Array.from(this.#threads, (thread) => thread.started));
   }
@@ -137,10 +123,25 @@ export class IoThreads {
    * Transfers a TCP socket that has not begun to read, and calls `onClosed` when its connection has closed. Returns false if no
    * thread can take it.
    */
-  accept(listener: ThreadedListener, socket: Socket, onClosed: () => void): boolean {
+  accept(listener: ThreadedListener, connection: { socket: Socket; onClosed(): void }): boolean {
     let least: IoThread | undefined;
-    for (const thread of this.#threads) if (least === undefined || thread.load < least.load) least = thread;
-    return least?.accept(listener, socket, onClosed) ?? false;
+    for (const thread of this.#threads) {
+      if (!thread.hasStarted || thread.isRetiring) continue;
+      if (least === undefined || thread.connectionCount < least.connectionCount) least = thread;
+    }
+
+    // Node duplicates the descriptor for the transfer. If that fails, it has given up the socket, but never closes it.
+    return least !== undefined && hasSpareDescriptors() && least.accept(listener, connection);
+  }
+
+  /** Registers an HTTP/2 connection that the main thread serves, so that its client can later be moved to a thread. */
+  addUnthreaded(listener: ThreadedListener, { socket, peer }: { socket: Socket; peer: PeerInfo }): void {
+    const { traffic, grpc } = this.#options;
+    if (traffic === undefined || socket.destroyed) return;
+
+    const goAway = () => grpc.drainConnection(peer);
+    traffic.add({ peer, expiresMs: connectionExpiryMs(socket), tls: listener.tls, thread: undefined, goAway });
+    socket.once("close", () => traffic.remove(peer));
   }
 
   /** Closes the connections of a listener that have not completed their handshake. */
@@ -158,31 +159,41 @@ export class IoThreads {
     for (const thread of this.#threads) thread.close();
   }
 
+  #startThread(): void {
+    const usedSlots = new Set(Array.from(this.#threads, (thread) => thread.slot));
+    let slot = 0;
+    while (usedSlots.has(slot)) slot++;
+
+    this.#threads.add(new IoThread(this.#host, { ...this.#settings, slot }));
+    this.#shared.setThreadCount(this.#threads.size);
+  }
+
+  #onEnded(thread: IoThread): void {
+    this.#threads.delete(thread);
+    this.#shared.setThreadCount(this.#threads.size);
+    this.#shared.setHeldBytes(thread.slot, 0);
+  }
+
   #publishSoon(): void {
     if (this.#willPublish) return;
+
     this.#willPublish = true;
     this.#options.clock.endOfTurn(this.#publish);
   }
 
-  /** Tells the threads the state of the memory: after each turn with requests, and at intervals while it is short. */
+  /** Publishes the state of the memory to the threads: after each turn with requests, and at intervals while memory is short. */
   readonly #publish = (): void => {
     const { memory, clock } = this.#options;
     const refusesUploads = !memory.takesUploads();
     const isUnderPressure = memory.isUnderPressure();
-    Atomics.store(this.#shared, sharedWords.refusesUploads, Number(refusesUploads));
-    Atomics.store(this.#shared, sharedWords.isUnderPressure, Number(isUnderPressure));
+    this.#shared.setMemory({ refusesUploads, isUnderPressure });
+
     if (isUnderPressure && clock.nowMs() >= this.#collectedMs + collectMs) {
       this.#collectedMs = clock.nowMs();
-      for (const { channel } of this.#threads) channel.send(threadKinds.collect, 0);
+      for (const thread of this.#threads) thread.collectGarbage();
     }
+
     this.#willPublish = this.count > 0 && (refusesUploads || isUnderPressure);
     if (this.#willPublish) clock.setTimer(publishMs, this.#publish);
   };
-}
-
-/** Starts a worker that runs `io-thread-main.ts`, from its bundle if this is one. */
-export function startWorker(workerData: ThreadData): ThreadHandle {
-  const program = new URL(import.meta.url.endsWith(".cjs") ? "io-thread.cjs" : "io-thread-main.js", import.meta.url);
-  // A thread's objects live for one request, so a small young generation is enough.
-  return new Worker(program, { workerData, execArgv: [], resourceLimits: { maxYoungGenerationSizeMb: 12 } });
 }

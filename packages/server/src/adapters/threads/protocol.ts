@@ -1,157 +1,185 @@
-/** The protocol between the main thread and an I/O thread: the kinds of records in their channel, and the messages beside it. */
-import type { Socket } from "node:net";
-import { Metadata, type PeerInfo, type WireLimits } from "@etcd-ts/wire";
-import type { LogFields, Logger } from "../../ports/index.ts";
-import type { TlsSnapshot } from "../tls/tls-context.ts";
-
-/** Records about a connection, whose ID the main thread chose. Those of HTTP/1.1 relay its bytes, in both directions. */
-export const connectionKinds = {
-  /** The handshake is complete. The payload is an `Opening`. */
-  open: 1,
-  data: 2,
-  /** The sender has no more bytes. */
-  end: 3,
-  /** To the I/O thread: close the socket. From it: the socket is closed. */
-  close: 4,
-  /** Asks the main thread for a `confirmed` once it has passed on the connection's earlier records. The I/O thread confirms each `data`. */
-  confirm: 5,
-  confirmed: 6,
-  /** The entries of the metadata of the connection's following calls. */
-  metadata: 7,
-  /** The `HttpHead` of the connection's next exchange. */
-  httpHead: 8,
-} as const;
-
-/** Records to the main thread about a gRPC call or an HTTP/2 exchange, whose ID the I/O thread chose. */
-export const requestKinds = {
-  /** Arguments: connection, route, and timeout in milliseconds or -1. The payload is the request of a unary call. */
-  call: 16,
-  /** Arguments: connection, and 1 if the body is too large. */
-  exchange: 17,
-  message: 18,
-  halfClose: 19,
-  /** The client or a deadline has ended it. Argument: the status code. */
-  cancel: 20,
-  /** A unary call failed before its request was complete. Arguments: connection, route, status code. */
-  rejected: 21,
-  /** Says that the call has room, in response to a `confirm`. */
-  confirmed: 22,
-  /** The response to the `end` of a batch of key-values. Argument: the size of all so far, or -1. */
-  kvsSize: 23,
-} as const;
-
-/** Records to the I/O thread about a call or exchange. Most are a method of `UnaryCall`, `StreamCall` or `HttpExchange`. */
-export const responseKinds = {
-  reply: 32,
-  /** The entries of the trailers of the following `reply`. */
-  trailers: 33,
-  /** Fails a unary call, or ends a stream. The payload is a `SentStatus`. */
-  finish: 34,
-  /** Begins a message that is sent in pieces. Argument: its size. */
-  beginPieces: 35,
-  piece: 36,
-  abort: 37,
-  headers: 38,
-  send: 39,
-  /** Argument: the number of messages. */
-  sendFramed: 40,
-  limitUnread: 41,
-  limitStalls: 42,
-  pauseReading: 43,
-  resumeReading: 44,
-  /** Asks for a `confirmed` once the call has room for more. */
-  confirm: 45,
-  /** The payload is the response's fields. Arguments: the status, and 1 if there is no body. */
-  beginHttp: 46,
-  refuse: 47,
-} as const;
-
-/** Records to the I/O thread about the key-values of a unary call's response: see `RemoteKvs`. */
-export const kvsKinds = {
-  /** Begins a batch. The payload is the path of the store's file. */
-  begin: 48,
-  record: 49,
-  /** The payload is the key of a record in that file. */
-  key: 50,
-  end: 51,
-  send: 52,
-} as const;
-
-/** Records about the thread as a whole. */
-export const threadKinds = {
-  /** From the I/O thread. Arguments: bytes received, bytes sent and streams shed since the last report. */
-  report: 64,
-  /** Begins a graceful shutdown of the HTTP/2 connections. Argument: its timeout in milliseconds. */
-  drain: 65,
-  drained: 66,
-  /** Memory is short: collect garbage. */
-  collect: 67,
-  /** From the I/O thread, once it has loaded its program. */
-  started: 68,
-} as const;
-
-/** Words of the memory that all threads share. From `held` on, each I/O thread has one: the KiB that its streams buffer. */
-export const sharedWords = { refusesUploads: 0, isUnderPressure: 1, held: 2 } as const;
-
-/** The payload of an `open` record. */
-export interface Opening {
-  readonly protocol: "http1" | "http2";
-  /** Whether the client uses no TLS on an address that also has it. */
-  readonly isPlain: boolean;
-  readonly peer: PeerInfo;
-}
+/**
+ * The records in the channel between the main thread and an I/O thread. A record's `scope` selects its receiver, its `id` the connection
+ * or request, and its `kind` the operation. The main thread chooses the IDs of connections, and the I/O thread those of requests.
+ * Sockets and certificates cannot pass through shared memory: see `thread-messages.ts`.
+ */
+import { type HttpHead, Metadata, type PeerInfo } from "@etcd-ts/wire";
+import { Channel, type ChannelMemory, type ChannelParts } from "./channel/channel.ts";
+import { bytes, integers, json, RecordCodec, type RecordOf, signal } from "./channel/record-codec.ts";
 
 /** The entries of metadata, with values as they are on the wire. */
 export type MetadataEntries = readonly (readonly [name: string, wireValue: string])[];
 
-/** The payload of a `finish` record. */
+/** A gRPC status in a form that JSON can express. */
 export interface SentStatus {
   readonly code: number;
   readonly message: string;
   readonly metadata?: MetadataEntries | undefined;
 }
 
-/** The settings of an I/O thread's gRPC server. */
-export interface ThreadSettings {
-  /** The position of a route is its number in records. */
-  readonly routes: readonly { readonly path: string; readonly kind: "unary" | "stream" }[];
-  readonly limits: Partial<WireLimits>;
-  /** The budgets of all threads together; infinite without a memory limit. */
-  readonly budgets: { readonly uploadBytes: number; readonly connectionBytes: number; readonly responseBytes: number };
-  readonly shared: Int32Array;
-  /** This thread's position among them. */
-  readonly index: number;
+/** Describes a connection whose handshake is complete. */
+export interface Opening {
+  readonly protocol: "http1" | "http2";
+  /** Whether the client uses no TLS on an address that also has it. */
+  readonly isPlain: boolean;
+  readonly peer: PeerInfo;
+  /** The wall time at which the first of its two certificates expires; undefined without TLS, and for HTTP/1.1. */
+  readonly expiresMs?: number | undefined;
 }
 
-/** The settings of a listener, as an I/O thread applies them. */
-export interface ListenerSettings {
-  readonly tls: TlsSnapshot | undefined;
-  readonly allowsPlain: boolean;
-  /** The limit of HTTP request bodies; undefined if the listener serves only gRPC. */
-  readonly bodySizeMax: number | undefined;
+/** The `timeoutMs` of a call without a deadline. */
+export const noTimeout = -1;
+/** The `sizeBytes` of key-values that the thread could not collect. */
+export const kvsFailed = -1;
+
+const toMain = {
+  connection: {
+    open: json<Opening>(),
+    /** The socket is closed. This is the last record of a connection. */
+    closed: signal,
+  },
+  /** The bytes of an HTTP/1.1 connection, which the main thread parses. */
+  http1: {
+    data: bytes(),
+    /** The client has no more bytes. */
+    end: signal,
+    /** Asks for a `confirmed` once the HTTP server has room for more. */
+    confirm: signal,
+    /** The kernel has the bytes of the last `data`. */
+    written: signal,
+  },
+  http2: {
+    /** The metadata of the connection's following calls. */
+    metadata: json<{ entries: MetadataEntries }>(),
+    /** The head of the connection's next exchange. */
+    head: json<{ head: HttpHead }>(),
+    /** Asks for a `confirmed` once the connection's earlier records have been handled. */
+    confirm: signal,
+  },
+  /** The first record of a request. `route` is a position in `ThreadSettings.routes`. */
+  arrival: {
+    /** A gRPC call. The payload is the request if it is unary. */
+    call: bytes("connectionId", "route", "timeoutMs"),
+    /** A unary call that failed before its request was complete. It is only counted. */
+    rejected: integers("connectionId", "route", "code"),
+    /** An HTTP/2 request other than gRPC. The payload is its body, unless `isTooLarge` is 1. */
+    exchange: bytes("connectionId", "isTooLarge"),
+  },
+  /** Applies to any call or exchange. */
+  request: {
+    /** The client or a deadline has ended the request. */
+    cancel: integers("code"),
+    /** The response to a `confirm`: the request has room for more. */
+    confirmed: signal,
+  },
+  stream: {
+    message: bytes(),
+    halfClose: signal,
+  },
+  kvs: {
+    /** The response to the `end` of a batch: the encoded size of all key-values so far, or `kvsFailed`. */
+    size: integers("sizeBytes"),
+  },
+  /** About the thread as a whole. The ID is 0. */
+  thread: {
+    /** The thread has loaded its program. */
+    started: signal,
+    /** Counts since the last report. */
+    report: integers("receivedBytes", "sentBytes", "shedCount"),
+    /** The response to a `drain`. */
+    drained: signal,
+  },
+};
+
+const toThread = {
+  http1: {
+    /** The thread responds with `written`. */
+    data: bytes(),
+    end: signal,
+    close: signal,
+    confirmed: signal,
+  },
+  http2: {
+    close: signal,
+    confirmed: signal,
+    /** Asks the client to make its next calls on a new connection. Calls in flight continue. */
+    goAway: signal,
+  },
+  /** Applies to any call or exchange. */
+  request: {
+    /** Asks for a `confirmed` once the request has room for more. */
+    confirm: signal,
+  },
+  /** The methods of `UnaryCall` and `ReplyPieces`. A `sizeBytes` is unsigned. */
+  unary: {
+    /** The trailers of the following `reply`. */
+    trailers: json<{ entries: MetadataEntries }>(),
+    reply: bytes(),
+    fail: json<{ status: SentStatus }>(),
+    beginPieces: integers("sizeBytes"),
+    piece: bytes(),
+    /** Sends the collected key-values as the next piece. */
+    sendKvs: signal,
+    abort: signal,
+  },
+  /** A batch of key-values for the response of a unary call: see `RemoteKvs`. */
+  kvs: {
+    begin: json<{ storeFile: string }>(),
+    record: bytes(),
+    /** The payload is the key of a record in the store's file. */
+    key: bytes(),
+    /** The thread responds with `size`. */
+    end: signal,
+  },
+  /** Each record is a method of `StreamCall`. */
+  stream: {
+    sendHeaders: json<{ entries?: MetadataEntries | undefined }>(),
+    send: bytes(),
+    sendFramed: bytes("count"),
+    beginMessage: integers("sizeBytes"),
+    sendPiece: bytes(),
+    limitUnread: signal,
+    limitStalls: signal,
+    pauseReading: signal,
+    resumeReading: signal,
+    end: json<{ status: SentStatus }>(),
+  },
+  /** Each record is a method of `HttpExchange`. */
+  exchange: {
+    begin: json<{ status: number; fields: MetadataEntries; isWhole: boolean }>(),
+    write: bytes(),
+    end: bytes(),
+    abort: signal,
+    refuse: signal,
+  },
+  /** About the thread as a whole. The ID is 0. */
+  thread: {
+    /** Begins a graceful shutdown of the HTTP/2 connections. */
+    drain: integers("timeoutMs"),
+    collectGarbage: signal,
+  },
+};
+
+/** A record from an I/O thread to the main thread, in any or in the given scopes. */
+export type ToMain<Scopes extends keyof typeof toMain = keyof typeof toMain> = RecordOf<typeof toMain, Scopes>;
+/** A record from the main thread to an I/O thread, in any or in the given scopes. */
+export type ToThread<Scopes extends keyof typeof toThread = keyof typeof toThread> = RecordOf<typeof toThread, Scopes>;
+
+/** The main thread's end of a channel. */
+export type MainChannel = Channel<ToMain, ToThread>;
+/** An I/O thread's end of a channel. */
+export type ThreadChannel = Channel<ToThread, ToMain>;
+
+type Callbacks<Incoming> = Pick<ChannelParts<Incoming, never>, "onRecord" | "notify">;
+
+/** Returns the main thread's end of the channel in this memory. */
+export function openMainChannel(memory: ChannelMemory, callbacks: Callbacks<ToMain>): MainChannel {
+  return new Channel(memory, { ...callbacks, decoder: new RecordCodec(toMain), encoder: new RecordCodec(toThread) });
 }
 
-/** The messages to an I/O thread. 0 is the notification of its channel. */
-export type ThreadCommand =
-  | 0
-  /** Sent before the first connection of a listener, and whenever its certificates have changed. */
-  | { readonly listener: number; readonly settings: ListenerSettings }
-  | { readonly listener: number; readonly id: number; readonly socket: Socket }
-  | { readonly listener: number; readonly closes: true };
-
-/** The messages from an I/O thread: the notification of its channel, or a line for the log. */
-export type ThreadMessage =
-  | 0
-  | { readonly level: keyof Logger; readonly message: string; readonly fields: LogFields | undefined };
-
-/** Returns the payload that carries a value. Only rare records have one. */
-export function encodeJson(value: unknown): Uint8Array {
-  return Buffer.from(JSON.stringify(value));
-}
-
-/** Returns the value in a payload from `encodeJson`. */
-export function decodeJson<T>({ buffer, byteOffset, length }: Uint8Array): T {
-  return JSON.parse(Buffer.from(buffer, byteOffset, length).toString()) as T;
+/** Returns an I/O thread's end of the channel in this memory. */
+export function openThreadChannel(memory: ChannelMemory, callbacks: Callbacks<ToThread>): ThreadChannel {
+  return new Channel(memory, { ...callbacks, decoder: new RecordCodec(toThread), encoder: new RecordCodec(toMain) });
 }
 
 /** Returns sealed metadata with these entries. */
@@ -159,4 +187,12 @@ export function metadataOf(entries: MetadataEntries): Metadata {
   const metadata = new Metadata();
   for (const [name, value] of entries) metadata.addWire(name, value);
   return metadata.seal();
+}
+
+/** Returns the next ID after `lastId` that is not in use. IDs wrap around at 2³⁰, so that V8 never boxes them. */
+export function nextFreeId(lastId: number, used: ReadonlyMap<number, unknown>): number {
+  let id = lastId;
+  do id = (id + 1) & 0x3fff_ffff;
+  while (used.has(id));
+  return id;
 }

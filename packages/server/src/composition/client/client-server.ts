@@ -6,17 +6,7 @@
 import type { HandledCall } from "@etcd-ts/wire";
 import { type ByteStream, GrpcServer } from "@etcd-ts/wire";
 import { gzipCodec } from "@etcd-ts/wire/node";
-import {
-  type ClientListener,
-  ConnectionLimit,
-  descriptorLimit,
-  IoThreads,
-  type IoThreadsOptions,
-  ioThreadCount,
-  openSha256,
-  PageServer,
-  usableCores,
-} from "../../adapters/index.ts";
+import { type ClientListener, ConnectionLimit, descriptorLimit, openSha256, PageServer } from "../../adapters/index.ts";
 import {
   createGateway,
   type GatewayDialect,
@@ -52,10 +42,11 @@ import { describeRequest } from "../../state/apply/index.ts";
 import { startTracing, type Tracing } from "../tracing/start-tracing.ts";
 import { type ClientTargets, openClientListeners } from "./client-listeners.ts";
 import { createClientPages } from "./client-pages.ts";
+import { ClientThreads } from "./client-threads.ts";
 import { Dashboard } from "./dashboard.ts";
 import { GrpcServerMetrics } from "./grpc-server-metrics.ts";
 import { HttpAccess } from "./http-access.ts";
-import { grpcLimitsOf, http1LimitsOf, threadMemoryOf, uploadPoolOf } from "./wire-limits.ts";
+import { grpcLimitsOf, http1LimitsOf, uploadPoolOf } from "./wire-limits.ts";
 
 /** Configuration, dependencies, and the views of the member that each API uses. */
 export interface ClientServerParts {
@@ -76,7 +67,7 @@ export interface ClientServerParts {
 export class ClientServer {
   readonly #parts: ClientServerParts;
   readonly #grpc: GrpcServer;
-  readonly #threads: IoThreads | undefined;
+  readonly #threads: ClientThreads;
   readonly #tracing: Tracing | undefined;
   readonly #pages = new Map<Dialect, PageServer>();
   readonly #metricsPages: PageServer;
@@ -106,8 +97,9 @@ export class ClientServer {
       slowest: this.dashboard?.slow,
     });
     this.#tracing = startTracing(config, { clock, log, random: login.random });
-    const observer = this.#tracing?.around(counts) ?? counts;
-    const { memory } = member.overload;
+    const { memory, scheduler } = member.overload;
+    this.#threads = new ClientThreads({ ...ports, wanted: config.ioThreads, memory, scheduler, limit: this.#limit });
+    const observer = this.#threads.around(this.#tracing?.around(counts) ?? counts);
     const uploadPool = uploadPoolOf(memory, clock);
     const grpcLimits = grpcLimitsOf(config, memory.budgets);
     const grpc = new GrpcServer({ uploadPool, clock, limits: grpcLimits, observer, codecs: [gzipCodec] });
@@ -156,7 +148,7 @@ export class ClientServer {
     }
     const metricsHandler = firstRoute(createMetricsRoutes(opsFor(config.compat)));
     this.#metricsPages = new PageServer({ handler: metricsHandler, clock, log });
-    this.#threads = this.#startThreads({ grpc, limits: grpcLimits, observer });
+    this.#threads.start({ grpc, limits: grpcLimits, observer });
   }
 
   #createDashboard(callers: ReturnType<typeof createCallers>): Dashboard {
@@ -194,8 +186,7 @@ export class ClientServer {
       onHttp2: (stream) => this.#grpc.accept(stream),
     };
     const pagesOf = (dialect: Dialect) => this.#pages.get(dialect)!;
-    const ioThreads = this.#threads;
-    await ioThreads?.started();
+    const ioThreads = await this.#threads.started();
     this.#listeners = await openClientListeners({ config, limit: this.#limit, ...ports }, [
       ...config.listenClientUrls.map((url) => ({
         url,
@@ -209,25 +200,6 @@ export class ClientServer {
     this.access.start();
   }
 
-  /** Starts the I/O threads, unless there are to be none. They load while the member waits for a leader. */
-  #startThreads(server: Pick<IoThreadsOptions, "grpc" | "limits" | "observer">): IoThreads | undefined {
-    const { config, member, ports } = this.#parts;
-    const help = "The number of I/O threads that are running.";
-    ports.metrics.gaugeOf({ name: "etcd_ts_io_threads", help }, () => this.#threads?.count ?? 0);
-    const memoryBytes = member.overload.memory.state.limitBytes ?? Number.POSITIVE_INFINITY;
-    const count = ioThreadCount(config.ioThreads, { memoryBytes, log: ports.log });
-    if (count === 0) return undefined;
-    ports.log.info("starting I/O threads", { count });
-    member.overload.scheduler.countThreads(usableCores());
-    return new IoThreads({
-      ...server,
-      memory: threadMemoryOf(member.overload.memory),
-      clock: ports.clock,
-      log: ports.log,
-      count,
-    });
-  }
-
   /** Serves gRPC on this stream, whether or not the listeners are open. */
   accept(stream: ByteStream): void {
     this.#grpc.accept(stream);
@@ -237,16 +209,17 @@ export class ClientServer {
   async close(graceMs: number): Promise<void> {
     this.dashboard?.stop();
     this.access.stop();
+    this.#threads.stopScaling();
     await Promise.all(this.#listeners.map((listener) => listener.close()));
     // Long-polling v2 watches would otherwise use up the whole grace period.
     this.#parts.member.v2.endWatches();
     const pages = [...this.#pages.values(), this.#metricsPages].map((server) => server.close({ graceMs }));
-    const drained = [this.#grpc.drain(graceMs), this.#threads?.drain(graceMs)];
+    const drained = [this.#grpc.drain(graceMs), this.#threads.drain(graceMs)];
     this.#endStreams();
     this.#parts.member.overload.memory.queue.stop();
     await Promise.all([...drained, ...pages]);
     this.#grpc.close();
-    this.#threads?.close();
+    this.#threads.close();
     await this.#tracing?.close();
   }
 }

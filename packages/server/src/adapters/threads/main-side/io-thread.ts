@@ -1,41 +1,22 @@
-/** One I/O thread, as the main thread sees it: its connections, and the calls that come from them. */
+/** One I/O thread, as the main thread sees it: its life cycle, its listeners and its connections. */
 import type { Socket } from "node:net";
-import {
-  GrpcCode,
-  type HttpHead,
-  type HttpService,
-  Metadata,
-  type PeerInfo,
-  type Route,
-  type WireObserver,
-} from "@etcd-ts/wire";
-import type { Clock, Logger } from "../../../ports/index.ts";
+import { type HttpService, Metadata } from "@etcd-ts/wire";
+import { assert } from "../../../lib/assert.ts";
+import type { Logger } from "../../../ports/index.ts";
+import { setThreadHeapUse } from "../../os/heap-use.ts";
 import type { TlsContext } from "../../tls/tls-context.ts";
-import { Channel } from "../channel/channel.ts";
-import { Ring, type ThreadRecord } from "../channel/ring.ts";
-import {
-  connectionKinds,
-  decodeJson,
-  metadataOf,
-  type Opening,
-  requestKinds,
-  type ThreadCommand,
-  type ThreadMessage,
-  type ThreadSettings,
-  threadKinds,
-} from "../protocol.ts";
-import type { ThreadData } from "../thread-side/thread-sockets.ts";
+import { Ring } from "../channel/ring.ts";
+import { type MainChannel, metadataOf, nextFreeId, type Opening, openMainChannel, type ToMain } from "../protocol.ts";
+import type { ClientTraffic } from "../scaling/client-traffic.ts";
+import { notification, type ThreadData, type ThreadMessage, type ThreadSettings } from "../thread-messages.ts";
 import { RelayedSocket } from "./relayed-socket.ts";
-import {
-  type CallHead,
-  RemoteExchange,
-  type RemoteRequest,
-  RemoteStreamCall,
-  RemoteUnaryCall,
-  type RequestOwner,
-} from "./remote-calls.ts";
+import { type Http2State, RemoteRequests, type RequestHandlers } from "./remote-requests.ts";
+import type { ThreadHandle } from "./thread-program.ts";
 
-const mebibyte = 1024 * 1024;
+const requestRingBytes = 1024 * 1024;
+const responseRingBytes = 4 * 1024 * 1024;
+/** The time after its timeout for which a drain waits for the thread's response. */
+const drainSlackMs = 100;
 
 /** The handlers of a listener for everything but gRPC calls. */
 export interface HttpTargets {
@@ -52,21 +33,11 @@ export interface ThreadedListener {
   readonly plainTargets?: HttpTargets | undefined;
 }
 
-/** The part of a `Worker` that is used. */
-export interface ThreadHandle {
-  postMessage(command: ThreadCommand, transfer?: never[]): void;
-  on(event: "message", listener: (message: ThreadMessage) => void): unknown;
-  on(event: "error", listener: (error: Error) => void): unknown;
-  on(event: "exit", listener: () => void): unknown;
-  terminate(): unknown;
-}
-
 /** The server behind a thread: its handlers, and callbacks for the thread's events. */
-export interface ThreadHost {
-  readonly routes: readonly (Route & { readonly path: string })[];
-  readonly observer: WireObserver;
-  readonly clock: Clock;
+export interface ThreadHost extends RequestHandlers {
   readonly log: Logger;
+  /** Undefined if connections are never moved. */
+  readonly traffic: ClientTraffic | undefined;
   start(data: ThreadData): ThreadHandle;
   /** Called after each record from the thread has been handled. */
   onRecord(): void;
@@ -82,51 +53,52 @@ interface KnownListener {
   isClosed: boolean;
 }
 
-/** A connection from its transfer to its end. The optional fields are set by its records. */
+/** A connection from its transfer to its end. After the handshake, either `http1` or `http2` is set. */
 interface Connection {
   readonly known: KnownListener;
   readonly onClosed: () => void;
-  metadata: Metadata;
-  peer?: PeerInfo;
-  http2?: HttpService | undefined;
-  httpHead?: HttpHead | undefined;
-  socket?: RelayedSocket;
+  http1?: RelayedSocket;
+  http2?: Http2State;
 }
 
 /** Starts a thread, and serves its requests until it ends. */
-export class IoThread implements RequestOwner {
-  readonly channel: Channel;
-  readonly observer: WireObserver;
-  readonly requests = new Map<number, RemoteRequest>();
-  #onStarted = () => {};
-  /** Resolves once the thread serves without delay, or has ended. */
-  readonly started = new Promise<void>((resolve) => {
-    this.#onStarted = resolve;
-  });
+export class IoThread {
+  readonly slot: number;
+  /** Resolves once the thread has loaded its program, or has ended. */
+  readonly started: Promise<void>;
   readonly #host: ThreadHost;
   readonly #handle: ThreadHandle;
+  readonly #channel: MainChannel;
+  readonly #requests: RemoteRequests;
   readonly #listeners = new Map<ThreadedListener, KnownListener>();
   readonly #connections = new Map<number, Connection>();
   #lastId = 0;
+  #hasStarted = false;
+  #isRetiring = false;
   #hasEnded = false;
-  #onDrained: (() => void) | undefined;
+  #onStarted = () => {};
+  #onDrained = () => {};
 
+  /** Throws if the thread cannot be created. */
   constructor(host: ThreadHost, settings: ThreadSettings) {
-    const requests = Ring.allocate(mebibyte);
-    const responses = Ring.allocate(4 * mebibyte);
-    const handle = host.start({ memory: { incoming: responses, outgoing: requests }, settings });
+    this.slot = settings.slot;
     this.#host = host;
+    this.started = new Promise((resolve) => {
+      this.#onStarted = resolve;
+    });
+
+    const requests = Ring.allocate(requestRingBytes);
+    const responses = Ring.allocate(responseRingBytes);
+    const handle = host.start({ memory: { incoming: responses, outgoing: requests }, settings });
     this.#handle = handle;
-    this.observer = host.observer;
-    const listener = {
-      notify: () => handle.postMessage(0),
-      onRecord: (record: ThreadRecord) => this.#onRecord(record),
-    };
-    this.channel = new Channel({ incoming: requests, outgoing: responses }, listener);
-    handle.on("message", (line) =>
-      line === 0 ? this.channel.poll() : host.log[line.level](line.message, line.fields),
+    this.#channel = openMainChannel(
+      { incoming: requests, outgoing: responses },
+      { notify: () => handle.postMessage(notification), onRecord: (record) => this.#onRecord(record) },
     );
+    this.#requests = new RemoteRequests(this.#channel, host);
+
     let reason = "it exited";
+    handle.on("message", (message) => this.#onMessage(message));
     handle.on("error", (error: Error) => {
       reason = error.stack ?? error.message;
     });
@@ -136,38 +108,72 @@ export class IoThread implements RequestOwner {
     });
   }
 
+  /** Whether the thread has loaded its program. A socket that it got earlier would be lost if that failed. */
+  get hasStarted(): boolean {
+    return this.#hasStarted;
+  }
+
+  get isRetiring(): boolean {
+    return this.#isRetiring;
+  }
+
   /** The number of connections that the thread has, open or in their handshake. */
-  get load(): number {
+  get connectionCount(): number {
     return this.#connections.size;
   }
 
+  /** The time for which the thread's event loop has been active since it started. */
+  get activeMs(): number {
+    return this.#handle.performance?.eventLoopUtilization().active ?? 0;
+  }
+
   /** Transfers a socket, as `IoThreads.accept` does. */
-  accept(listener: ThreadedListener, socket: Socket, onClosed: () => void): boolean {
+  accept(listener: ThreadedListener, { socket, onClosed }: { socket: Socket; onClosed(): void }): boolean {
     const known = this.#announce(listener);
-    do this.#lastId = (this.#lastId + 1) & 0x3fff_ffff;
-    while (this.#connections.has(this.#lastId));
+    const id = nextFreeId(this.#lastId, this.#connections);
+    this.#lastId = id;
+
     try {
-      this.#handle.postMessage({ listener: known.id, id: this.#lastId, socket }, [socket as never]);
-    } catch {
-      // The transfer needs a second descriptor for a moment, and Windows does not support it.
+      this.#handle.postMessage({ kind: "accept", listenerId: known.id, id, socket }, [socket as never]);
+    } catch (error) {
+      // Windows cannot transfer sockets. Elsewhere, Node fails only after it has destroyed the socket.
+      if (socket.destroyed) this.#host.log.warn("lost a client connection in its transfer to an I/O thread", { error });
       return false;
     }
-    this.#connections.set(this.#lastId, { known, onClosed, metadata: Metadata.empty });
+
+    this.#connections.set(id, { known, onClosed });
     return true;
   }
 
   closeListener(listener: ThreadedListener): void {
     const known = this.#listeners.get(listener);
     if (known === undefined) return;
+
     known.isClosed = true;
-    this.#handle.postMessage({ listener: known.id, closes: true });
+    this.#handle.postMessage({ kind: "closeListener", listenerId: known.id });
+  }
+
+  collectGarbage(): void {
+    this.#channel.send({ scope: "thread", kind: "collectGarbage", id: 0 });
+  }
+
+  /** Makes the thread end after its last connection. Until then it serves them as before, and `reinstate` undoes this. */
+  retire(): void {
+    this.#isRetiring = true;
+    if (this.#connections.size === 0) this.close();
+    else this.collectGarbage();
+  }
+
+  reinstate(): void {
+    this.#isRetiring = false;
   }
 
   /** Shuts the HTTP/2 connections down as `GrpcServer.drain` does. Resolves in time even if the thread hangs. */
   drain(timeoutMs: number): Promise<void> {
-    this.channel.send(threadKinds.drain, 0, undefined, [timeoutMs]);
+    this.#channel.send({ scope: "thread", kind: "drain", id: 0, timeoutMs });
+
     return new Promise((resolve) => {
-      const timer = this.#host.clock.setTimer(timeoutMs + 100, resolve);
+      const timer = this.#host.clock.setTimer(timeoutMs + drainSlackMs, resolve);
       this.#onDrained = () => {
         timer.cancel();
         resolve();
@@ -175,110 +181,147 @@ export class IoThread implements RequestOwner {
     });
   }
 
-  /** Sends the listener's current certificates, unless the thread has them. Only the main thread reads their files, so all agree. */
-  #announce(listener: ThreadedListener): KnownListener {
-    const context = listener.tls?.current();
-    let known = this.#listeners.get(listener);
-    if (known !== undefined && known.context === context) return known;
-    known ??= { id: this.#listeners.size, listener, context, isClosed: false };
-    known.context = context;
-    this.#listeners.set(listener, known);
-    const allowsPlain = listener.plainTargets !== undefined;
-    const bodySizeMax = listener.targets.http2?.bodySizeMax;
-    this.#handle.postMessage({ listener: known.id, settings: { tls: context?.snapshot, allowsPlain, bodySizeMax } });
-    return known;
-  }
-
-  #onRecord(record: ThreadRecord): void {
-    const { kind, id, args } = record;
-    if (this.#hasEnded) return;
-    if (kind < requestKinds.call) this.#onConnectionRecord(record);
-    else if (kind === requestKinds.call) this.#onCall(record);
-    else if (kind === requestKinds.exchange) this.#onExchange(record);
-    else if (kind === requestKinds.rejected) this.#onRejected(args);
-    else if (kind === threadKinds.started) this.#onStarted();
-    else if (kind === threadKinds.drained) this.#onDrained?.();
-    else if (kind === threadKinds.report) {
-      this.observer.onTraffic(args[0]!, args[1]!);
-      if (args[2]! > 0) this.#host.onShed(args[2]!);
-    } else this.requests.get(id)?.onRecord(record);
-    this.#host.onRecord();
-  }
-
-  #onConnectionRecord(record: ThreadRecord): void {
-    const { kind, id, payload } = record;
-    const connection = this.#connections.get(id);
-    if (connection === undefined) return;
-    if (kind === connectionKinds.open) this.#onOpen(id, connection, decodeJson(payload));
-    else if (kind === connectionKinds.close) this.#onClosed(id);
-    else if (connection.socket !== undefined) connection.socket.onRecord(record);
-    else if (kind === connectionKinds.metadata) connection.metadata = metadataOf(decodeJson(payload));
-    else if (kind === connectionKinds.confirm) this.channel.send(connectionKinds.confirmed, id);
-    else if (kind === connectionKinds.httpHead) connection.httpHead = decodeJson(payload);
-  }
-
-  #onOpen(id: number, connection: Connection, { protocol, isPlain, peer }: Opening): void {
-    const { listener, isClosed } = connection.known;
-    const targets = isPlain ? listener.plainTargets! : listener.targets;
-    connection.peer = peer;
-    connection.http2 = targets.http2;
-    if (protocol === "http1") connection.socket = new RelayedSocket(this.channel, id, peer);
-    if (isClosed) this.channel.send(connectionKinds.close, id);
-    else if (connection.socket !== undefined) targets.onHttp1(connection.socket as unknown as Socket);
-  }
-
-  #onClosed(id: number): void {
-    const { socket, onClosed } = this.#connections.get(id)!;
-    this.#connections.delete(id);
-    onClosed();
-    socket?.destroy();
-  }
-
-  #headOf([connectionId, routeIndex, timeoutMs = -1]: readonly number[]): CallHead {
-    const { metadata, peer } = this.#connections.get(connectionId!)!;
-    const { path } = this.#host.routes[routeIndex!]!;
-    const startedMs = this.#host.clock.nowMs();
-    this.observer.onCallStarted(path, metadata);
-    return {
-      path,
-      metadata,
-      peer: peer!,
-      startedMs,
-      deadlineMs: timeoutMs < 0 ? undefined : Math.ceil(startedMs + timeoutMs),
-    };
-  }
-
-  #onCall(record: ThreadRecord): void {
-    const route = this.#host.routes[record.args[1]!]!;
-    const head = this.#headOf(record.args);
-    if (route.kind === "stream") return route.handler(new RemoteStreamCall(this, record.id, head));
-    this.observer.onMessageReceived(head.path);
-    route.handler(new RemoteUnaryCall(this, record, head));
-  }
-
-  #onRejected(args: readonly number[]): void {
-    const head = this.#headOf(args.slice(0, 2));
-    this.observer.onCallHandled(head.path, args[2]!, { ...head, message: new Uint8Array(0), answerBytes: 0 });
-  }
-
-  #onExchange(record: ThreadRecord): void {
-    const connection = this.#connections.get(record.args[0]!)!;
-    const { httpHead, peer, http2 } = connection;
-    connection.httpHead = undefined;
-    const exchange = new RemoteExchange(this, record, { head: httpHead!, peer: peer! });
-    if (http2 === undefined) exchange.refuse();
-    else http2.serve(exchange);
-  }
-
   /** Ends the thread, and with it its connections and calls. Idempotent. */
   close(): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
+
     this.#handle.terminate();
+    setThreadHeapUse(this, undefined);
     this.#host.onEnded(this);
-    for (const request of this.requests.values()) request.cancel(GrpcCode.cancelled);
-    for (const id of this.#connections.keys()) this.#onClosed(id);
+
+    this.#requests.cancelAll();
+    for (const [id, connection] of this.#connections) this.#onClosed(id, connection);
     this.#onStarted();
-    this.#onDrained?.();
+    this.#onDrained();
+  }
+
+  /** Sends the listener's current certificates, unless the thread has them. Only the main thread reads their files, so all agree. */
+  #announce(listener: ThreadedListener): KnownListener {
+    const context = listener.tls?.current();
+    const earlier = this.#listeners.get(listener);
+    if (earlier !== undefined && earlier.context === context) return earlier;
+
+    const known = earlier ?? { id: this.#listeners.size, listener, context, isClosed: false };
+    known.context = context;
+    this.#listeners.set(listener, known);
+
+    const settings = {
+      tls: context?.snapshot,
+      allowsPlain: listener.plainTargets !== undefined,
+      bodySizeMax: listener.targets.http2?.bodySizeMax,
+    };
+    this.#handle.postMessage({ kind: "setListener", listenerId: known.id, settings });
+    return known;
+  }
+
+  #onMessage(message: ThreadMessage): void {
+    if (message === notification) return this.#channel.poll();
+
+    switch (message.kind) {
+      case "log":
+        return this.#host.log[message.level](message.message, message.fields);
+      case "heap":
+        return setThreadHeapUse(this, this.#hasEnded ? undefined : message.use);
+    }
+  }
+
+  #onRecord(record: ToMain): void {
+    if (this.#hasEnded) return;
+
+    this.#dispatch(record);
+    this.#host.onRecord();
+  }
+
+  #dispatch(record: ToMain): void {
+    switch (record.scope) {
+      case "connection":
+        return this.#onConnectionRecord(record);
+      case "http1":
+        return this.#connections.get(record.id)?.http1?.onRecord(record);
+      case "http2":
+        return this.#onHttp2Record(record);
+      case "arrival": {
+        const connection = this.#connections.get(record.connectionId)?.http2;
+        assert(connection !== undefined, "a request came from a connection that is not open");
+        return this.#requests.onArrival(record, connection);
+      }
+      case "request":
+      case "stream":
+      case "kvs":
+        return this.#requests.onRecord(record);
+      case "thread":
+        return this.#onThreadRecord(record);
+    }
+  }
+
+  #onThreadRecord(record: ToMain<"thread">): void {
+    switch (record.kind) {
+      case "started":
+        this.#hasStarted = true;
+        return this.#onStarted();
+      case "report":
+        this.#host.observer.onTraffic(record.receivedBytes, record.sentBytes);
+        if (record.shedCount > 0) this.#host.onShed(record.shedCount);
+        return;
+      case "drained":
+        return this.#onDrained();
+    }
+  }
+
+  #onConnectionRecord(record: ToMain<"connection">): void {
+    const connection = this.#connections.get(record.id);
+    if (connection === undefined) return;
+
+    switch (record.kind) {
+      case "open":
+        return this.#onOpen(record, connection);
+      case "closed":
+        this.#onClosed(record.id, connection);
+        if (this.#isRetiring && this.#connections.size === 0) this.close();
+        return;
+    }
+  }
+
+  #onHttp2Record(record: ToMain<"http2">): void {
+    const connection = this.#connections.get(record.id)?.http2;
+    if (connection === undefined) return;
+
+    switch (record.kind) {
+      case "metadata":
+        connection.metadata = metadataOf(record.entries);
+        return;
+      case "head":
+        connection.nextHead = record.head;
+        return;
+      case "confirm":
+        this.#channel.send({ scope: "http2", kind: "confirmed", id: record.id });
+        return;
+    }
+  }
+
+  #onOpen({ id, protocol, isPlain, peer, expiresMs }: Opening & { id: number }, connection: Connection): void {
+    const { listener, isClosed } = connection.known;
+    const targets = isPlain ? listener.plainTargets : listener.targets;
+    assert(targets !== undefined, "a thread accepted plaintext on a listener that requires TLS");
+
+    if (protocol === "http1") {
+      connection.http1 = new RelayedSocket(this.#channel, { id, peer });
+      if (!isClosed) targets.onHttp1(connection.http1 as unknown as Socket);
+    } else {
+      connection.http2 = { peer, http: targets.http2, metadata: Metadata.empty, nextHead: undefined };
+      const goAway = () => void this.#channel.send({ scope: "http2", kind: "goAway", id });
+      this.#host.traffic?.add({ peer, expiresMs, tls: listener.tls, thread: this, goAway });
+    }
+
+    // The handshake ended after the listener had closed.
+    if (isClosed) this.#channel.send({ scope: protocol, kind: "close", id });
+  }
+
+  #onClosed(id: number, { http1, http2, onClosed }: Connection): void {
+    this.#connections.delete(id);
+    onClosed();
+    http1?.destroy();
+    if (http2 !== undefined) this.#host.traffic?.remove(http2.peer);
   }
 }

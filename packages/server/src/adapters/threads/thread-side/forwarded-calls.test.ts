@@ -1,19 +1,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { UnaryCall } from "@etcd-ts/wire";
+import type { StreamCall, UnaryCall } from "@etcd-ts/wire";
 import type { Clock } from "../../../ports/index.ts";
-import type { Channel } from "../channel/channel.ts";
-import { responseKinds } from "../protocol.ts";
-import { ForwardedUnary } from "./forwarded-calls.ts";
+import type { ThreadChannel } from "../protocol.ts";
+import { ForwardedStream, ForwardedUnary } from "./forwarded-calls.ts";
 import { ThreadReads } from "./thread-kvs.ts";
 
-test("large responses take turns, and leave each turn of the thread to other calls", () => {
+test("large responses are sent round robin, one time slice per event loop turn", () => {
   const written = [] as string[];
   const turns = [] as (() => void)[];
   let nowMs = 0;
   let confirmations = 0;
   const clock = { nowMs: () => nowMs, endOfTurn: (run: () => void) => void turns.push(run) } as Clock;
-  const channel = { send: () => void confirmations++ } as unknown as Channel;
+  const channel = { send: () => void confirmations++ } as unknown as ThreadChannel;
   const reads = new ThreadReads(channel, { clock, responseBytes: 2 ** 30 });
   for (const [id, name] of ["a", "b"].entries()) {
     const write = () => {
@@ -21,10 +20,10 @@ test("large responses take turns, and leave each turn of the thread to other cal
       return written.push(name) > 0;
     };
     const call = { replyInPieces: () => ({ write, onWritable() {} }) } as unknown as UnaryCall;
-    const forwarded = new ForwardedUnary(reads, id, call);
-    const { beginPieces, piece, confirm } = responseKinds;
-    for (const kind of [beginPieces, piece, piece, piece, confirm])
-      forwarded.onRecord({ kind, id, payload: new Uint8Array(1), args: [3] });
+    const forwarded = new ForwardedUnary(reads, { id, call });
+    forwarded.onRecord({ scope: "unary", kind: "beginPieces", id, sizeBytes: 3 });
+    for (let i = 0; i < 3; i++) forwarded.onRecord({ scope: "unary", kind: "piece", id, payload: new Uint8Array(1) });
+    forwarded.onConfirm();
   }
   assert.deepEqual([written, confirmations], [["a"], 0]);
   for (let count = 2; count <= 6; count++) {
@@ -33,4 +32,19 @@ test("large responses take turns, and leave each turn of the thread to other cal
   }
   while (turns.length > 0) turns.shift()!();
   assert.deepEqual([written.join(""), confirmations], ["aababb", 2]);
+});
+
+test("a small watch event gets memory of its own, because it may wait for a client that does not read", () => {
+  const queued: Uint8Array[] = [];
+  const send = (message: Uint8Array) => queued.push(message) > 0;
+  const call = { send, sendFramed: send, onWritable() {} } as unknown as StreamCall;
+  const forwarded = new ForwardedStream({} as ThreadChannel, { id: 1, call });
+
+  const payload = new Uint8Array(new SharedArrayBuffer(4096), 32, 40);
+  forwarded.onRecord({ scope: "stream", kind: "send", id: 1, payload });
+  forwarded.onRecord({ scope: "stream", kind: "sendFramed", id: 1, payload, count: 1 });
+  assert.deepEqual(
+    queued.map(({ buffer }) => buffer.byteLength),
+    [40, 40],
+  );
 });

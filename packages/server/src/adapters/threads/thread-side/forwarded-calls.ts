@@ -1,6 +1,10 @@
-/** On an I/O thread: carries out what the handlers on the main thread do with its calls and exchanges. `remote-calls.ts` is the other side. */
+/**
+ * On an I/O thread: the calls and exchanges whose handlers run on the main thread. Each applies the records of its handler to the real
+ * call. `main-side/remote-*.ts` is the other side.
+ */
 import {
   BufferPool,
+  type GrpcStatus,
   HeaderField,
   type HttpExchange,
   type Metadata,
@@ -8,67 +12,90 @@ import {
   type StreamCall,
   type UnaryCall,
 } from "@etcd-ts/wire";
-import { type Channel, kept } from "../channel/channel.ts";
-import { copyBytes, type ThreadRecord } from "../channel/ring.ts";
-import {
-  decodeJson,
-  kvsKinds,
-  type MetadataEntries,
-  metadataOf,
-  requestKinds,
-  responseKinds,
-  type SentStatus,
-} from "../protocol.ts";
+import { assert } from "../../../lib/assert.ts";
+import { copyBytes, kept } from "../channel/payloads.ts";
+import { metadataOf, type SentStatus, type ThreadChannel, type ToThread } from "../protocol.ts";
 import { ThreadKvs, type ThreadReads } from "./thread-kvs.ts";
 
 const pieceCopies = new BufferPool(2 * 1024 * 1024);
 
-/** A call or exchange that waits for its handler. */
+/** The common part of calls and exchanges: it passes the client's backpressure on to the handler. */
 export abstract class Forwarded {
   readonly id: number;
-  /** Whether the handler has ended it, and so needs no news of it. */
+  /** Whether the handler has ended the request, and so need not be notified of a cancellation. */
   isAnswered = false;
-  readonly #channel: Channel;
+  readonly #channel: ThreadChannel;
   #isBlocked = false;
-  /** Confirmations that the main thread gets once there is room. */
-  #owed = 0;
+  /** The number of confirmations to send once there is room. */
+  #owedCount = 0;
 
-  constructor(channel: Channel, id: number) {
+  constructor(channel: ThreadChannel, id: number) {
     this.#channel = channel;
     this.id = id;
   }
 
-  onRecord(record: ThreadRecord): void {
-    if (record.kind !== responseKinds.confirm) return this.carryOut(record);
-    this.#owed++;
+  /** Handles a request for confirmation: responds now, or once there is room. */
+  onConfirm(): void {
+    this.#owedCount++;
     this.noteRoom(!this.#isBlocked);
   }
 
-  protected abstract carryOut(record: ThreadRecord): void;
-
   protected noteRoom(hasRoom: boolean): void {
     this.#isBlocked = !hasRoom;
-    for (; hasRoom && this.#owed > 0; this.#owed--) this.#channel.send(requestKinds.confirmed, this.id);
+    if (!hasRoom) return;
+
+    for (; this.#owedCount > 0; this.#owedCount--) {
+      this.#channel.send({ scope: "request", kind: "confirmed", id: this.id });
+    }
   }
 }
 
 /** A unary call that waits for its handler. */
 export class ForwardedUnary extends Forwarded {
+  /** The bytes in `#waiting`, which the gRPC server does not count. */
+  waitingBytes = 0;
   readonly #call: UnaryCall;
-  #trailers: Metadata | undefined;
-  #pieces: ReplyPieces | undefined;
-  #hasRoom = true;
+  readonly #reads: ThreadReads;
   /** Sources of pieces that wait for room, in recycled memory. The call's own queue would allocate for each. */
   readonly #waiting: Iterator<Uint8Array>[] = [];
-  /** Bytes in those, which the gRPC server does not know of. */
-  waitingBytes = 0;
-  readonly #reads: ThreadReads;
+  #trailers: Metadata | undefined;
+  #pieces: ReplyPieces | undefined;
   #kvs: ThreadKvs | undefined;
+  #hasRoom = true;
 
-  constructor(reads: ThreadReads, id: number, call: UnaryCall) {
+  constructor(reads: ThreadReads, { id, call }: { id: number; call: UnaryCall }) {
     super(reads.channel, id);
     this.#reads = reads;
     this.#call = call;
+  }
+
+  onRecord(record: ToThread<"unary">): void {
+    switch (record.kind) {
+      case "trailers":
+        this.#trailers = metadataOf(record.entries);
+        return;
+      case "reply":
+        this.isAnswered = true;
+        return this.#reply(record.payload);
+      case "fail":
+        this.isAnswered = true;
+        return this.#call.fail(statusOf(record.status));
+      case "beginPieces":
+        return this.#beginPieces(record.sizeBytes >>> 0);
+      case "piece":
+        return this.#addPieces(record.payload.length, recycledCopyOf(record.payload));
+      case "sendKvs":
+        assert(this.#kvs !== undefined, "key-values are sent before they were collected");
+        return this.#addPieces(this.#kvs.buffer.sizeBytes, this.#kvs.buffer.drain());
+      case "abort":
+        this.isAnswered = true;
+        return this.#begunPieces.abort();
+    }
+  }
+
+  onKvsRecord(record: ToThread<"kvs">): void {
+    this.#kvs ??= new ThreadKvs(this.#reads);
+    this.#kvs.onRecord(record);
   }
 
   /** Passes the waiting pieces to the call: while it has room and the thread has time, or all of them if `isForced`. */
@@ -78,44 +105,32 @@ export class ForwardedUnary extends Forwarded {
         this.#reads.wait(this);
         return this.noteRoom(false);
       }
+
       const next = this.#waiting[0]!.next();
-      if (next.done === true) this.#waiting.shift();
-      else {
+      if (next.done === true) {
+        this.#waiting.shift();
+      } else {
         this.waitingBytes -= next.value.length;
-        this.#hasRoom = this.#pieces!.write(next.value);
+        this.#hasRoom = this.#begunPieces.write(next.value);
       }
     }
+
     this.noteRoom(this.#hasRoom);
   }
 
-  /** Releases what the call holds, once it has ended. */
+  /** Releases the call's memory and file, once it has ended. */
   release(): void {
     this.#kvs?.discard();
   }
 
-  protected override carryOut(record: ThreadRecord): void {
-    const call = this.#call;
-    const { kind, payload, args } = record;
-    if (kind === kvsKinds.send) return this.#add(this.#kvs!.buffer.sizeBytes, this.#kvs!.buffer.drain());
-    if (kind >= kvsKinds.begin) {
-      this.#kvs ??= new ThreadKvs(this.#reads);
-      return this.#kvs.onRecord(record);
-    }
-    if (kind === responseKinds.piece) {
-      const copy = pieceCopies.take(payload.length);
-      copyBytes(payload, copy);
-      return this.#add(payload.length, recycled(copy, payload.length));
-    }
-    if (kind === responseKinds.beginPieces) return this.#beginPieces(args[0]! >>> 0);
-    if (kind === responseKinds.trailers) {
-      this.#trailers = metadataOf(decodeJson(payload));
-      return;
-    }
-    this.isAnswered = true;
-    if (kind === responseKinds.abort) this.#pieces!.abort();
-    else if (kind === responseKinds.finish) call.fail(statusOf(payload));
-    else if (this.#trailers !== undefined) call.reply(kept(payload), this.#trailers);
-    else call.replyWith(payload.length, (buffer, offset) => copyBytes(payload, buffer, offset));
+  get #begunPieces(): ReplyPieces {
+    assert(this.#pieces !== undefined, "a response in pieces has not begun");
+    return this.#pieces;
+  }
+
+  #reply(message: Uint8Array): void {
+    if (this.#trailers !== undefined) this.#call.reply(kept(message), this.#trailers);
+    else this.#call.replyWith(message.length, (buffer, offset) => copyBytes(message, buffer, offset));
   }
 
   #beginPieces(sizeBytes: number): void {
@@ -126,53 +141,59 @@ export class ForwardedUnary extends Forwarded {
     });
   }
 
-  #add(sizeBytes: number, pieces: Iterator<Uint8Array>): void {
+  #addPieces(sizeBytes: number, pieces: Iterator<Uint8Array>): void {
     this.waitingBytes += sizeBytes;
     this.#waiting.push(pieces);
     this.resume();
   }
 }
 
-/** Yields the filled part of a copy, and then gives the copy back. */
-function* recycled(copy: Uint8Array, sizeBytes: number): Generator<Uint8Array> {
-  yield copy.subarray(0, sizeBytes);
-  pieceCopies.give(copy);
+/** Copies a piece now, and returns an iterator that yields the copy and then returns its memory to the pool. */
+function recycledCopyOf(piece: Uint8Array): Iterator<Uint8Array> {
+  const memory = pieceCopies.take(piece.length);
+  copyBytes(piece, memory);
+  return yieldAndRecycle(memory, piece.length);
+}
+
+function* yieldAndRecycle(memory: Uint8Array, sizeBytes: number): Generator<Uint8Array> {
+  yield memory.subarray(0, sizeBytes);
+  pieceCopies.give(memory);
 }
 
 /** A streaming call whose messages go to its handler. */
 export class ForwardedStream extends Forwarded {
   readonly #call: StreamCall;
 
-  constructor(channel: Channel, id: number, call: StreamCall) {
+  constructor(channel: ThreadChannel, { id, call }: { id: number; call: StreamCall }) {
     super(channel, id);
     this.#call = call;
     call.onWritable(() => this.noteRoom(true));
   }
 
-  protected override carryOut({ kind, payload, args }: ThreadRecord): void {
+  onRecord(record: ToThread<"stream">): void {
     const call = this.#call;
-    switch (kind) {
-      case responseKinds.send:
-        return this.noteRoom(call.send(kept(payload)));
-      case responseKinds.sendFramed:
-        return this.noteRoom(call.sendFramed(kept(payload), args[0]!));
-      case responseKinds.beginPieces:
-        return call.beginMessage(args[0]! >>> 0);
-      case responseKinds.piece:
-        return this.noteRoom(call.sendPiece(kept(payload)));
-      case responseKinds.headers:
-        return call.sendHeaders(payload.length === 0 ? undefined : metadataOf(decodeJson(payload)));
-      case responseKinds.limitUnread:
+    switch (record.kind) {
+      case "sendHeaders":
+        return call.sendHeaders(record.entries && metadataOf(record.entries));
+      case "send":
+        return this.noteRoom(call.send(kept(record.payload)));
+      case "sendFramed":
+        return this.noteRoom(call.sendFramed(kept(record.payload), record.count));
+      case "beginMessage":
+        return call.beginMessage(record.sizeBytes >>> 0);
+      case "sendPiece":
+        return this.noteRoom(call.sendPiece(kept(record.payload)));
+      case "limitUnread":
         return call.limitUnread();
-      case responseKinds.limitStalls:
+      case "limitStalls":
         return call.limitStalls();
-      case responseKinds.pauseReading:
+      case "pauseReading":
         return call.pauseReading();
-      case responseKinds.resumeReading:
+      case "resumeReading":
         return call.resumeReading();
-      default:
+      case "end":
         this.isAnswered = true;
-        return call.end(statusOf(payload));
+        return call.end(statusOf(record.status));
     }
   }
 }
@@ -181,30 +202,35 @@ export class ForwardedStream extends Forwarded {
 export class ForwardedExchange extends Forwarded {
   readonly #exchange: HttpExchange;
 
-  constructor(channel: Channel, id: number, exchange: HttpExchange) {
+  constructor(channel: ThreadChannel, { id, exchange }: { id: number; exchange: HttpExchange }) {
     super(channel, id);
     this.#exchange = exchange;
     exchange.onWritable(() => this.noteRoom(true));
   }
 
-  protected override carryOut({ kind, payload, args }: ThreadRecord): void {
+  onRecord(record: ToThread<"exchange">): void {
     const exchange = this.#exchange;
-    if (kind === responseKinds.piece) return this.noteRoom(exchange.write(kept(payload)));
-    this.isAnswered = kind !== responseKinds.beginHttp || args[1] === 1;
-    if (kind === responseKinds.reply) exchange.end(kept(payload));
-    else if (kind === responseKinds.abort) exchange.abort();
-    else if (kind === responseKinds.refuse) exchange.refuse();
-    else {
-      const fields = decodeJson<MetadataEntries>(payload).map(([name, value]) => ({
-        field: new HeaderField(name, value),
-        repeats: false,
-      }));
-      exchange.begin(args[0]!, fields, args[1] === 1);
+    switch (record.kind) {
+      case "begin": {
+        const fields = record.fields.map(([name, value]) => ({ field: new HeaderField(name, value), repeats: false }));
+        this.isAnswered = record.isWhole;
+        return exchange.begin(record.status, fields, record.isWhole);
+      }
+      case "write":
+        return this.noteRoom(exchange.write(kept(record.payload)));
+      case "end":
+        this.isAnswered = true;
+        return exchange.end(kept(record.payload));
+      case "abort":
+        this.isAnswered = true;
+        return exchange.abort();
+      case "refuse":
+        this.isAnswered = true;
+        return exchange.refuse();
     }
   }
 }
 
-function statusOf(payload: Uint8Array) {
-  const { code, message, metadata } = decodeJson<SentStatus>(payload);
+function statusOf({ code, message, metadata }: SentStatus): GrpcStatus {
   return { code, message, metadata: metadata && metadataOf(metadata) };
 }

@@ -1,15 +1,15 @@
 /** On an I/O thread: collects the key-values of range responses, and reads those that are not in the main thread's memory from the store. */
 import { KvsBuffer, KvsMemory } from "../../../api/v3/index.ts";
+import { assert } from "../../../lib/assert.ts";
 import type { Clock } from "../../../ports/index.ts";
 import { FileRecords } from "../../lmdb/file-records.ts";
-import { type Channel, kept } from "../channel/channel.ts";
-import { copyBytes, type ThreadRecord } from "../channel/ring.ts";
-import { decodeJson, kvsKinds, requestKinds } from "../protocol.ts";
+import { copyBytes, keptBriefly } from "../channel/payloads.ts";
+import { kvsFailed, type ThreadChannel, type ToThread } from "../protocol.ts";
 
 /** A thread reads and sends large responses for this long, and then turns to other calls. */
 const sliceMs = 0.25;
 
-/** Work that goes on in a later slice. */
+/** Work that continues in a later slice. */
 interface Resumable {
   resume(): void;
 }
@@ -17,14 +17,14 @@ interface Resumable {
 /** The time and memory that the ranges of one thread share. */
 export class ThreadReads {
   readonly memory: KvsMemory;
-  readonly channel: Channel;
+  readonly channel: ThreadChannel;
   readonly #clock: Clock;
   /** The work that waits for time, in the order of its turns. */
   readonly #waiting = new Set<Resumable>();
   /** The end of this turn's slice, once it has begun. */
   #endMs: number | undefined;
 
-  constructor(channel: Channel, { clock, responseBytes }: { clock: Clock; responseBytes: number }) {
+  constructor(channel: ThreadChannel, { clock, responseBytes }: { clock: Clock; responseBytes: number }) {
     this.memory = new KvsMemory(responseBytes);
     this.channel = channel;
     this.#clock = clock;
@@ -34,12 +34,13 @@ export class ThreadReads {
   hasTime(): boolean {
     const nowMs = this.#clock.nowMs();
     if (this.#endMs !== undefined) return nowMs < this.#endMs;
+
     this.#endMs = nowMs + sliceMs;
     this.#clock.endOfTurn(this.#nextSlice);
     return true;
   }
 
-  /** Calls `resume` in a later turn. Only after `hasTime` has returned false. */
+  /** Calls `resume` in a later turn. Call it only after `hasTime` has returned false. */
   wait(work: Resumable): void {
     this.#waiting.add(work);
   }
@@ -58,55 +59,79 @@ export class ThreadReads {
 export class ThreadKvs {
   readonly buffer: KvsBuffer;
   readonly #reads: ThreadReads;
-  /** Records from `#next` on wait for time to read. */
-  #pending: ThreadRecord[] = [];
-  #next = 0;
-  #records: FileRecords | undefined;
+  /** Records from `#nextIndex` on wait for time to read. They never wait for the client. */
+  #pending: ToThread<"kvs">[] = [];
+  #nextIndex = 0;
+  #file: FileRecords | undefined;
 
   constructor(reads: ThreadReads) {
     this.buffer = new KvsBuffer(reads.memory, copyBytes);
     this.#reads = reads;
   }
 
-  /** Handles a record of one of the `kvsKinds`, other than `send`. */
-  onRecord(record: ThreadRecord): void {
-    if (this.#pending.length > 0 || !this.#handle(record))
-      this.#pending.push({ ...record, payload: kept(record.payload) });
+  /** Handles a record now, or queues it behind those that wait for time. */
+  onRecord(record: ToThread<"kvs">): void {
+    if (this.#pending.length === 0 && this.#handle(record)) return;
+
+    this.#pending.push("payload" in record ? { ...record, payload: keptBriefly(record.payload) } : record);
   }
 
-  /** Goes on with the pending records. */
+  /** Continues with the pending records. */
   resume(): void {
-    for (; this.#next < this.#pending.length; this.#next++) if (!this.#handle(this.#pending[this.#next]!)) return;
-    [this.#pending, this.#next] = [[], 0];
+    for (; this.#nextIndex < this.#pending.length; this.#nextIndex++) {
+      if (!this.#handle(this.#pending[this.#nextIndex]!)) return;
+    }
+    this.#clearPending();
   }
 
   /** Releases the memory and the file. Idempotent. */
   discard(): void {
-    [this.#pending, this.#next] = [[], 0];
+    this.#clearPending();
     this.buffer.discard();
-    this.#records?.close();
+    this.#file?.close();
+  }
+
+  #clearPending(): void {
+    this.#pending = [];
+    this.#nextIndex = 0;
   }
 
   /** Returns false if the record must wait. */
-  #handle({ kind, id, payload }: ThreadRecord): boolean {
-    const { buffer } = this;
-    if (kind === kvsKinds.begin) this.#records = new FileRecords(decodeJson(payload));
-    else if (kind === kvsKinds.end) {
-      this.#records!.close();
-      this.#reads.channel.send(requestKinds.kvsSize, id, undefined, [buffer.isComplete ? buffer.sizeBytes : -1]);
-    } else if (kind === kvsKinds.record) buffer.add(payload);
-    else if (buffer.isComplete) return this.#read(payload);
-    return true;
+  #handle(record: ToThread<"kvs">): boolean {
+    switch (record.kind) {
+      case "begin":
+        this.#file = new FileRecords(record.storeFile);
+        return true;
+      case "record":
+        this.buffer.add(record.payload);
+        return true;
+      case "key":
+        return this.#read(record.payload);
+      case "end":
+        this.#endBatch(record.id);
+        return true;
+    }
   }
 
   #read(key: Uint8Array): boolean {
+    // After a failure, the main thread will read the whole range itself.
+    if (!this.buffer.isComplete) return true;
     if (!this.#reads.hasTime()) {
       this.#reads.wait(this);
       return false;
     }
-    const record = this.#records!.read(key);
+
+    assert(this.#file !== undefined, "a key arrived outside a batch");
+    const record = this.#file.read(key);
     if (record === undefined) this.buffer.discard();
     else this.buffer.add(record);
     return true;
+  }
+
+  #endBatch(id: number): void {
+    this.#file?.close();
+
+    const sizeBytes = this.buffer.isComplete ? this.buffer.sizeBytes : kvsFailed;
+    this.#reads.channel.send({ scope: "kvs", kind: "size", id, sizeBytes });
   }
 }

@@ -1,154 +1,78 @@
 /** The gRPC server of an I/O thread. It passes each call and HTTP/2 exchange to the main thread, and bounds what its streams buffer. */
 import {
-  type ByteListener,
-  type ByteStream,
   GrpcCode,
   GrpcServer,
   type HandledCall,
   type HttpExchange,
-  type Metadata,
   type PeerInfo,
   type ServerCall,
   type StreamCall,
   silentObserver,
   type UnaryCall,
   UploadPool,
+  type WireObserver,
 } from "@etcd-ts/wire";
 import { gzipCodec } from "@etcd-ts/wire/node";
+import { assert } from "../../../lib/assert.ts";
 import type { Clock } from "../../../ports/index.ts";
 import { collectGarbage } from "../../os/node-memory.ts";
-import { type Channel, SendWindow } from "../channel/channel.ts";
-import type { ThreadRecord } from "../channel/ring.ts";
-import {
-  connectionKinds,
-  encodeJson,
-  requestKinds,
-  responseKinds,
-  sharedWords,
-  type ThreadSettings,
-  threadKinds,
-} from "../protocol.ts";
+import { nextFreeId, noTimeout, type ThreadChannel, type ToThread } from "../protocol.ts";
+import { SharedState } from "../shared-state.ts";
+import type { ThreadSettings } from "../thread-messages.ts";
 import { type Forwarded, ForwardedExchange, ForwardedStream, ForwardedUnary } from "./forwarded-calls.ts";
+import type { ForwardingConnection } from "./forwarding-connection.ts";
 import { ThreadReads } from "./thread-kvs.ts";
 
-/** A connection is not read while the main thread has this much of it to take, so that it cannot delay the others for long. */
-const connectionWindowBytes = 512 * 1024;
-/** The weight of a request in that window, beside its size. */
-const requestBytes = 1024;
 /** Traffic is reported and buffers are counted after this time, or sooner after this much output. */
 const checkAfter = { ms: 50, bytes: 8 * 1024 * 1024 } as const;
 const int32Max = 2 ** 31 - 1;
+const noBytes = new Uint8Array(0);
 
-/** An HTTP/2 connection, which stops reading while the main thread is behind. */
-export class ForwardingConnection implements ByteStream {
-  readonly id: number;
-  readonly peer: PeerInfo;
-  /** The metadata that the main thread has for it. */
-  metadata: Metadata | undefined;
-  readonly #stream: ByteStream;
-  readonly #window: SendWindow;
-  readonly #onClosed: () => void;
-  #isPaused = false;
-  #isAhead = false;
-
-  constructor(channel: Channel, id: number, { stream, onClosed }: { stream: ByteStream; onClosed(): void }) {
-    this.id = id;
-    this.peer = stream.peer;
-    this.#stream = stream;
-    this.#onClosed = onClosed;
-    this.#window = new SendWindow(channel, { kind: connectionKinds.confirm, id }, connectionWindowBytes);
-  }
-
-  get bufferedBytes(): number {
-    return this.#stream.bufferedBytes ?? 1;
-  }
-
-  /** Counts a request or message that was sent to the main thread. */
-  spend(sizeBytes: number): void {
-    if (this.#window.spend(requestBytes + sizeBytes)) return;
-    this.#isAhead = true;
-    this.#stream.pause();
-  }
-
-  onConfirmed(): void {
-    if (!this.#window.onConfirmed() || !this.#isAhead) return;
-    this.#isAhead = false;
-    if (!this.#isPaused) this.#stream.resume();
-  }
-
-  write(bytes: Uint8Array): boolean {
-    return this.#stream.write(bytes);
-  }
-
-  end(): void {
-    this.#stream.end();
-  }
-
-  destroy(): void {
-    this.#stream.destroy();
-  }
-
-  pause(): void {
-    this.#isPaused = true;
-    this.#stream.pause();
-  }
-
-  resume(): void {
-    this.#isPaused = false;
-    if (!this.#isAhead) this.#stream.resume();
-  }
-
-  attach(listener: ByteListener): void {
-    this.#stream.attach({
-      onBytes: (chunk) => listener.onBytes(chunk),
-      onDrain: () => listener.onDrain(),
-      onEnd: () => listener.onEnd(),
-      onClose: (error) => {
-        listener.onClose(error);
-        this.#onClosed();
-      },
-    });
-  }
-}
+/** The records that are addressed to a call or exchange. */
+type RequestRecord = ToThread<"request" | "unary" | "kvs" | "stream" | "exchange">;
 
 /** Serves the HTTP/2 connections of one I/O thread. */
 export class ThreadServer {
-  readonly #channel: Channel;
+  readonly #channel: ThreadChannel;
   readonly #clock: Clock;
   readonly #settings: ThreadSettings;
+  readonly #shared: SharedState;
   readonly #grpc: GrpcServer;
   readonly #reads: ThreadReads;
   readonly #connections = new WeakMap<PeerInfo, ForwardingConnection>();
+  /** The requests for which the main thread may still send records. */
   readonly #byId = new Map<number, Forwarded>();
+  /** The gRPC calls that the server has not reported as handled. */
   readonly #byCall = new Map<object, Forwarded>();
+  /** The unary calls that may buffer pieces outside the gRPC server. */
   readonly #inPieces = new Set<ForwardedUnary>();
   #lastId = 0;
   #unreported = { receivedBytes: 0, sentBytes: 0 };
   #uncheckedBytes = 0;
   #uncollectedBytes = 0;
-  #isCheckDue = false;
+  #isCheckScheduled = false;
 
-  constructor(channel: Channel, { clock, settings }: { clock: Clock; settings: ThreadSettings }) {
-    const { routes, limits, budgets, shared } = settings;
+  constructor(channel: ThreadChannel, { clock, settings }: { clock: Clock; settings: ThreadSettings }) {
+    const { routes, limits, budgets } = settings;
+    const shared = new SharedState(settings.shared);
     this.#channel = channel;
     this.#clock = clock;
     this.#settings = settings;
-    const hasRoom = () => Atomics.load(shared, sharedWords.refusesUploads) === 0;
-    const threadCount = shared.length - sharedWords.held;
-    this.#reads = new ThreadReads(channel, { clock, responseBytes: budgets.responseBytes / threadCount });
-    const bytesMax = budgets.uploadBytes / threadCount;
-    const observer = {
-      ...silentObserver,
-      onCallHandled: (path: string, code: number, call: HandledCall) => this.#onHandled(path, code, call),
-      onTraffic: (receivedBytes: number, sentBytes: number) => {
-        this.#unreported.receivedBytes += receivedBytes;
-        this.#unreported.sentBytes += sentBytes;
-        this.#uncollectedBytes += receivedBytes + sentBytes;
-        this.#checkLater();
-      },
-    };
+    this.#shared = shared;
+
+    // These two shares are fixed, so they must leave room for the threads that may start later.
+    this.#reads = new ThreadReads(channel, { clock, responseBytes: budgets.responseBytes / shared.slotCount });
+    const bytesMax = budgets.uploadBytes / shared.slotCount;
+    const hasRoom = () => !shared.refusesUploads;
     const uploadPool = Number.isFinite(bytesMax) ? new UploadPool({ clock, bytesMax, hasRoom }) : undefined;
+
+    const observer: WireObserver = {
+      ...silentObserver,
+      onCallHandled: (path, code, call) => this.#onHandled(call, { path, code }),
+      onTraffic: (receivedBytes, sentBytes) => this.#onTraffic(receivedBytes, sentBytes),
+    };
     this.#grpc = new GrpcServer({ clock, limits, observer, uploadPool, codecs: [gzipCodec] });
+
     for (const [route, { path, kind }] of routes.entries()) {
       if (kind === "unary") this.#grpc.unary(path, (call) => this.#onUnary(route, call));
       else this.#grpc.stream(path, (call) => this.#onStream(route, call));
@@ -158,159 +82,198 @@ export class ThreadServer {
   /** Serves a connection. Without `bodySizeMax`, it serves only gRPC. */
   accept(connection: ForwardingConnection, bodySizeMax: number | undefined): void {
     this.#connections.set(connection.peer, connection);
+
     const serve = (exchange: HttpExchange) => this.#onExchange(exchange);
     this.#grpc.accept(connection, bodySizeMax === undefined ? undefined : { bodySizeMax, serve });
   }
 
-  /** Handles a record from the main thread that is not about a connection. */
-  onRecord(record: ThreadRecord): void {
-    const { kind, id, args } = record;
-    if (kind === threadKinds.collect) return collectGarbage();
-    if (kind === threadKinds.drain)
-      return void this.#grpc.drain(args[0]!).then(() => this.#channel.send(threadKinds.drained, 0));
-    const forwarded = this.#byId.get(id);
+  /** Shuts down gracefully, and then notifies the main thread. */
+  async drain(timeoutMs: number): Promise<void> {
+    await this.#grpc.drain(timeoutMs);
+    this.#channel.send({ scope: "thread", kind: "drained", id: 0 });
+  }
+
+  /** Asks a client to make its next calls on a new connection. */
+  goAway(connection: ForwardingConnection): void {
+    this.#grpc.drainConnection(connection.peer);
+  }
+
+  /** Applies a record from a handler. Ignores it if its request has been cancelled meanwhile. */
+  onRecord(record: RequestRecord): void {
+    const forwarded = this.#byId.get(record.id);
     if (forwarded === undefined) return;
-    if (kind === responseKinds.beginPieces && forwarded instanceof ForwardedUnary) this.#inPieces.add(forwarded);
-    forwarded.onRecord(record);
-    if (forwarded.isAnswered) this.#byId.delete(id);
-    this.#uncheckedBytes += record.payload.length;
+
+    this.#deliver(record, forwarded);
+    if (forwarded.isAnswered) this.#byId.delete(record.id);
+
+    if ("payload" in record) this.#uncheckedBytes += record.payload.length;
     if (this.#uncheckedBytes >= checkAfter.bytes) this.#check();
     else this.#checkLater();
     this.#collectIfDue();
   }
 
-  /** Traffic leaves dead buffers, and V8 would let each thread gather more of them than a small memory limit has room for. */
-  #collectIfDue(): void {
-    const { budgets, shared } = this.#settings;
-    if (this.#uncollectedBytes < budgets.connectionBytes / 4 / (shared.length - sharedWords.held)) return;
-    this.#uncollectedBytes = 0;
-    collectGarbage("young");
+  #deliver(record: RequestRecord, forwarded: Forwarded): void {
+    switch (record.scope) {
+      case "request":
+        return forwarded.onConfirm();
+      case "unary":
+        assert(forwarded instanceof ForwardedUnary, "a record for a unary call names another request");
+        if (record.kind === "beginPieces") this.#inPieces.add(forwarded);
+        return forwarded.onRecord(record);
+      case "kvs":
+        assert(forwarded instanceof ForwardedUnary, "a record for a unary call names another request");
+        return forwarded.onKvsRecord(record);
+      case "stream":
+        assert(forwarded instanceof ForwardedStream, "a record for a stream names another request");
+        return forwarded.onRecord(record);
+      case "exchange":
+        assert(forwarded instanceof ForwardedExchange, "a record for an exchange names another request");
+        return forwarded.onRecord(record);
+    }
   }
 
   #onUnary(route: number, call: UnaryCall): void {
-    this.#forward(call, new ForwardedUnary(this.#reads, this.#nextId(), call), { route, message: call.message });
+    const forwarded = new ForwardedUnary(this.#reads, { id: this.#nextId(), call });
+    this.#forwardCall(call, { forwarded, route, payload: call.message });
   }
 
   #onStream(route: number, call: StreamCall): void {
     const id = this.#nextId();
-    const connection = this.#forward(call, new ForwardedStream(this.#channel, id, call), { route });
-    call.onMessage((message) => {
-      this.#channel.send(requestKinds.message, id, message);
-      connection.spend(message.length);
-    });
-    call.onHalfClose(() => this.#channel.send(requestKinds.halfClose, id));
+    const forwarded = new ForwardedStream(this.#channel, { id, call });
+    this.#forwardCall(call, { forwarded, route, payload: noBytes });
+
+    const connection = this.#connectionOf(call.peer);
+    call.onMessage((payload) => connection.forward({ scope: "stream", kind: "message", id, payload }));
+    call.onHalfClose(() => this.#channel.send({ scope: "stream", kind: "halfClose", id }));
   }
 
-  #forward(
+  #forwardCall(
     call: ServerCall,
-    forwarded: Forwarded,
-    { route, message }: { route: number; message?: Uint8Array },
-  ): ForwardingConnection {
-    const connection = this.#connectionOf(call);
-    const leftMs = call.deadlineMs === undefined ? -1 : Math.max(0, Math.ceil(call.deadlineMs - this.#clock.nowMs()));
-    this.#byId.set(forwarded.id, forwarded);
+    { forwarded, route, payload }: { forwarded: Forwarded; route: number; payload: Uint8Array },
+  ): void {
+    const { id } = forwarded;
+    this.#byId.set(id, forwarded);
     this.#byCall.set(call, forwarded);
-    this.#channel.send(requestKinds.call, forwarded.id, message, [connection.id, route, Math.min(leftMs, int32Max)]);
-    connection.spend(message?.length ?? 0);
-    return connection;
+
+    const connection = this.#connectionOf(call.peer);
+    const timeoutMs = this.#timeoutOf(call);
+    connection.forwardMetadata(call.metadata);
+    connection.forward({ scope: "arrival", kind: "call", id, payload, connectionId: connection.id, route, timeoutMs });
   }
 
-  /** Returns the connection of a call, after sending the call's metadata unless the previous call had the same. */
-  #connectionOf({ peer, metadata }: Pick<ServerCall, "peer" | "metadata">): ForwardingConnection {
-    const connection = this.#connections.get(peer)!;
-    const known = connection.metadata;
-    connection.metadata = metadata;
-    if (known === metadata || (known !== undefined && isSameMetadata(known, metadata))) return connection;
-    const entries = encodeJson([...metadata.entries()]);
-    this.#channel.send(connectionKinds.metadata, connection.id, entries);
-    connection.spend(entries.length);
-    return connection;
+  /** The clocks of two threads have different origins, so a deadline is sent as the time that is left. */
+  #timeoutOf({ deadlineMs }: ServerCall): number {
+    if (deadlineMs === undefined) return noTimeout;
+
+    const leftMs = Math.ceil(deadlineMs - this.#clock.nowMs());
+    return Math.min(Math.max(leftMs, 0), int32Max);
   }
 
   #onExchange(exchange: HttpExchange): void {
     const id = this.#nextId();
-    const connection = this.#connections.get(exchange.peer)!;
-    const head = encodeJson(exchange.head);
-    const body = exchange.body === "too large" ? undefined : exchange.body;
-    this.#byId.set(id, new ForwardedExchange(this.#channel, id, exchange));
-    exchange.onCancel(
-      () => this.#byId.delete(id) && this.#channel.send(requestKinds.cancel, id, undefined, [GrpcCode.cancelled]),
-    );
-    this.#channel.send(connectionKinds.httpHead, connection.id, head);
-    this.#channel.send(requestKinds.exchange, id, body, [connection.id, Number(body === undefined)]);
-    connection.spend(head.length + (body?.length ?? 0));
+    this.#byId.set(id, new ForwardedExchange(this.#channel, { id, exchange }));
+    exchange.onCancel(() => {
+      if (this.#byId.delete(id)) this.#channel.send({ scope: "request", kind: "cancel", id, code: GrpcCode.cancelled });
+    });
+
+    const { head, body, peer } = exchange;
+    const connection = this.#connectionOf(peer);
+    const payload = body === "too large" ? noBytes : body;
+    const isTooLarge = Number(body === "too large");
+    connection.forward({ scope: "http2", kind: "head", id: connection.id, head });
+    connection.forward({ scope: "arrival", kind: "exchange", id, payload, connectionId: connection.id, isTooLarge });
   }
 
-  /** Called once for every call, however it ends. */
-  #onHandled(path: string, code: number, call: HandledCall): void {
+  /** Called once for every gRPC call, however it ends. */
+  #onHandled(call: HandledCall, { path, code }: { path: string; code: number }): void {
     const forwarded = this.#byCall.get(call);
-    if (forwarded === undefined) {
-      const connection = this.#connectionOf(call);
-      const route = this.#settings.routes.findIndex((one) => one.path === path);
-      this.#channel.send(requestKinds.rejected, 0, undefined, [connection.id, route, code]);
-      return connection.spend(0);
-    }
+    if (forwarded === undefined) return this.#reportRejected(call, { path, code });
+
+    const { id } = forwarded;
     this.#byCall.delete(call);
-    this.#byId.delete(forwarded.id);
+    this.#byId.delete(id);
     if (forwarded instanceof ForwardedUnary) {
       this.#inPieces.delete(forwarded);
       forwarded.release();
     }
-    if (!forwarded.isAnswered && code !== GrpcCode.ok)
-      this.#channel.send(requestKinds.cancel, forwarded.id, undefined, [code]);
+
+    const isCancelled = !forwarded.isAnswered && code !== GrpcCode.ok;
+    if (isCancelled) this.#channel.send({ scope: "request", kind: "cancel", id, code });
+  }
+
+  /** Reports a call that never reached its handler, so that the main thread's metrics count it. */
+  #reportRejected(call: HandledCall, { path, code }: { path: string; code: number }): void {
+    const connection = this.#connectionOf(call.peer);
+    const route = this.#settings.routes.findIndex((one) => one.path === path);
+
+    connection.forwardMetadata(call.metadata);
+    connection.forward({ scope: "arrival", kind: "rejected", id: 0, connectionId: connection.id, route, code });
+  }
+
+  #connectionOf(peer: PeerInfo): ForwardingConnection {
+    const connection = this.#connections.get(peer);
+    assert(connection !== undefined, "a request came from an unknown connection");
+    return connection;
   }
 
   #nextId(): number {
-    do this.#lastId = (this.#lastId + 1) & 0x3fff_ffff;
-    while (this.#byId.has(this.#lastId));
+    this.#lastId = nextFreeId(this.#lastId, this.#byId);
     return this.#lastId;
   }
 
+  #onTraffic(receivedBytes: number, sentBytes: number): void {
+    this.#unreported.receivedBytes += receivedBytes;
+    this.#unreported.sentBytes += sentBytes;
+    this.#uncollectedBytes += receivedBytes + sentBytes;
+    this.#checkLater();
+  }
+
+  /** Traffic leaves dead buffers, and V8 would let each thread gather more of them than a small memory limit has room for. */
+  #collectIfDue(): void {
+    if (this.#uncollectedBytes < this.#settings.budgets.connectionBytes / 4 / this.#shared.threadCount) return;
+
+    this.#uncollectedBytes = 0;
+    collectGarbage("young");
+  }
+
   #checkLater(): void {
-    if (this.#isCheckDue) return;
-    this.#isCheckDue = true;
+    if (this.#isCheckScheduled) return;
+
+    this.#isCheckScheduled = true;
     this.#clock.setTimer(checkAfter.ms, () => {
-      this.#isCheckDue = false;
+      this.#isCheckScheduled = false;
       this.#check();
     });
   }
 
+  /** Enforces the budget for buffers, and reports the traffic since the last check. */
   #check(): void {
     const shedCount = this.#shed();
-    const { receivedBytes, sentBytes } = this.#unreported;
+    this.#channel.send({ scope: "thread", kind: "report", id: 0, ...this.#unreported, shedCount });
+
     this.#unreported = { receivedBytes: 0, sentBytes: 0 };
     this.#uncheckedBytes = 0;
-    this.#channel.send(threadKinds.report, 0, undefined, [receivedBytes, sentBytes, shedCount]);
   }
 
-  /** Applies the rule of `features/limits/memory-guard.ts`, and returns the number of streams reset. A thread may use what the others leave. */
+  /** Applies the rule of `features/limits/memory-guard.ts` to this thread's streams, and returns the number that it has reset. */
   #shed(): number {
-    const { budgets, shared, index } = this.#settings;
+    const { budgets, slot } = this.#settings;
+    const shared = this.#shared;
     if (!Number.isFinite(budgets.connectionBytes)) return 0;
-    const own = sharedWords.held + index;
+
     let heldBytes = this.#grpc.heldBytes;
-    let othersBytes = 0;
     for (const unary of this.#inPieces) heldBytes += unary.waitingBytes;
-    Atomics.store(shared, own, Math.ceil(heldBytes / 1024));
+    shared.setHeldBytes(slot, heldBytes);
     if (heldBytes > 0) this.#checkLater();
-    for (let word = sharedWords.held; word < shared.length; word++)
-      if (word !== own) othersBytes += 1024 * Atomics.load(shared, word);
-    const shareOf = (totalBytes: number) =>
-      Math.max(totalBytes - othersBytes, totalBytes / (shared.length - sharedWords.held));
-    const isUnderPressure = Atomics.load(shared, sharedWords.isUnderPressure) === 1;
-    const tightBytes = shareOf(budgets.connectionBytes / (isUnderPressure ? 4 : 1));
+
+    // A thread may use its equal share, or whatever the others leave.
+    const othersBytes = shared.heldBytesExcept(slot);
+    const shareOf = (totalBytes: number) => Math.max(totalBytes - othersBytes, totalBytes / shared.threadCount);
+    const tightBytes = shareOf(budgets.connectionBytes / (shared.isUnderPressure ? 4 : 1));
     if (heldBytes <= tightBytes) return 0;
+
+    // The gRPC server chooses streams by the size of their queues, so it must get the waiting pieces first.
     for (const unary of [...this.#inPieces]) unary.resume({ isForced: true });
     return this.#grpc.shed(shareOf(budgets.connectionBytes)) + this.#grpc.shed(tightBytes, { sparesUploads: true });
   }
-}
-
-function isSameMetadata(left: Metadata, right: Metadata): boolean {
-  if (left.size !== right.size) return false;
-  const others = right.entries();
-  for (const [name, value] of left.entries()) {
-    const [otherName, otherValue] = others.next().value!;
-    if (name !== otherName || value !== otherValue) return false;
-  }
-  return true;
 }

@@ -2,124 +2,170 @@
 import type { Socket } from "node:net";
 import type { ByteStream } from "@etcd-ts/wire";
 import { NodeByteStream } from "@etcd-ts/wire/node";
+import { assert } from "../../../lib/assert.ts";
 import type { Clock, Logger } from "../../../ports/index.ts";
 import { ConnectionRouter, type RouterTargets } from "../../http/connection-router.ts";
+import { collectGarbage } from "../../os/node-memory.ts";
 import { TlsContext } from "../../tls/tls-context.ts";
-import { Channel, type ChannelMemory, kept, SendWindow } from "../channel/channel.ts";
-import type { ThreadRecord } from "../channel/ring.ts";
-import {
-  connectionKinds,
-  encodeJson,
-  type ListenerSettings,
-  type Opening,
-  requestKinds,
-  type ThreadCommand,
-  type ThreadSettings,
-  threadKinds,
-} from "../protocol.ts";
-import { ForwardingConnection, ThreadServer } from "./thread-server.ts";
+import { type Opening, openThreadChannel, type ThreadChannel, type ToThread } from "../protocol.ts";
+import { connectionExpiryMs } from "../scaling/connection-expiry.ts";
+import { type ListenerSettings, notification, type ThreadCommand, type ThreadData } from "../thread-messages.ts";
+import { ForwardingConnection } from "./forwarding-connection.ts";
+import { Http1Relay } from "./http1-relay.ts";
+import { ThreadServer } from "./thread-server.ts";
 
-/** The `workerData` with which an I/O thread starts. */
-export interface ThreadData {
-  readonly memory: ChannelMemory;
-  readonly settings: ThreadSettings;
+/** A connection after its handshake. `raw` is the socket that was accepted, and `socket` the one that carries plaintext. */
+interface Routed {
+  readonly raw: Socket;
+  readonly socket: Socket;
+  readonly isPlain: boolean;
 }
 
-const http1WindowBytes = 128 * 1024;
-
-/** The connections of one I/O thread. */
+/** Receives all commands and records of one I/O thread, and owns its connections. */
 export class ThreadSockets {
-  readonly #channel: Channel;
+  readonly #channel: ThreadChannel;
   readonly #server: ThreadServer;
   readonly #ports: { readonly clock: Clock; readonly log: Logger };
+  /** The router and the current certificates of each listener, by its ID. */
   readonly #routers = new Map<number, ConnectionRouter>();
   readonly #contexts = new Map<number, TlsContext>();
-  /** The IDs of the sockets that are not yet open. */
+  /** The IDs of the sockets that are still in their handshake. */
   readonly #arrivals = new Map<Socket, number>();
-  /** The handler of the records of each open connection. */
-  readonly #connections = new Map<number, (record: ThreadRecord) => void>();
+  readonly #http1 = new Map<number, Http1Relay>();
+  readonly #http2 = new Map<number, ForwardingConnection>();
 
   constructor({ memory, settings }: ThreadData, { notify, ...ports }: { clock: Clock; log: Logger; notify(): void }) {
     this.#ports = ports;
-    const onRecord = (record: ThreadRecord) =>
-      record.kind < requestKinds.call ? this.#connections.get(record.id)?.(record) : this.#server.onRecord(record);
-    this.#channel = new Channel(memory, { notify, onRecord });
+    this.#channel = openThreadChannel(memory, { notify, onRecord: (record) => this.#onRecord(record) });
     this.#server = new ThreadServer(this.#channel, { clock: ports.clock, settings });
-    this.#channel.send(threadKinds.started, 0);
+
+    this.#channel.send({ scope: "thread", kind: "started", id: 0 });
   }
 
   onCommand(command: ThreadCommand): void {
-    if (command === 0) this.#channel.poll();
-    else if ("settings" in command) this.#setListener(command.listener, command.settings);
-    else if ("socket" in command) this.#accept(this.#routers.get(command.listener)!, command);
-    else this.#routers.get(command.listener)!.close();
+    if (command === notification) return this.#channel.poll();
+
+    switch (command.kind) {
+      case "setListener":
+        return this.#setListener(command.listenerId, command.settings);
+      case "accept":
+        return this.#accept(this.#routerOf(command.listenerId), command);
+      case "closeListener":
+        return this.#routerOf(command.listenerId).close();
+    }
   }
 
-  #setListener(listener: number, { tls: snapshot, allowsPlain, bodySizeMax }: ListenerSettings): void {
-    if (snapshot !== undefined) this.#contexts.set(listener, new TlsContext(snapshot, this.#ports.clock));
-    if (this.#routers.has(listener)) return;
+  #onRecord(record: ToThread): void {
+    switch (record.scope) {
+      case "http1":
+        return this.#http1.get(record.id)?.onRecord(record);
+      case "http2":
+        return this.#onHttp2Record(record);
+      case "thread":
+        return this.#onThreadRecord(record);
+      case "request":
+      case "unary":
+      case "kvs":
+      case "stream":
+      case "exchange":
+        return this.#server.onRecord(record);
+    }
+  }
+
+  #onHttp2Record(record: ToThread<"http2">): void {
+    const connection = this.#http2.get(record.id);
+    if (connection === undefined) return;
+
+    switch (record.kind) {
+      case "close":
+        return connection.destroy();
+      case "confirmed":
+        return connection.onConfirmed();
+      case "goAway":
+        return this.#server.goAway(connection);
+    }
+  }
+
+  #onThreadRecord(record: ToThread<"thread">): void {
+    switch (record.kind) {
+      case "drain":
+        return void this.#server.drain(record.timeoutMs);
+      case "collectGarbage":
+        return collectGarbage();
+    }
+  }
+
+  /** Replaces the certificates of a listener, and creates its router the first time. */
+  #setListener(listenerId: number, { tls: snapshot, allowsPlain, bodySizeMax }: ListenerSettings): void {
+    if (snapshot !== undefined) this.#contexts.set(listenerId, new TlsContext(snapshot, this.#ports.clock));
+    if (this.#routers.has(listenerId)) return;
+
     const targetsOf = (isPlain: boolean): RouterTargets => ({
-      onHttp1: (socket, raw) => this.#relay(socket, { raw, isPlain }),
-      onHttp2: (stream, raw) => this.#serve(stream, { raw, isPlain, bodySizeMax }),
+      onHttp1: (socket, raw) => this.#relayHttp1({ socket, raw, isPlain }),
+      onHttp2: (stream, sockets) => this.#serveHttp2(stream, { ...sockets, isPlain, bodySizeMax }),
     });
-    const tls = snapshot && { current: () => this.#contexts.get(listener)! };
-    const plainTargets = allowsPlain ? targetsOf(true) : undefined;
-    this.#routers.set(listener, new ConnectionRouter({ ...this.#ports, tls, targets: targetsOf(false), plainTargets }));
+    const router = new ConnectionRouter({
+      ...this.#ports,
+      tls: snapshot && { current: () => this.#contexts.get(listenerId)! },
+      targets: targetsOf(false),
+      plainTargets: allowsPlain ? targetsOf(true) : undefined,
+    });
+    this.#routers.set(listenerId, router);
+  }
+
+  #routerOf(listenerId: number): ConnectionRouter {
+    const router = this.#routers.get(listenerId);
+    assert(router !== undefined, "a listener is used before its settings were sent");
+    return router;
   }
 
   #accept(router: ConnectionRouter, { id, socket }: { id: number; socket: Socket }): void {
     this.#arrivals.set(socket, id);
-    socket.once("close", () => this.#arrivals.delete(socket) && this.#onClosed(id));
+    socket.once("close", () => {
+      if (this.#arrivals.delete(socket)) this.#onClosed(id);
+    });
+
     router.accept(socket);
   }
 
-  /** Announces a connection, and returns its ID; undefined if it has closed meanwhile. */
+  #serveHttp2(stream: ByteStream, routed: Routed & Pick<ListenerSettings, "bodySizeMax">): void {
+    const { raw, socket, isPlain, bodySizeMax } = routed;
+    const id = this.#open(raw, {
+      protocol: "http2",
+      isPlain,
+      peer: stream.peer,
+      expiresMs: connectionExpiryMs(socket),
+    });
+    if (id === undefined) return stream.destroy();
+
+    const connection = new ForwardingConnection(this.#channel, { id, stream, onClosed: () => this.#onClosed(id) });
+    this.#http2.set(id, connection);
+    this.#server.accept(connection, bodySizeMax);
+  }
+
+  #relayHttp1({ raw, socket, isPlain }: Routed): void {
+    const stream = new NodeByteStream(socket, { isDirect: true });
+    const id = this.#open(raw, { protocol: "http1", isPlain, peer: stream.peer });
+    if (id === undefined) return stream.destroy();
+
+    const relay = new Http1Relay(this.#channel, { id, socket, stream });
+    this.#http1.set(id, relay);
+    relay.start(() => this.#onClosed(id));
+  }
+
+  /** Announces a connection to the main thread, and returns its ID; undefined if it has closed meanwhile. */
   #open(raw: Socket, opening: Opening): number | undefined {
     const id = this.#arrivals.get(raw);
-    if (this.#arrivals.delete(raw)) this.#channel.send(connectionKinds.open, id!, encodeJson(opening));
+    if (id === undefined) return undefined;
+
+    this.#arrivals.delete(raw);
+    this.#channel.send({ scope: "connection", kind: "open", id, ...opening });
     return id;
   }
 
   #onClosed(id: number): void {
-    this.#connections.delete(id);
-    this.#channel.send(connectionKinds.close, id);
-  }
-
-  #serve(
-    stream: ByteStream,
-    { raw, isPlain, bodySizeMax }: { raw: Socket; isPlain: boolean; bodySizeMax: number | undefined },
-  ): void {
-    const id = this.#open(raw, { protocol: "http2", isPlain, peer: stream.peer });
-    if (id === undefined) return stream.destroy();
-    const connection = new ForwardingConnection(this.#channel, id, { stream, onClosed: () => this.#onClosed(id) });
-    this.#connections.set(id, ({ kind }) =>
-      kind === connectionKinds.close ? stream.destroy() : connection.onConfirmed(),
-    );
-    this.#server.accept(connection, bodySizeMax);
-  }
-
-  #relay(socket: Socket, { raw, isPlain }: { raw: Socket; isPlain: boolean }): void {
-    const channel = this.#channel;
-    const stream = new NodeByteStream(socket, { isDirect: true });
-    const id = this.#open(raw, { protocol: "http1", isPlain, peer: stream.peer });
-    if (id === undefined) return stream.destroy();
-    // The main thread decides what follows the end of the input.
-    socket.allowHalfOpen = true;
-    const window = new SendWindow(channel, { kind: connectionKinds.confirm, id }, http1WindowBytes);
-    this.#connections.set(id, ({ kind, payload }) => {
-      if (kind === connectionKinds.data) socket.write(kept(payload), () => channel.send(connectionKinds.confirmed, id));
-      else if (kind === connectionKinds.end) stream.end();
-      else if (kind === connectionKinds.close) stream.destroy();
-      else if (window.onConfirmed()) stream.resume();
-    });
-    stream.attach({
-      onBytes: (chunk) => {
-        channel.send(connectionKinds.data, id, chunk);
-        if (!window.spend(chunk.length)) stream.pause();
-      },
-      onDrain: () => {},
-      onEnd: () => channel.send(connectionKinds.end, id),
-      onClose: () => this.#onClosed(id),
-    });
+    this.#http1.delete(id);
+    this.#http2.delete(id);
+    this.#channel.send({ scope: "connection", kind: "closed", id });
   }
 }

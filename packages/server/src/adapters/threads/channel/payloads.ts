@@ -1,0 +1,44 @@
+/**
+ * Copies payloads into and out of shared memory. Queues count a payload by its length, so one that may wait in a queue must not be a
+ * small view of a large buffer, such as Node's pool of 64 KiB: the view would keep the whole buffer alive.
+ */
+
+/** Copies from or to shared memory. `set` would use atomic accesses, at as little as a tenth of the speed. */
+export function copyBytes(source: Uint8Array, target: Uint8Array, offset = 0): void {
+  Buffer.prototype.copy.call(source, target, offset);
+}
+
+/** Returns uninitialized memory that is not part of a larger buffer. */
+export function allocateExactly(sizeBytes: number): Uint8Array {
+  return plainArrayOf(Buffer.allocUnsafeSlow(sizeBytes));
+}
+
+/** Returns the payload of a received record in memory of its own, which may be held for any time. */
+export function kept(payload: Uint8Array): Uint8Array {
+  return isInRing(payload) ? copyInto(allocateExactly(payload.length), payload) : payload;
+}
+
+/** Returns the payload in Node's pool. That is faster than `kept`, but only for payloads that never wait for a client or a handler. */
+export function keptBriefly(payload: Uint8Array): Uint8Array {
+  return isInRing(payload) ? copyInto(plainArrayOf(Buffer.allocUnsafe(payload.length)), payload) : payload;
+}
+
+/** Returns whether holding this view keeps more than twice its length alive. */
+export function pinsLargerBuffer(view: Uint8Array): boolean {
+  return view.buffer.byteLength > 2 * view.length;
+}
+
+/** A payload that was assembled from fragments is not in the ring, and already has memory of its own. */
+function isInRing(payload: Uint8Array): boolean {
+  return payload.buffer instanceof SharedArrayBuffer;
+}
+
+function copyInto(target: Uint8Array, source: Uint8Array): Uint8Array {
+  copyBytes(source, target);
+  return target;
+}
+
+/** Handlers always get a plain array, so that the code that reads it stays monomorphic. */
+function plainArrayOf({ buffer, byteOffset, length }: Buffer): Uint8Array {
+  return new Uint8Array(buffer, byteOffset, length);
+}

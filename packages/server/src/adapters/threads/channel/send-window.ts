@@ -1,0 +1,54 @@
+/** Flow control for the records of one connection or call. On request, the receiver confirms that it has passed the earlier ones on. */
+import { assert } from "../../../lib/assert.ts";
+import type { Channel } from "./channel.ts";
+
+/** Bounds the bytes that one sender has sent and that are not confirmed yet. */
+export class SendWindow<Outgoing> {
+  readonly #channel: Pick<Channel<never, Outgoing>, "send" | "isCongested">;
+  readonly #confirm: Outgoing;
+  #sizeBytes: number;
+  /** For each request for confirmation that awaits its response, the bytes that were sent before it. */
+  readonly #asked: number[] = [];
+  #sentBytes = 0;
+  #confirmedBytes = 0;
+
+  /** `confirm` is the record that asks for a confirmation. It is sent when half of the window is used. */
+  constructor(
+    channel: Pick<Channel<never, Outgoing>, "send" | "isCongested">,
+    { confirm, sizeBytes }: { confirm: NoInfer<Outgoing>; sizeBytes: number },
+  ) {
+    this.#channel = channel;
+    this.#confirm = confirm;
+    this.#sizeBytes = sizeBytes;
+  }
+
+  /** Counts bytes that were just sent. Returns false on backpressure: wait until `onConfirmed` returns true. */
+  spend(sizeBytes: number, newSizeBytes = this.#sizeBytes): boolean {
+    this.#sizeBytes = newSizeBytes;
+    this.#sentBytes += sizeBytes;
+
+    const hasRoom = this.#hasRoom && !this.#channel.isCongested;
+    if (!hasRoom || 2 * this.#unaskedBytes >= this.#sizeBytes) {
+      this.#asked.push(this.#sentBytes);
+      this.#channel.send(this.#confirm);
+    }
+    return hasRoom;
+  }
+
+  /** Handles a confirmation, and returns whether more may be sent. */
+  onConfirmed(): boolean {
+    const confirmedBytes = this.#asked.shift();
+    assert(confirmedBytes !== undefined, "a thread sent a confirmation that was not requested");
+
+    this.#confirmedBytes = confirmedBytes;
+    return this.#hasRoom;
+  }
+
+  get #hasRoom(): boolean {
+    return this.#sentBytes - this.#confirmedBytes < this.#sizeBytes;
+  }
+
+  get #unaskedBytes(): number {
+    return this.#sentBytes - (this.#asked.at(-1) ?? this.#confirmedBytes);
+  }
+}

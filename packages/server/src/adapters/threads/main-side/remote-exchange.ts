@@ -1,0 +1,68 @@
+/** An HTTP/2 exchange of an I/O thread, as its handler on the main thread sees it. */
+import { GrpcCode, type HttpExchange, type HttpHead, type OutgoingField, type PeerInfo } from "@etcd-ts/wire";
+import type { ToThread } from "../protocol.ts";
+import { RemoteRequest, type RequestOwner } from "./remote-request.ts";
+
+const noBytes = new Uint8Array(0);
+
+/** A complete HTTP request. The exchange keeps its body. */
+export interface ExchangeRequest {
+  readonly id: number;
+  readonly peer: PeerInfo;
+  readonly head: HttpHead;
+  readonly body: Uint8Array | "too large";
+}
+
+/** An HTTP/2 request other than gRPC whose connection is on an I/O thread. */
+export class RemoteExchange extends RemoteRequest implements HttpExchange {
+  readonly head: HttpHead;
+  readonly body: Uint8Array | "too large";
+  hasHead = false;
+
+  constructor(owner: RequestOwner, request: ExchangeRequest) {
+    super(owner, request);
+    this.head = request.head;
+    this.body = request.body;
+  }
+
+  /** Also wakes a handler that waits for room, so that it notices the cancellation. */
+  override cancel(code: number): void {
+    super.cancel(code);
+    this.wakeWriter();
+  }
+
+  begin(status: number, outgoing: readonly OutgoingField[], isWhole: boolean): void {
+    if (this.hasHead) return;
+    this.hasHead = true;
+
+    const fields = outgoing.map(({ field }) => [field.name, field.value] as const);
+    this.post({ scope: "exchange", kind: "begin", id: this.id, status, fields, isWhole });
+    if (isWhole) this.close(GrpcCode.ok);
+  }
+
+  write(bytes: Uint8Array): boolean {
+    if (this.isOver) return false;
+
+    this.post({ scope: "exchange", kind: "write", id: this.id, payload: bytes });
+    return this.spend(bytes.length);
+  }
+
+  end(bytes: Uint8Array = noBytes): void {
+    this.#endWith({ scope: "exchange", kind: "end", id: this.id, payload: bytes });
+  }
+
+  abort(): void {
+    this.#endWith({ scope: "exchange", kind: "abort", id: this.id });
+  }
+
+  refuse(): void {
+    this.#endWith({ scope: "exchange", kind: "refuse", id: this.id });
+  }
+
+  #endWith(record: ToThread<"exchange">): void {
+    if (this.isOver) return;
+
+    this.post(record);
+    this.close(GrpcCode.ok);
+  }
+}

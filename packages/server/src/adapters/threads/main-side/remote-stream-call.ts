@@ -1,0 +1,133 @@
+/** A streaming call of an I/O thread, as its handler on the main thread sees it. */
+import { type EncodeMessage, GrpcCode, type GrpcStatus, type Metadata, type StreamCall } from "@etcd-ts/wire";
+import { kept } from "../channel/payloads.ts";
+import type { ToMain } from "../protocol.ts";
+import { RemoteCall, sentStatusOf } from "./remote-request.ts";
+
+const okStatus: GrpcStatus = { code: GrpcCode.ok, message: "" };
+
+/** A streaming call whose connection is on an I/O thread. Its messages and its half-close reach the handler in order. */
+export class RemoteStreamCall extends RemoteCall implements StreamCall {
+  readonly message = undefined;
+  /** Messages that were in the channel when the handler paused reading. The I/O thread buffers later ones. */
+  readonly #queued: Uint8Array[] = [];
+  #onMessage: ((message: Uint8Array) => void) | undefined;
+  #onHalfClose: (() => void) | undefined;
+  #isPaused = false;
+  #isThreadPaused = false;
+  #isDelivering = false;
+  #hasHalfClose = false;
+
+  onStreamRecord(record: ToMain<"stream">): void {
+    switch (record.kind) {
+      case "message": {
+        const message = kept(record.payload);
+        this.owner.observer.onMessageReceived(this.path, this, message);
+        this.#queued.push(message);
+        return this.#deliver();
+      }
+      case "halfClose":
+        this.#hasHalfClose = true;
+        return this.#deliver();
+    }
+  }
+
+  onMessage(run: (message: Uint8Array) => void): void {
+    this.#onMessage = run;
+    this.#deliver();
+  }
+
+  onHalfClose(run: () => void): void {
+    this.#onHalfClose = run;
+    this.#deliver();
+  }
+
+  pauseReading(): void {
+    this.#isPaused = true;
+  }
+
+  resumeReading(): void {
+    this.#isPaused = false;
+    this.#deliver();
+  }
+
+  sendHeaders(metadata?: Metadata): void {
+    this.post({ scope: "stream", kind: "sendHeaders", id: this.id, entries: metadata && [...metadata.entries()] });
+  }
+
+  send(message: Uint8Array): boolean {
+    this.post({ scope: "stream", kind: "send", id: this.id, payload: message });
+    return this.#countSent(1, message.length);
+  }
+
+  sendWith(sizeBytes: number, encode: EncodeMessage): boolean {
+    if (this.isOver) return false;
+
+    this.postEncoded({ sizeBytes, encode }, (payload) => ({ scope: "stream", kind: "send", id: this.id, payload }));
+    return this.#countSent(1, sizeBytes);
+  }
+
+  sendFramed(frames: Uint8Array, count: number): boolean {
+    this.post({ scope: "stream", kind: "sendFramed", id: this.id, payload: frames, count });
+    return this.#countSent(count, frames.length);
+  }
+
+  beginMessage(sizeBytes: number): void {
+    if (this.isOver) return;
+
+    this.post({ scope: "stream", kind: "beginMessage", id: this.id, sizeBytes });
+    this.owner.observer.onMessageSent(this.path);
+  }
+
+  sendPiece(bytes: Uint8Array): boolean {
+    this.postLent({ scope: "stream", kind: "sendPiece", id: this.id, payload: bytes });
+    return this.#countSent(0, bytes.length);
+  }
+
+  limitUnread(): void {
+    this.post({ scope: "stream", kind: "limitUnread", id: this.id });
+  }
+
+  limitStalls(): void {
+    this.post({ scope: "stream", kind: "limitStalls", id: this.id });
+  }
+
+  end(status: GrpcStatus = okStatus): void {
+    if (this.isOver) return;
+
+    this.post({ scope: "stream", kind: "end", id: this.id, status: sentStatusOf(status) });
+    this.close(status.code);
+  }
+
+  /** Counts messages that were sent, and returns whether the handler may send more. */
+  #countSent(messageCount: number, sizeBytes: number): boolean {
+    if (this.isOver) return false;
+
+    for (let i = 0; i < messageCount; i++) this.owner.observer.onMessageSent(this.path);
+    return this.spend(sizeBytes);
+  }
+
+  get #canDeliver(): boolean {
+    return !this.isOver && !this.#isPaused && this.#onMessage !== undefined;
+  }
+
+  #deliver(): void {
+    // A handler may resume reading from inside its callback.
+    if (this.#isDelivering) return;
+
+    this.#isDelivering = true;
+    while (this.#queued.length > 0 && this.#canDeliver) this.#onMessage?.(this.#queued.shift()!);
+    this.#isDelivering = false;
+
+    // The thread is paused only once a message is queued, so a short pause costs no records.
+    const hasQueued = this.#queued.length > 0;
+    if (this.#isThreadPaused !== hasQueued) {
+      this.#isThreadPaused = hasQueued;
+      this.post({ scope: "stream", kind: hasQueued ? "pauseReading" : "resumeReading", id: this.id });
+    }
+
+    if (!this.#canDeliver || !this.#hasHalfClose || this.#onHalfClose === undefined) return;
+    this.#hasHalfClose = false;
+    this.#onHalfClose();
+  }
+}

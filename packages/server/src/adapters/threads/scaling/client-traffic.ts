@@ -1,0 +1,135 @@
+/**
+ * Measures the gRPC traffic of clients, in total and by connection, and moves clients between threads.
+ *
+ * A socket that has been read from cannot change threads. So the member sends GOAWAY, the client opens a new connection for its next calls,
+ * and that one goes to an active thread. The old connection has no deadline: its calls, watches and lease streams continue until the client
+ * ends them. A client is moved only if it is known to reconnect without failing a call.
+ */
+import type { HandledCall, PeerInfo, WireObserver } from "@etcd-ts/wire";
+import type { Clock } from "../../../ports/index.ts";
+
+/** The weight of a call, in addition to its size. A call costs about as much as encrypting and sending this many bytes. */
+const callBytes = 16 * 1024;
+/** A client is not moved this close to the expiry of a certificate, because its clock may be ahead. */
+const expiryMarginMs = 10 * 60_000;
+/** The first release of grpc-go that is moved: that of etcd 3.4's client. It retries calls that race with a GOAWAY. */
+const grpcGoMinorMin = 23;
+
+/** An HTTP/2 connection over TCP. */
+export interface ClientConnection {
+  readonly peer: PeerInfo;
+  /** The I/O thread that serves it; undefined for the main thread. */
+  readonly thread: object | undefined;
+  /** The wall time at which the first of its certificates expires; undefined without TLS. */
+  readonly expiresMs: number | undefined;
+  /** Returns the certificates of its listener, as an object that is replaced when their files change. */
+  readonly tls: { current(): object } | undefined;
+  goAway(): void;
+}
+
+/** The traffic since the last `takeSample`. */
+export interface TrafficSample {
+  readonly messageCount: number;
+  readonly sizeBytes: number;
+  /** The connections that completed unary calls, busiest first. A move does not affect streams, so those do not count. */
+  readonly busiest: readonly ClientConnection[];
+}
+
+/** A connection whose client has not been asked to move. */
+interface Tracked {
+  readonly connection: ClientConnection;
+  readonly tlsAtOpening: object | undefined;
+  /** Undefined until a call has ended. */
+  userAgent: string | undefined;
+}
+
+/** The traffic and the movable connections of one server. */
+export class ClientTraffic {
+  readonly #clock: Pick<Clock, "wallMs">;
+  readonly #tracked = new Map<PeerInfo, Tracked>();
+  #weights = new Map<Tracked, number>();
+  #messageCount = 0;
+  #sizeBytes = 0;
+
+  constructor(clock: Pick<Clock, "wallMs">) {
+    this.#clock = clock;
+  }
+
+  /** Returns an observer that counts the traffic, and passes all events on. */
+  around(next: WireObserver): WireObserver {
+    return {
+      onCallStarted: (path, metadata) => next.onCallStarted(path, metadata),
+      onMessageReceived: (path, call, message) => next.onMessageReceived(path, call, message),
+      onCallHandled: (path, code, call) => {
+        this.#countCall(call);
+        next.onCallHandled(path, code, call);
+      },
+      onMessageSent: (path) => {
+        this.#messageCount++;
+        next.onMessageSent(path);
+      },
+      onTraffic: (receivedBytes, sentBytes) => {
+        this.#sizeBytes += receivedBytes + sentBytes;
+        next.onTraffic(receivedBytes, sentBytes);
+      },
+    };
+  }
+
+  add(connection: ClientConnection): void {
+    this.#tracked.set(connection.peer, { connection, tlsAtOpening: connection.tls?.current(), userAgent: undefined });
+  }
+
+  remove(peer: PeerInfo): void {
+    this.#tracked.delete(peer);
+  }
+
+  /** Returns the connections of a thread that have not been moved, whether busy or idle. */
+  connectionsOf(thread: object): ClientConnection[] {
+    return Array.from(this.#tracked.values(), ({ connection }) => connection).filter((one) => one.thread === thread);
+  }
+
+  /** Returns the traffic since the last call, and resets the counts. */
+  takeSample(): TrafficSample {
+    const byWeight = [...this.#weights].sort(([, left], [, right]) => right - left);
+    const busiest = byWeight.map(([{ connection }]) => connection);
+    const sample = { messageCount: this.#messageCount, sizeBytes: this.#sizeBytes, busiest };
+
+    this.#weights = new Map();
+    this.#messageCount = 0;
+    this.#sizeBytes = 0;
+    return sample;
+  }
+
+  /** Returns whether a connection is open, has not been moved, and has a client that can reconnect without failing a call. */
+  canMove({ peer, expiresMs, tls }: ClientConnection): boolean {
+    const tracked = this.#tracked.get(peer);
+    if (tracked === undefined || !followsGoAway(tracked.userAgent ?? "")) return false;
+    if (expiresMs === undefined) return true;
+
+    // After a change of the certificate, the CAs or the revocation list, either side might reject a new handshake.
+    return tls?.current() === tracked.tlsAtOpening && this.#clock.wallMs() + expiryMarginMs < expiresMs;
+  }
+
+  /** Asks a client for which `canMove` holds to make its next calls on a new connection. */
+  move(connection: ClientConnection): void {
+    this.remove(connection.peer);
+    connection.goAway();
+  }
+
+  #countCall({ peer, metadata, message, answerBytes }: HandledCall): void {
+    const tracked = this.#tracked.get(peer);
+    if (tracked === undefined) return;
+
+    tracked.userAgent ??= metadata.get("user-agent") ?? "";
+    if (message === undefined) return;
+
+    const weight = callBytes + message.length + answerBytes;
+    this.#weights.set(tracked, (this.#weights.get(tracked) ?? 0) + weight);
+  }
+}
+
+/** Returns whether a client's library is known to reconnect after GOAWAY without failing a call. */
+function followsGoAway(userAgent: string): boolean {
+  const minor = /(?:^| )grpc-go\/1\.(\d+)\./.exec(userAgent)?.[1];
+  return Number(minor) >= grpcGoMinorMin;
+}

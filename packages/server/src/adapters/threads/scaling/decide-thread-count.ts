@@ -1,0 +1,75 @@
+/**
+ * The pure decision of `--io-threads auto`: how many threads the recent load needs. Threads start after a few seconds of load and retire
+ * after a minute without it, and the thresholds are far apart, so that a steady load never makes the number oscillate.
+ */
+
+/** The load during about one second. A share is the part of that time for which an event loop was active, from 0 to 1. */
+export interface LoadSample {
+  readonly mainShare: number;
+  /** The sum of the shares of the active I/O threads. */
+  readonly threadsShare: number;
+  /** gRPC responses and stream messages that were sent to clients. */
+  readonly messagesPerSecond: number;
+  /** Bytes of gRPC connections, in both directions. */
+  readonly bytesPerSecond: number;
+}
+
+/** The inputs of the decision. */
+export interface ThreadLoad {
+  /** The samples since the number of threads last changed, oldest first. */
+  readonly samples: readonly LoadSample[];
+  /** The number of active threads. */
+  readonly count: number;
+  readonly countMax: number;
+}
+
+/** The number of consecutive samples that start threads, and that retire them. */
+export const samplesTo = { grow: 3, shrink: 60 } as const;
+
+/** One thread would only take over the main thread's bottleneck. */
+const firstCount = 2;
+/** From this share on, a thread needs help. */
+const busyShare = 0.7;
+/** Threads retire if those that remain would stay below this share. */
+const relaxedShare = 0.35;
+/** With less traffic than either of these, the main thread is busy with work that threads cannot take, or the machine is overloaded. */
+const trafficMin = { messagesPerSecond: 1000, bytesPerSecond: 4 * 1024 * 1024 } as const;
+
+/** Returns the number of threads that should be active. It doubles or halves, and is never 1 unless `countMax` is. */
+export function decideThreadCount({ samples, count, countMax }: ThreadLoad): number {
+  const lastAll = (length: number, holds: (sample: LoadSample) => boolean) =>
+    samples.length >= length && samples.slice(-length).every(holds);
+
+  const more = Math.min(Math.max(2 * count, firstCount), countMax);
+  if (lastAll(samplesTo.grow, (sample) => needsMore(sample, count))) return more;
+
+  const fewer = count > firstCount ? Math.ceil(count / 2) : 0;
+  if (lastAll(samplesTo.shrink, (sample) => fitsInto(sample, fewer))) return fewer;
+
+  return count;
+}
+
+/** Returns whether the main thread is busy with clients, so that moving them to a thread would help. */
+export function isMainOverloaded(sample: LoadSample): boolean {
+  return hasHeavyTraffic(sample) && sample.mainShare >= busyShare;
+}
+
+/** Once threads run, more of them help only if they are busy themselves. */
+function needsMore(sample: LoadSample, count: number): boolean {
+  if (count === 0) return isMainOverloaded(sample);
+
+  return hasHeavyTraffic(sample) && sample.threadsShare >= busyShare * count;
+}
+
+/** Without threads, their work returns to the main thread. */
+function fitsInto(sample: LoadSample, count: number): boolean {
+  if (!hasHeavyTraffic(sample)) return true;
+
+  return count === 0
+    ? sample.mainShare + sample.threadsShare < relaxedShare
+    : sample.threadsShare < relaxedShare * count;
+}
+
+function hasHeavyTraffic({ messagesPerSecond, bytesPerSecond }: LoadSample): boolean {
+  return messagesPerSecond >= trafficMin.messagesPerSecond || bytesPerSecond >= trafficMin.bytesPerSecond;
+}

@@ -1,0 +1,31 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { silentLogger } from "../../../ports/index.ts";
+import { canTransferSockets } from "../main-side/thread-program.ts";
+import { ioThreadLimit } from "./thread-limit.ts";
+
+test("auto allows half of the cores, and none on a small machine or where Node cannot transfer sockets", () => {
+  const warnings: string[] = [];
+  const log = { ...silentLogger, warn: (message: string) => void warnings.push(message) };
+  const limitOf = (wanted: number | "auto", { cores, gib }: { cores: number; gib: number }) =>
+    ioThreadLimit(wanted, { cores, memoryBytes: gib * 2 ** 30, descriptors: 4096, log });
+
+  const limits = [
+    limitOf("auto", { cores: 0.5, gib: 8 }),
+    limitOf("auto", { cores: 3, gib: 8 }),
+    limitOf("auto", { cores: 8, gib: 0.5 }),
+    limitOf("auto", { cores: 4, gib: 8 }),
+    limitOf("auto", { cores: 64, gib: 8 }),
+    limitOf("auto", { cores: 64, gib: 1 }),
+    limitOf(3, { cores: 1, gib: 0.5 }),
+  ];
+  assert.deepEqual(limits, canTransferSockets() ? [0, 0, 0, 2, 8, 2, 3] : [0, 0, 0, 0, 0, 0, 0]);
+  assert.equal(warnings.length, canTransferSockets() ? 0 : 1);
+});
+
+test("auto allows no threads under a low limit on open files", () => {
+  const limitAt = (descriptors: number) =>
+    ioThreadLimit("auto", { memoryBytes: 2 ** 34, log: silentLogger, cores: 8, descriptors });
+
+  assert.deepEqual([limitAt(200), limitAt(1024)], [0, canTransferSockets() ? 4 : 0]);
+});

@@ -1,0 +1,41 @@
+/** The most I/O threads that a process may run, from `--io-threads`, its resources and its release of Node. */
+import { availableParallelism } from "node:os";
+import type { Logger } from "../../../ports/index.ts";
+import { descriptorLimit } from "../../net/connection-limit.ts";
+import { containerCores } from "../../os/container-limits.ts";
+import { canTransferSockets } from "../main-side/thread-program.ts";
+
+/** With less than this, `auto` starts no threads. Their event loops take file descriptors from the reserve for files. */
+const autoFrom = { cores: 4, memoryBytes: 1024 ** 3, descriptors: 1024 } as const;
+const autoCountMax = 8;
+/** `auto` allows one thread for this much of the memory limit, of which the thread uses about a tenth. */
+const limitBytesEach = 512 * 1024 ** 2;
+
+/** The resources of a process. `cores` and `descriptors` default to those of this one. */
+interface Resources {
+  readonly memoryBytes: number;
+  readonly cores?: number;
+  readonly descriptors?: number;
+}
+
+/** Returns the most threads for a value of `--io-threads`, and logs the reason if Node allows none. */
+export function ioThreadLimit(wanted: number | "auto", { log, ...resources }: Resources & { log: Logger }): number {
+  const count = wanted === "auto" ? fittingCount(resources) : wanted;
+  if (count === 0 || canTransferSockets()) return count;
+
+  const message = "running without I/O threads: this release of Node cannot transfer sockets";
+  log[wanted === "auto" ? "info" : "warn"](message, { "io-threads": wanted, runtime: process.version });
+  return 0;
+}
+
+/** Returns the cores that this process may use, within its CPU affinity and its cgroup's quota. */
+export function usableCores(): number {
+  return Math.min(availableParallelism(), containerCores());
+}
+
+function fittingCount({ memoryBytes, cores = usableCores(), descriptors = descriptorLimit() }: Resources): number {
+  if (cores < autoFrom.cores || memoryBytes < autoFrom.memoryBytes || descriptors < autoFrom.descriptors) return 0;
+
+  // Half of the cores are left to the main thread, the store and V8.
+  return Math.floor(Math.min(cores / 2, memoryBytes / limitBytesEach, autoCountMax));
+}

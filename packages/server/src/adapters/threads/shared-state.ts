@@ -1,0 +1,66 @@
+/**
+ * The few numbers that all threads read without a message. The main thread writes the state of the member's memory and the number of
+ * threads. Each I/O thread has a slot for the bytes that its streams buffer.
+ */
+
+const refusesUploadsWord = 0;
+const isUnderPressureWord = 1;
+const threadCountWord = 2;
+/** Slots count KiB, so that 32 bits are enough. */
+const firstSlotWord = 3;
+
+/** One thread's view of the shared numbers. */
+export class SharedState {
+  readonly memory: SharedArrayBuffer;
+  readonly #words: Int32Array;
+
+  /** Returns a new state with slots for that many threads. */
+  static allocate(slotCount: number): SharedState {
+    return new SharedState(new SharedArrayBuffer(4 * (firstSlotWord + slotCount)));
+  }
+
+  constructor(memory: SharedArrayBuffer) {
+    this.memory = memory;
+    this.#words = new Int32Array(memory);
+  }
+
+  /** The most threads that can run at one time. */
+  get slotCount(): number {
+    return this.#words.length - firstSlotWord;
+  }
+
+  /** The number of threads that are running, and at least 1. */
+  get threadCount(): number {
+    return Math.max(1, Atomics.load(this.#words, threadCountWord));
+  }
+
+  get refusesUploads(): boolean {
+    return Atomics.load(this.#words, refusesUploadsWord) === 1;
+  }
+
+  get isUnderPressure(): boolean {
+    return Atomics.load(this.#words, isUnderPressureWord) === 1;
+  }
+
+  setThreadCount(count: number): void {
+    Atomics.store(this.#words, threadCountWord, count);
+  }
+
+  setMemory({ refusesUploads, isUnderPressure }: { refusesUploads: boolean; isUnderPressure: boolean }): void {
+    Atomics.store(this.#words, refusesUploadsWord, Number(refusesUploads));
+    Atomics.store(this.#words, isUnderPressureWord, Number(isUnderPressure));
+  }
+
+  setHeldBytes(slot: number, sizeBytes: number): void {
+    Atomics.store(this.#words, firstSlotWord + slot, Math.ceil(sizeBytes / 1024));
+  }
+
+  /** Returns the bytes that the streams of all threads but one buffer. */
+  heldBytesExcept(ownSlot: number): number {
+    let sizeBytes = 0;
+    for (let slot = 0; slot < this.slotCount; slot++) {
+      if (slot !== ownSlot) sizeBytes += 1024 * Atomics.load(this.#words, firstSlotWord + slot);
+    }
+    return sizeBytes;
+  }
+}

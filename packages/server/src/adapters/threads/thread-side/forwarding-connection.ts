@@ -1,0 +1,110 @@
+/** On an I/O thread: the transport of an HTTP/2 connection, with flow control toward the main thread. */
+import type { ByteListener, ByteStream, Metadata, PeerInfo } from "@etcd-ts/wire";
+import { SendWindow } from "../channel/send-window.ts";
+import type { ThreadChannel, ToMain } from "../protocol.ts";
+
+/** A connection is not read while this much of it waits for the main thread, so that it cannot delay the others for long. */
+const windowBytes = 512 * 1024;
+/** The weight of a request in that window, in addition to its size. */
+const requestBytes = 1024;
+
+/** An HTTP/2 connection, which stops reading while the main thread is behind. */
+export class ForwardingConnection implements ByteStream {
+  readonly id: number;
+  readonly peer: PeerInfo;
+  readonly #channel: ThreadChannel;
+  readonly #stream: ByteStream;
+  readonly #window: SendWindow<ToMain>;
+  readonly #onClosed: () => void;
+  /** The metadata that the main thread has for this connection. */
+  #metadata: Metadata | undefined;
+  /** Reading stops for two independent reasons: the gRPC server has paused it, or the window is full. */
+  #isPaused = false;
+  #isWindowFull = false;
+
+  constructor(channel: ThreadChannel, { id, stream, onClosed }: { id: number; stream: ByteStream; onClosed(): void }) {
+    this.id = id;
+    this.peer = stream.peer;
+    this.#channel = channel;
+    this.#stream = stream;
+    this.#onClosed = onClosed;
+    this.#window = new SendWindow<ToMain>(channel, {
+      confirm: { scope: "http2", kind: "confirm", id },
+      sizeBytes: windowBytes,
+    });
+  }
+
+  get bufferedBytes(): number {
+    return this.#stream.bufferedBytes ?? 1;
+  }
+
+  /** Sends a record that the client has caused, and stops reading if the window is full. */
+  forward(record: ToMain): void {
+    const sizeBytes = this.#channel.send(record);
+    if (this.#window.spend(requestBytes + sizeBytes)) return;
+
+    this.#isWindowFull = true;
+    this.#stream.pause();
+  }
+
+  /** Sends the metadata of the next call, unless the previous call had the same. */
+  forwardMetadata(metadata: Metadata): void {
+    const known = this.#metadata;
+    this.#metadata = metadata;
+    if (known === metadata || (known !== undefined && isSameMetadata(known, metadata))) return;
+
+    this.forward({ scope: "http2", kind: "metadata", id: this.id, entries: [...metadata.entries()] });
+  }
+
+  onConfirmed(): void {
+    if (!this.#window.onConfirmed() || !this.#isWindowFull) return;
+
+    this.#isWindowFull = false;
+    if (!this.#isPaused) this.#stream.resume();
+  }
+
+  write(bytes: Uint8Array): boolean {
+    return this.#stream.write(bytes);
+  }
+
+  end(): void {
+    this.#stream.end();
+  }
+
+  destroy(): void {
+    this.#stream.destroy();
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+    this.#stream.pause();
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    if (!this.#isWindowFull) this.#stream.resume();
+  }
+
+  attach(listener: ByteListener): void {
+    this.#stream.attach({
+      onBytes: (chunk) => listener.onBytes(chunk),
+      onDrain: () => listener.onDrain(),
+      onEnd: () => listener.onEnd(),
+      onClose: (error) => {
+        listener.onClose(error);
+        this.#onClosed();
+      },
+    });
+  }
+}
+
+function isSameMetadata(left: Metadata, right: Metadata): boolean {
+  if (left.size !== right.size) return false;
+
+  const others = right.entries();
+  for (const [name, value] of left.entries()) {
+    const [otherName, otherValue] = others.next().value!;
+    if (name !== otherName || value !== otherValue) return false;
+  }
+  return true;
+}
