@@ -3,6 +3,11 @@
  * small view of a large buffer, such as Node's pool of 64 KiB: the view would keep the whole buffer alive.
  */
 
+/** The requests of unary calls share buffers of this size, which is about what a call costs anyway. */
+const slabBytes = 2048;
+let slab = allocateExactly(slabBytes);
+let slabUsedBytes = 0;
+
 /** Copies from or to shared memory. `set` would use atomic accesses, at as little as a tenth of the speed. */
 export function copyBytes(source: Uint8Array, target: Uint8Array, offset = 0): void {
   Buffer.prototype.copy.call(source, target, offset);
@@ -16,6 +21,23 @@ export function allocateExactly(sizeBytes: number): Uint8Array {
 /** Returns the payload of a received record in memory of its own, which may be held for any time. */
 export function kept(payload: Uint8Array): Uint8Array {
   return isInRing(payload) ? copyInto(allocateExactly(payload.length), payload) : payload;
+}
+
+/**
+ * Returns the request of a unary call in memory that may be held for any time. Small ones share a slab, because an allocation each would
+ * add a tenth to the main thread's time for a get. Not for queues that count only bytes: a request may keep `slabBytes` alive.
+ */
+export function keptRequest(payload: Uint8Array): Uint8Array {
+  if (payload.length > slabBytes / 2) return kept(payload);
+
+  if (slabUsedBytes + payload.length > slabBytes) {
+    slab = allocateExactly(slabBytes);
+    slabUsedBytes = 0;
+  }
+
+  const start = slabUsedBytes;
+  slabUsedBytes += payload.length;
+  return copyInto(slab.subarray(start, slabUsedBytes), payload);
 }
 
 /** Returns the payload in Node's pool. That is faster than `kept`, but only for payloads that never wait for a client or a handler. */

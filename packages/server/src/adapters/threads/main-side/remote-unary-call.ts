@@ -9,7 +9,7 @@ import {
 } from "@etcd-ts/wire";
 import { assert } from "../../../lib/assert.ts";
 import type { LocatedRecord, MaybeThreaded, RemoteKvs } from "../../../ports/index.ts";
-import { kept } from "../channel/payloads.ts";
+import { keptRequest } from "../channel/payloads.ts";
 import { kvsFailed, type ToMain } from "../protocol.ts";
 import { type CallHead, RemoteCall, type RequestOwner, sentStatusOf } from "./remote-request.ts";
 
@@ -29,7 +29,7 @@ export class RemoteUnaryCall extends RemoteCall implements UnaryCall, MaybeThrea
 
   constructor(owner: RequestOwner, { head, payload }: { head: CallHead; payload: Uint8Array }) {
     super(owner, head);
-    this.message = kept(payload);
+    this.message = keptRequest(payload);
   }
 
   reply(message: Uint8Array, trailers?: Metadata): void {
