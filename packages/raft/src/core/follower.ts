@@ -70,6 +70,7 @@ function takeHeartbeat(raft: Raft, message: Message): void {
 }
 
 function takeAppend(raft: Raft, message: Message): void {
+  requireCommittedEntries(raft, message);
   if (message.index < raft.log.committed) {
     acknowledge(raft, message.from, raft.log.committed);
     return;
@@ -78,6 +79,15 @@ function takeAppend(raft: Raft, message: Message): void {
   const last = raft.log.maybeAppend({ prevIndex, prevTerm, entries, commit });
   if (last === undefined) rejectAppend(raft, message);
   else acknowledge(raft, message.from, last);
+}
+
+/** A leader has every committed entry, unless a voter has lost its log. Acknowledging its append would then hide the loss. */
+function requireCommittedEntries({ log }: Raft, { index, logTerm, entries }: Message): void {
+  if (index > log.committed) return;
+
+  // Logs that agree at one position agree before it, so the last committed position of the message decides.
+  const count = Math.min(entries.length, log.committed - index);
+  log.requireAgreement(entries[count - 1] ?? { index, term: logTerm });
 }
 
 function acknowledge(raft: Raft, to: bigint, index: number): void {
@@ -110,6 +120,7 @@ function takeSnapshot(raft: Raft, message: Message): void {
 /** Starts over from a snapshot; false when it brings nothing new or is not meant for this node. */
 function restore(raft: Raft, snapshot: Snapshot): boolean {
   const { index, term, confState } = snapshot.metadata;
+  raft.log.requireAgreement({ index, term });
   if (index <= raft.log.committed) return false;
   if (!isMember(raft.id, confState)) {
     raft.config.logger?.warn(`${raft.id} was sent a snapshot at ${index} whose membership does not include it`);

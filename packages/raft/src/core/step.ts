@@ -1,5 +1,6 @@
 // The entrance for messages: settles whose term is right (Raft paper, 5.1), then hands over to the role.
 
+import { LogMismatchError } from "../invariant.ts";
 import { type Message, MessageType, newMessage } from "../message.ts";
 import { noNode, Role } from "../types.ts";
 import { takeAppendDone, takeApplyDone, takeSnapshotDone } from "./applied.ts";
@@ -19,6 +20,9 @@ export function step(raft: Raft, message: Message): StepOutcome {
     takeHigherTerm(raft, message);
   } else if (message.term !== 0 && message.term < raft.term) {
     takeLowerTerm(raft, message);
+    return "ok";
+  } else if (isFromSecondLeader(raft, message)) {
+    takeSecondLeader(raft, message);
     return "ok";
   }
   switch (message.type) {
@@ -54,6 +58,26 @@ function stepRole(raft: Raft, message: Message): StepOutcome {
 
 function isVoteRequest({ type }: Message): boolean {
   return type === MessageType.vote || type === MessageType.preVote;
+}
+
+function isFromSecondLeader({ leader, term }: Raft, message: Message): boolean {
+  if (message.from === leader || leader === noNode || message.term !== term) return false;
+
+  const { type } = message;
+  return type === MessageType.app || type === MessageType.heartbeat || type === MessageType.snap;
+}
+
+/**
+ * A term has two leaders only if a voter has forgotten its vote, or the witness was copied. Their entries cannot be told apart by term
+ * and index, so one side must stop: that of the leader with the higher ID.
+ */
+function takeSecondLeader({ leader, term }: Raft, { from }: Message): void {
+  if (from > leader) return;
+
+  throw new LogMismatchError(
+    "diverged",
+    `term ${term} has two leaders, ${leader.toString(16)} and ${from.toString(16)}`,
+  );
 }
 
 /** Follows the higher term, unless it is that of a pre-vote, which no node has entered yet. */

@@ -98,6 +98,21 @@ export class RaftLog {
     return last;
   }
 
+  /** Throws `LogMismatchError` if the current leader's log has this position, and it contradicts what this node has committed. */
+  requireAgreement({ index, term }: LogPosition): void {
+    if (index > this.committed) return;
+
+    // Terms never fall along a log, so the last compacted entry bounds the terms of those before it.
+    const knownIndex = Math.max(index, this.firstIndex() - 1);
+    const known = this.term(knownIndex);
+    if (typeof known !== "number" || (knownIndex === index ? term === known : term <= known)) return;
+
+    throw new LogMismatchError(
+      "diverged",
+      `the leader's entry ${index} has term ${term}, but the committed entry ${knownIndex} has term ${known}`,
+    );
+  }
+
   /** Appends entries of this node's own making at the end. */
   append(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
