@@ -12,10 +12,12 @@
  *
  * Bounds: NODES (at most 4), VOTERS (the initial ones, as a bit set), TERMS, ENTRIES, CHANGES (entries that change the voters or the
  * witness, per log) and LATE (1 if a request without a response may be in flight; one at a time). ERROR seeds a protocol error.
- * DISASTER is 0, or happens once at any moment: RECOVERY is forced on a node, or the holder of a pair returns after DATA_LOSS.
+ * DISASTER is 0, or happens once at any moment: RECOVERY is forced on a node, or the holder of a pair returns after DATA_LOSS
+ * or a REVERT of its disk.
  */
 #define RECOVERY 1
 #define DATA_LOSS 2
+#define REVERT 3
 
 #define IGNORES_HOLDER 1
 #define RELEASES_EARLY 2
@@ -26,6 +28,8 @@
 #define SKIPS_FENCE 7
 #define RECOVERY_IGNORES_HOLDER 8
 #define COUNTS_EMPTY_HOLDER 9
+#define OUTDATED_HOLDER_ELECTS_ITSELF 10
+#define HOLD_KEEPS_TOKEN 11
 
 #define FOLLOWER 0
 #define CANDIDATE 1
@@ -56,7 +60,7 @@
 #define lastTerm(n) termAt(n, node[n].length)
 #define has(n, index) ((n) == me || node[me].match[n] >= (index) -> bit_(n) : 0)
 #define having(index) (has(0, index) | has(1, index) | has(2, index) | has(3, index))
-#define notAfter(n) ((n) < NODES && (emptied != bit_(n) || node[(n) % NODES].term > 0) && node[(n) % NODES].term <= node[me].term -> bit_(n) : 0)
+#define notAfter(n) ((n) < NODES && !isOutdated((n) % NODES) && (emptied != bit_(n) || node[(n) % NODES].term > 0) && node[(n) % NODES].term <= node[me].term -> bit_(n) : 0)
 #define leads (node[me].role >= LEADER)
 #define hasCommittedInTerm (termAt(me, node[me].commit) == node[me].term)
 
@@ -75,7 +79,7 @@ hidden Request direct;
 /* The terms of all entries that were ever committed, and the terms that had a leader. */
 byte chosen[ENTRIES], chosenLength, ledTerms;
 /* Whether the disaster has happened. As bit sets: the survivor, if it promised to lose nothing, and the node that lacks its data. */
-byte isStruck, lossless, emptied;
+byte isStruck, lossless, emptied, reverted;
 hidden byte k, at, isPermitted;
 
 inline fill(it, what) {
@@ -194,25 +198,39 @@ inline loseData() {
   follow(me, 0)
 }
 
+/* The holder returns as an image from before its last check, with a part of its log. */
+inline revert(keptLength, keptTerm) {
+  isStruck = 1; reverted = bit_(me);
+  node[me].length = keptLength; node[me].commit = 0;
+  for (k : node[me].length .. ENTRIES - 1) { node[me].logTerm[k] = 0; node[me].logKind[k] = 0 }
+  follow(me, keptTerm)
+}
+
 #define holds(n) (record.type == HOLD && record.from == (n))
 /* The server's witness/holder-guard.ts. */
 #define isCounted(n) (emptied != bit_(n) || !holds(n) || ERROR == COUNTS_EMPTY_HOLDER)
+/*
+ * Each hold replaces the holder's token, so even an image of the same term is outdated. An outdated holder takes no part in anything.
+ * The server does follow a leader meanwhile, and relies on a leader of an earlier term having stepped down by then.
+ */
+#define isOutdated(n) (reverted == bit_(n) && holds(n) && (ERROR != HOLD_KEEPS_TOKEN || record.term > node[n].term))
+#define mayRevert (DISASTER == REVERT && !isStruck && node[me].role == HOLDING && holds(me) && node[me].length > 0)
 #define lacksChosen (chosenLength > node[me].length || (chosenLength > 0 && termAt(me, chosenLength) != chosen[chosenLength - 1]))
 
 /* A node votes even if it is no voter by its own log. A leader replicates to all, which stands for learners. */
 #define WITH_PEER(n) \
-  :: d_step { n != me && node[me].role == CANDIDATE && node[n].term < node[me].term && isCounted(n) && \
+  :: d_step { n != me && node[me].role == CANDIDATE && node[n].term < node[me].term && isCounted(n) && !isOutdated(n) && \
        (lastTerm(me) > lastTerm(n) || (lastTerm(me) == lastTerm(n) && node[me].length >= node[n].length)) -> \
        follow(n, node[me].term); node[me].votes = node[me].votes | bit_(n) } \
   :: d_step { n != me && leads && node[n].term <= node[me].term && node[me].match[n] < node[me].length && \
-       (emptied != bit_(n) || node[n].term == node[me].term) -> replicate(n) } \
+       (emptied != bit_(n) || node[n].term == node[me].term) && !isOutdated(n) -> replicate(n) } \
   :: d_step { CHANGES > 0 && n != me && leads && node[n].term == node[me].term && \
        node[n].next != UNCHANGED && node[n].pending <= node[me].commit && node[n].pending <= node[me].match[n] -> \
        node[n].commit = node[n].pending; node[n].applied = node[n].commit; derive(n) } \
   :: d_step { mayChange && node[me].voters != bit_(n) -> append(node[me].voters ^ bit_(n)) }
 #define mayAppend (leads && node[me].length < ENTRIES && (node[me].voters & bit_(me)) != 0)
 #define mayChange (mayAppend && node[me].next == UNCHANGED && node[me].changes < CHANGES)
-#define mayVote (node[me].role == CANDIDATE && isHalf(node[me].votes))
+#define mayVote (node[me].role == CANDIDATE && isHalf(node[me].votes) && (!isOutdated(me) || ERROR == OUTDATED_HOLDER_ELECTS_ITSELF))
 #define mayRelease (leads && node[me].epoch != 0 && hasCommittedInTerm && \
   (ERROR == RELEASES_EARLY || isMajority(having(node[me].commit), node[me].voters)))
 #define mayBeLate (LATE && late.type == 0 && node[me].epoch != 0)
@@ -235,7 +253,7 @@ active [NODES] proctype member() {
   :: d_step { node[me].term < TERMS && node[me].applied == node[me].commit && (node[me].voters & bit_(me)) != 0 &&
        (me == 0 || node[0].term > 0 || isStruck) && emptied != bit_(me) ->
        follow(me, node[me].term + 1); node[me].role = CANDIDATE; node[me].votes = bit_(me) }
-  :: d_step { node[me].role == CANDIDATE && isMajority(node[me].votes, node[me].voters) -> lead(LEADER) }
+  :: d_step { node[me].role == CANDIDATE && isMajority(node[me].votes, node[me].voters) && !isOutdated(me) -> lead(LEADER) }
   :: d_step { mayAppend -> append(NORMAL) }
   :: d_step { mayChange && node[me].epoch == 0 && count(node[me].voters) % 2 == 0 -> append(BEGINS_EPOCH) }
   :: d_step { mayChange && node[me].epoch != 0 -> append(node[me].voters) }
@@ -269,6 +287,8 @@ active [NODES] proctype member() {
 
   :: d_step { DISASTER == RECOVERY && !isStruck -> recover() }
   :: d_step { DISASTER == DATA_LOSS && !isStruck && holds(me) -> loseData() }
+  :: d_step { mayRevert -> revert(node[me].length - 1, node[me].term) }
+  :: d_step { mayRevert -> revert(0, node[me].term - 1) }
 
   :: d_step { lossless == bit_(me) && lacksChosen -> assert(false) }
   :: d_step { readsStale -> assert(false) }

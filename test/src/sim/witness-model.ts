@@ -15,7 +15,7 @@ interface Search {
   readonly entries: number;
   readonly changes: number;
   readonly late: boolean;
-  readonly disaster?: "RECOVERY" | "DATA_LOSS";
+  readonly disaster?: "RECOVERY" | "DATA_LOSS" | "REVERT";
   /** The name of a seeded error. */
   readonly error?: string;
   /** Whether the search is among the few that `--quick` runs. */
@@ -45,6 +45,9 @@ const searches: readonly Search[] = [
   { ...shrinking, disaster: "RECOVERY" },
   { ...pair, disaster: "DATA_LOSS", isQuick: true },
   { ...pair, disaster: "DATA_LOSS", error: "COUNTS_EMPTY_HOLDER" },
+  { ...pair, disaster: "REVERT" },
+  { ...pair, disaster: "REVERT", error: "OUTDATED_HOLDER_ELECTS_ITSELF" },
+  { ...pair, disaster: "REVERT", error: "HOLD_KEEPS_TOKEN" },
   { ...growing, isQuick: true },
   { ...growing, error: "IGNORES_NEXT_VOTERS", isQuick: true },
   shrinking,
