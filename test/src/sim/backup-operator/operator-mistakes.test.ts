@@ -71,7 +71,8 @@ test("a restore after a disaster becomes the default, until the old cluster retu
   production.start();
   await idle(20);
   assert.deepEqual(await standings(), ["undecided", "undecided"]);
-  for (const site of [production, restored]) assert.match(statusOf(site).error!, /more than one history.*set-default/);
+  for (const site of [production, restored])
+    assert.match(statusOf(site).error!, /more than one history.*set-default '\S+' --timeline [0-9a-f]+\/\d{8}T/);
   await act("set the default");
   assert.equal(statusOf(restored).error, undefined);
   assert.match(statusOf(production).error!, /is superseded/);

@@ -121,7 +121,12 @@ export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverv
       ? `two copies of the cluster wrote to the archive, which has forked into ${path} and ${names}`
       : `the archive holds more than one history, ${path} and ${names}`,
   }[standing];
-  return `${situation}. Stop the cluster that is not production, or give it another --backup-url, and run "etcdutl snapshot set-default URL --timeline ID" with production's timeline`;
+
+  const command = `etcdutl snapshot set-default '${one.timeline.store.url}' --timeline ${path}`;
+  return (
+    `${situation}. Stop the cluster that is not production, or give it another --backup-url. ` +
+    `If this timeline is production's, run "${command}"`
+  );
 }
 
 /** The origin of a timeline, and the last index that its cluster has applied. */
