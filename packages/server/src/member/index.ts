@@ -10,6 +10,7 @@ export {
 } from "./cluster/judge-removal.ts";
 export { LeaseCalls } from "./cluster/lease-calls.ts";
 export { MemberCluster, type PeerConnection } from "./cluster/member-cluster.ts";
+export type { MessageFilter } from "./cluster/member-peers.ts";
 export type { ChangeOutcome } from "./cluster/membership-changes.ts";
 export {
   checkAuthor,

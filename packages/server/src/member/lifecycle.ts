@@ -135,5 +135,6 @@ export class Lifecycle {
     local.counters.proposalsFailed.inc(expiredCount);
 
     local.services.tick();
+    local.events.ticked.emit();
   }
 }

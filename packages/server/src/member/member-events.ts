@@ -52,6 +52,8 @@ export class MemberEvents {
   readonly acted = new MemberEvent<AutomaticAction>();
   /** The cluster has gone on without this member's data, so it must stop and wait for an operator. `loses` is the cost of a rejoin. */
   readonly superseded = new MemberEvent<{ code: string; reason: string; loses: string; mayKeepData: boolean }>();
+  /** A heartbeat interval has passed. It is for code outside the member, whose own timer would outlive it. */
+  readonly ticked = new MemberEvent();
   /** The WAL, the backend or an entry has failed, and the member must stop serving. */
   readonly failed = new MemberEvent<Error>();
 }

@@ -189,6 +189,24 @@ test("--force-new-cluster that is left over does not remove the members that hav
   assert.equal(leader.member!.membership.generations.length, 1);
 });
 
+test("--force-new-cluster that is left over is ignored after a power cut, although no other member responds", async () => {
+  const { site, leader, follower, second } = await RecoverySite.start({ joins: false });
+  site.stopAll();
+  addForceFlag(leader);
+  await site.startAlone(leader);
+  for (const machine of [follower, second]) {
+    machine.flags = () => [`--join=${leader.peerUrl}`, "--initial-cluster-token=production"];
+    machine.replaceVolume();
+  }
+  await site.startAll();
+
+  site.stopAll();
+  leader.start();
+  await site.logged(/--force-new-cluster is left over/);
+  await site.startAll();
+  assert.equal(leader.member!.membership.generations.length, 1);
+});
+
 test("a dry run reports whether the backup has more, and requests nothing", async () => {
   const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
   await site.pass(10_000);

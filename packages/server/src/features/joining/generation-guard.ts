@@ -20,7 +20,8 @@ import type { StatusResponse } from "./protocol.ts";
 import { type Quarantine, QuarantineError } from "./quarantine.ts";
 import { respondToSurvivor } from "./recovery-peers.ts";
 
-const header = "x-etcd-generation";
+/** The peer header that carries a member's generations. */
+export const generationHeader = "x-etcd-generation";
 
 interface OpenedLog {
   readonly identity: Identity;
@@ -43,6 +44,11 @@ export class GenerationGuard implements PeerGuard {
     this.#quarantine = quarantine;
   }
 
+  /** The member's log; undefined until its WAL is open. */
+  get raftLog(): OwnHistory["raftLog"] | undefined {
+    return this.#storage?.raftLog;
+  }
+
   /** Runs one attempt to start the member, and follows its log and its state from then on. */
   async follow<Started extends Member>(
     start: (onLogOpened: (log: OpenedLog) => void) => Promise<Started>,
@@ -61,7 +67,7 @@ export class GenerationGuard implements PeerGuard {
   }
 
   headers(): Readonly<Record<string, string>> {
-    return this.#member === undefined ? {} : { [header]: formatLineage(this.#member.membership.generations) };
+    return this.#member === undefined ? {} : { [generationHeader]: formatLineage(this.#member.membership.generations) };
   }
 
   refusal(peerId: bigint, headers: PeerResponse["headers"]): string | undefined {
@@ -74,7 +80,7 @@ export class GenerationGuard implements PeerGuard {
       return "a quorum recovery is in progress";
 
     // A removed member gets the usual response, from which it learns of this generation.
-    const theirs = parseLineage(headers[header]);
+    const theirs = parseLineage(headers[generationHeader]);
     if (theirs === undefined || membership.member(peerId) !== undefined || membership.isRemoved(peerId))
       return undefined;
 
@@ -83,7 +89,7 @@ export class GenerationGuard implements PeerGuard {
   }
 
   doubtsRemoval(headers: PeerResponse["headers"]): boolean {
-    return !this.acceptsRemoval(headers[header]);
+    return !this.acceptsRemoval(headers[generationHeader]);
   }
 
   /** Returns whether the member must leave on the report of a peer with this lineage. Quarantines it if an operator must decide. */

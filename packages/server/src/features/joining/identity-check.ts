@@ -3,7 +3,6 @@
  * It checks before the member sends a Raft message, and again while it runs, because the evidence may be unreachable at first.
  */
 import { assert } from "../../lib/assert.ts";
-import { waitMs } from "../../lib/wait.ts";
 import type { Identity, Member, MemberOptions, MemberPorts } from "../../member/index.ts";
 import { DiskError, type LinkHeaders, type PeerClient, type PeerGuard } from "../../ports/index.ts";
 import { formatId, type Membership } from "../../state/membership/index.ts";
@@ -21,7 +20,7 @@ import type { Waiting } from "./waiting.ts";
 export interface IdentityCheckParts {
   readonly ports: MemberPorts;
   readonly options: MemberOptions;
-  /** The peer URLs that `--join` lists. */
+  /** The peer URLs that `--join` lists; empty without that flag. */
   readonly listed: readonly string[];
   /** Must have a short timeout, so that peers that are down do not delay a start. */
   readonly client: PeerClient;
@@ -41,7 +40,7 @@ export interface OpenedMember extends Identity {
 
 const tickMs = 1_000;
 
-/** The checks of one server with `--join`. Use it as a peer guard, and call `beforeRun` and then `watch`. */
+/** The checks of one server. Use it as a peer guard, and call `beforeRun` and then `watch`. */
 export class IdentityCheck implements PeerGuard {
   /** The token of this incarnation; empty until it is durable. */
   token = "";
@@ -105,23 +104,31 @@ export class IdentityCheck implements PeerGuard {
   }
 
   /** Records the peers' incarnations, and examines the other clusters that dial the running member, until it stops. */
-  async watch(member: Member, placement: Placement | undefined): Promise<void> {
-    const { ports, client } = this.#parts;
+  watch(member: Member, placement: Placement | undefined): void {
+    const { clock } = this.#parts.ports;
     this.#member = member;
 
-    for (; !member.lifetime.isOver; await waitMs(ports.clock, tickMs)) {
+    let dueMs = clock.nowMs();
+    member.events.ticked.subscribe(() => {
       // Without a leader it commits nothing, and may be the first of several members to be restored.
-      if (member.leaderId === 0n) continue;
+      if (clock.nowMs() < dueMs || member.leaderId === 0n || member.lifetime.isOver) return;
       this.#guard?.tick();
 
-      const urls = this.#foreignUrls();
-      if (urls.length === 0) continue;
+      dueMs = Number.POSITIVE_INFINITY;
+      void this.#checkCallers(member, placement).then(() => {
+        dueMs = clock.nowMs() + tickMs;
+      });
+    });
+  }
 
-      const { voters } = member.membership;
-      const isLoneBootstrap = placement?.isBootstrap === true && placement.members.length === 1 && voters.length === 1;
-      const rival = await findRival(client, { urls, voters, ignoredIds: this.#ignoredIds, isLoneBootstrap });
-      if (rival !== undefined && !member.lifetime.isOver) return this.#parts.quarantine(rivalQuarantine(rival));
-    }
+  async #checkCallers({ membership, lifetime }: Member, placement: Placement | undefined): Promise<void> {
+    const urls = this.#foreignUrls();
+    if (urls.length === 0) return;
+
+    const { voters } = membership;
+    const isLoneBootstrap = placement?.isBootstrap === true && placement.members.length === 1 && voters.length === 1;
+    const rival = await findRival(this.#parts.client, { urls, voters, ignoredIds: this.#ignoredIds, isLoneBootstrap });
+    if (rival !== undefined && !lifetime.isOver) this.#parts.quarantine(rivalQuarantine(rival));
   }
 
   #checkMove({ memberId, clusterId, membership, placement }: OpenedMember): Promise<void> {
@@ -135,7 +142,8 @@ export class IdentityCheck implements PeerGuard {
   /** A directory that was restored as a cluster of one would serve at once, before `watch` could stop it. */
   async #checkRestored({ membership }: OpenedMember): Promise<void> {
     const { options, listed, client, callers } = this.#parts;
-    if (membership.voters.length !== 1) return;
+    // Without `--join`, this is the first start of any restored single server, which must not be delayed.
+    if (membership.voters.length !== 1 || listed.length === 0) return;
 
     await callers.listen();
     const rival = await findRival(client, {

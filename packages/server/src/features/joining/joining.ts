@@ -1,6 +1,6 @@
 /**
  * Starts a Raft member, with `--join` and a scheduled quorum recovery if there are any, and serves the peer routes of joining from
- * before its start until it stops. A member without `--join` only responds to requests.
+ * before its start until it stops. A member without `--join` never changes the membership, but has the same guards.
  */
 
 import { LogMismatchError } from "@etcd-ts/raft";
@@ -10,6 +10,7 @@ import {
   type Identity,
   type Member,
   type MemberCallbacks,
+  MemberCluster,
   type MemberOptions,
   type MemberPorts,
   RemovedMemberError,
@@ -33,6 +34,7 @@ import { FirstStart, type JoinConfig, pauseMsAfter } from "./first-start.ts";
 import { GenerationGuard, type StoredHistory } from "./generation-guard.ts";
 import { IdentityCheck } from "./identity-check.ts";
 import { type JoinIntent, readIntent, writeIntent } from "./join-intent.ts";
+import { LogGuard } from "./log-guard.ts";
 import { memberStatus } from "./member-status.ts";
 import { watchMembership } from "./membership-watch.ts";
 import { isCopyOf } from "./move-check.ts";
@@ -120,12 +122,16 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   constructor(start: StartMember<Ports, Started>, { ports, options }: { ports: Ports; options: JoiningOptions }) {
     this.waiting = new Waiting(ports.log);
     this.#callers = new Callers(ports.clock);
-    this.#start = (memberPorts, memberOptions, callbacks) =>
-      withAttemptMetrics(ports.metrics, (metrics) =>
+    this.#start = async (memberPorts, memberOptions, callbacks) => {
+      const onStoreOpened = this.#loaded.bind(this);
+      const member = await withAttemptMetrics(ports.metrics, (metrics) =>
         this.#generation.follow((onLogOpened) =>
-          start({ ...memberPorts, metrics }, memberOptions, { ...callbacks, onLogOpened }),
+          start({ ...memberPorts, metrics }, memberOptions, { ...callbacks, onLogOpened, onStoreOpened }),
         ),
       );
+      this.#guardLog(member);
+      return member;
+    };
     this.#ports = ports;
     this.#options = options;
     this.#auth = new PeerAuth(ports.disk, options.peerAuth);
@@ -198,10 +204,11 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     noteLeader();
     member.events.leaderChanged.subscribe(noteLeader);
 
+    this.#identity.watch(member, this.#intent?.placement);
+
     const { join } = this.#options;
     if (join === undefined) return;
     assert(this.#network !== undefined, "a member that was started has a network");
-    void this.#identity.watch(member, this.#intent?.placement);
     void watchMembership(member, {
       urls: join.urls,
       client,
@@ -215,6 +222,17 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   /** Stops the running member, so that the server starts it again and repeats the checks of a start. With a quarantine, it then waits. */
   restart(quarantine?: Quarantine): void {
     this.#end({ restarts: true, quarantine });
+  }
+
+  /** Comes last among the guards, so that it hears only from peers whose identity is accepted. */
+  #guardLog(member: Member): void {
+    const { raftLog } = this.#generation;
+    assert(raftLog !== undefined && member.cluster instanceof MemberCluster, "a member that was started runs Raft");
+
+    const isNew = this.#firstStart !== undefined;
+    const guard = new LogGuard({ member, raftLog, isNew, quarantine: (quarantine) => this.restart(quarantine) });
+    this.#guards.push(guard);
+    member.cluster.filterMessages(guard);
   }
 
   /** Stores the quarantine, and then has the server stopped. Only the first call counts. */
@@ -245,7 +263,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     if (!(error instanceof LogMismatchError)) return this.#callbacks?.onFatal(error);
 
     const quarantine = mismatchQuarantine(error);
-    if (this.#options.join !== undefined) return this.restart(quarantine);
+    if (this.#options.join !== undefined || error.kind === "diverged") return this.restart(quarantine);
 
     const advice = "run etcdctl member remove and member add for it, and start it on an empty data directory";
     this.#callbacks?.onFatal(new Error(`${quarantine.reason}; ${advice}`, { cause: error }));
@@ -330,7 +348,6 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const planner = {
       create: () => this.#create(join),
       opened: this.#opened.bind(this),
-      loaded: this.#loaded.bind(this),
     };
     // No Go member takes part in such a bootstrap, so the check of their initial data is not needed.
     const joining = { ...options, initialClusterState: "existing" } as const;
@@ -366,10 +383,10 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   }
 
   async #loaded(identity: Identity, membership: Membership, appliedIndex: number): Promise<void> {
-    const isForced = this.#recovery.isRecovering;
+    const isForced = this.#recovery.startOptions.forceNewCluster;
 
     // After machines were replaced, `--join` may omit the survivor of a recovery. The members that it removed could elect a leader.
-    if (this.#firstStart === undefined && !isForced) {
+    if (this.#options.join !== undefined && this.#firstStart === undefined && !isForced) {
       const requester = { id: formatId(identity.memberId), clusterId: formatId(identity.clusterId) };
       const peerUrls = membership.members.flatMap((one) => (one.id === identity.memberId ? [] : one.peerUrls));
       const unlisted = peerUrls.filter((url) => !this.#options.join?.urls.includes(url));

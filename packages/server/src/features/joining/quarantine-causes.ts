@@ -24,7 +24,14 @@ export function mismatchQuarantine({ kind, message }: LogMismatchError): Quarant
       mayKeepData: false,
     };
 
-  const reason = `the leader has another history (${message}): a member has run on a reverted or copied data directory`;
+  return divergedQuarantine(message);
+}
+
+/** Returns the quarantine of a directory with committed entries that its cluster has gone on without. */
+export function divergedQuarantine(evidence: string): Quarantine {
+  const reason =
+    `the cluster has gone on without entries that this member has committed (${evidence}): another member has run on a reverted or ` +
+    "copied data directory, or with a copy of the witness; save this member's keys with etcdutl export first";
   return { code: "diverged", reason, loses: "the acknowledged writes that only this member has" };
 }
 

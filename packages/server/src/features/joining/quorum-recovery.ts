@@ -155,16 +155,22 @@ export class QuorumRecovery {
     const hasMoved = this.#hasMoved(survivor);
     const isRepeated = !hasMoved && (await readTextFile(ports.disk, flagMarkPath(options))) === options.dataDir;
     if (isRepeated && (await this.#isLeftOver(survivor)))
-      return "--force-new-cluster is left over from the last start: remove the flag, or use etcdutl recover-quorum";
+      return "--force-new-cluster is left over from the last start: remove the flag; to recover again, use etcdutl recover-quorum";
 
     return this.#begin({ survivor, request: undefined, hasMoved }, ports.random.uint64() | 1n);
   }
 
-  /** Returns whether to ignore a flag that the last start had too. Supervisors of Go etcd repeat it on purpose, when all peers are down. */
+  /**
+   * Returns whether to ignore a flag that the last start had too. It has done its work then, and would only remove the members that were
+   * added since. It applies again only if none of them has ever served, which is how supervisors undo a failed `member add`.
+   */
   async #isLeftOver(survivor: Survivor): Promise<boolean> {
     const { ports, options } = this.#parts;
-    if (survivor.witness !== undefined || (await readQuarantine(ports.disk, options.dataDir)) !== undefined)
-      return true;
+    const others = survivor.membership.members.filter(({ id }) => id !== survivor.memberId);
+    const hasGrown = others.some(({ clientUrls }) => clientUrls.length > 0);
+    const mayHaveCommitted = others.length > 1 && !survivor.isInEveryMajority;
+    if (hasGrown || mayHaveCommitted || survivor.witness !== undefined) return true;
+    if ((await readQuarantine(ports.disk, options.dataDir)) !== undefined) return true;
 
     return (await findRecoveryPeers(ports, { survivor, timeoutMs: peerSearchMs })).length > 0;
   }

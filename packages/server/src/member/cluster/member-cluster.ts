@@ -31,7 +31,7 @@ import { ExtensionFence } from "./extension-fence.ts";
 import { Isolation, type IsolationParts } from "./isolation.ts";
 import { LeaseCalls } from "./lease-calls.ts";
 import { logMembershipChanges } from "./log-membership-changes.ts";
-import { MemberPeers } from "./member-peers.ts";
+import { MemberPeers, type MessageFilter } from "./member-peers.ts";
 import { MembershipChanges } from "./membership-changes.ts";
 import { proposeVersion } from "./publish.ts";
 
@@ -175,6 +175,11 @@ export class MemberCluster {
   /** Sets the handler that sees each request on the peer port first. */
   serve(handler: MemberPeers["handler"]): void {
     this.#peers.handler = handler;
+  }
+
+  /** Sets the filter that sees each Raft message from a peer first. */
+  filterMessages(filter: MessageFilter): void {
+    this.#peers.filter = filter;
   }
 
   /** Returns the median latency of this member's last WAL fsyncs; undefined until there were enough. */

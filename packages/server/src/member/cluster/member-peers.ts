@@ -27,11 +27,20 @@ export interface MemberPeersParts extends PeerResponseParts {
   onRemoved(): void;
 }
 
+/** Lets a feature keep messages from the Raft core, which treats them as lost. */
+export interface MessageFilter {
+  admits(message: Message): boolean;
+  /** Called when a peer's address refuses connections. */
+  onGone(id: bigint): void;
+}
+
 /** Receives messages, snapshots, requests and events from the peer network. */
 export class MemberPeers implements PeerReceiver {
   /** Handles the requests of optional features, and returns undefined for all others. */
   handler: ((request: PeerRequest) => Promise<PeerResponse> | undefined) | undefined;
+  filter: MessageFilter | undefined;
   readonly #parts: MemberPeersParts;
+  readonly #admits = (message: Message) => this.filter?.admits(message) ?? true;
 
   constructor(parts: MemberPeersParts) {
     this.#parts = parts;
@@ -52,7 +61,8 @@ export class MemberPeers implements PeerReceiver {
 
   onMessages(messages: readonly Message[]): void {
     const { raft, fence, witness } = this.#parts;
-    raft.step(witness.filter(fence.filter(messages)));
+    const admitted = messages.every(this.#admits) ? messages : messages.filter(this.#admits);
+    raft.step(witness.filter(fence.filter(admitted)));
   }
 
   onSnapshot(
@@ -72,6 +82,7 @@ export class MemberPeers implements PeerReceiver {
   }
 
   onGone(id: bigint): void {
+    this.filter?.onGone(id);
     this.#parts.earlyElection.gone(id);
   }
 

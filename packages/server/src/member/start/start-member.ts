@@ -40,6 +40,8 @@ export interface MemberCallbacks {
   readonly planner?: StartPlanner;
   /** Called once the WAL is open, before the planner. The log stays current while the member runs. */
   onLogOpened?(storage: Pick<MemberStorage, "identity" | "raftLog">): void;
+  /** Called once the store is open, before the member runs. A rejection fails the start. */
+  onStoreOpened?(identity: Identity, membership: Membership, appliedIndex: number): Promise<void>;
 }
 
 /** Finds a member's cluster. Its methods run under the lock of the data directory; a rejection fails the start. */
@@ -48,8 +50,6 @@ export interface StartPlanner {
   create(): Promise<Identity>;
   /** Called once the WAL is open, before the member uses it. Returns the plan if and only if the log is empty. */
   opened(identity: Identity, isFresh: boolean): Promise<StartPlan | undefined>;
-  /** Called once the store is open, before the member runs. */
-  loaded?(identity: Identity, membership: Membership, appliedIndex: number): Promise<void>;
 }
 
 /** Starts a member on Raft. Resolves once it is running, without waiting for a leader (see `Member.published`). */
@@ -81,7 +81,7 @@ export async function startRaftMember<Created extends Member>(
 
     const { version, advertisePeerUrls } = options;
     network = ports.openNetwork({ ...storage.identity, version, advertisePeerUrls });
-    const member = await openMember({ ports, options, events, storage, network, plan, planner }, create);
+    const member = await openMember({ ports, options, events, storage, network, plan }, create);
     member.run();
     return member;
   } catch (error) {
@@ -118,7 +118,6 @@ interface Opening {
   readonly network: PeerNetwork;
   /** The bootstrap or join plan; set only on a member's first start. */
   readonly plan: StartPlan | undefined;
-  readonly planner?: StartPlanner | undefined;
 }
 
 type Forcing = Pick<Opening, "ports" | "options"> & { readonly state: MemberState };
@@ -152,7 +151,7 @@ async function openMember<Created extends Member>(opening: Opening, create: Crea
     await alignLog({ ports, options, storage, state });
     checkStoreBehindLog(storage.raftLog, state.store.appliedIndex, store);
     await removeStaleDatabases({ ports, options, storage, backend });
-    await opening.planner?.loaded?.(storage.identity, state.membership, state.store.appliedIndex);
+    await events.onStoreOpened?.(storage.identity, state.membership, state.store.appliedIndex);
     await forceIfRequested(storage, { ports, options, state });
     await compareData({ ports, options, storage, network, state });
   } catch (error) {

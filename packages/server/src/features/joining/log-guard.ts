@@ -1,0 +1,189 @@
+/**
+ * Compares this member's log with those of its peers whenever they connect (ADR 0034). Raft trusts a voter to have every entry that it has
+ * acknowledged. A reverted disk breaks that, and its member cannot know, but any peer that has those entries can show it.
+ *
+ * Invariants:
+ * - A member helps to elect no candidate, itself included, that lacks an entry which a peer has reported as committed.
+ * - A member that has just started lets a connected voter with a later log win, if that takes at most three election timeouts.
+ * - A member stops, and keeps its data, if a peer has gone on with a history that lacks one of its committed entries.
+ *
+ * None of this costs an election: with intact disks, a candidate that lacks a committed entry cannot win anyway.
+ */
+import { type Entry, type MemoryStorage, type Message, MessageType } from "@etcd-ts/raft";
+import type { Member, MessageFilter } from "../../member/index.ts";
+import type { LinkHeaders, PeerGuard } from "../../ports/index.ts";
+import { formatId, formatLineage } from "../../state/membership/index.ts";
+import { generationHeader } from "./generation-guard.ts";
+import {
+  findConflict,
+  formatLogSummary,
+  isBehind,
+  type LogSummary,
+  type Position,
+  parseLogSummary,
+  positionAt,
+  termStartsMax,
+  termStartsUpTo,
+} from "./log-summary.ts";
+import type { Quarantine } from "./quarantine.ts";
+import { divergedQuarantine } from "./quarantine-causes.ts";
+
+const header = "x-etcd-log";
+
+/** The election timeouts for which a starting member waits for voters that have neither connected nor refused a connection. */
+const listeningTimeouts = 0.5;
+/** The election timeouts within which a connected voter with the latest log wins, if it can. */
+const deferenceTimeouts = 3;
+
+/** The member that a guard protects, and the way to stop it. */
+export interface LogGuardParts {
+  readonly member: Member;
+  readonly raftLog: MemoryStorage;
+  /** Whether the member has got its ID in this start, and so cannot have forgotten anything. */
+  readonly isNew: boolean;
+  quarantine(quarantine: Quarantine): void;
+}
+
+/** The part of a peer's log that matters for elections. */
+interface PeerLog {
+  /** Its end when the peer first connected. This covers all that this member may have acknowledged to it before its start. */
+  readonly firstEnd: Position;
+  readonly commit: Position;
+}
+
+/** The guard of one running member. Create it before the member receives any peer traffic. */
+export class LogGuard implements PeerGuard, MessageFilter {
+  readonly #parts: LogGuardParts;
+  readonly #peers = new Map<bigint, PeerLog>();
+  /** The peers whose addresses have refused a connection. */
+  readonly #gone = new Set<bigint>();
+  readonly #listensUntilMs: number;
+  #defersUntilMs: number | undefined;
+  /** After a forced start, the log is that of another generation than peers are told, until this index is applied. */
+  readonly #forcedIndex: number;
+  #commit: Position;
+  #termStarts: readonly Position[];
+  #loggedIndex = 0;
+
+  constructor(parts: LogGuardParts) {
+    const { member, raftLog } = parts;
+    const { options } = member;
+    this.#parts = parts;
+    this.#listensUntilMs = member.ports.clock.nowMs() + (parts.isNew ? 0 : listeningTimeouts * options.electionMs);
+    this.#forcedIndex = options.forceNewCluster === true ? raftLog.lastIndex() : 0;
+
+    const stored = Math.max(raftLog.initialState().hardState.commit, member.appliedIndex, raftLog.firstIndex() - 1);
+    this.#commit = positionAt(raftLog, Math.min(stored, raftLog.lastIndex()));
+    this.#termStarts = termStartsUpTo(raftLog, this.#commit.index);
+    member.events.entriesApplied.subscribe((entries) => this.#follow(entries));
+  }
+
+  headers(): Record<string, string> {
+    if (this.#parts.member.appliedIndex < this.#forcedIndex) return {};
+
+    return { [header]: formatLogSummary({ end: this.#end(), commit: this.#commit, termStarts: this.#termStarts }) };
+  }
+
+  refusal(peerId: bigint, headers: LinkHeaders): string | undefined {
+    const { membership, memberId } = this.#parts.member;
+
+    // Logs of different generations differ by design, and `GenerationGuard` decides between them.
+    const isComparable = headers[generationHeader] === formatLineage(membership.generations);
+    const summary = isComparable ? parseLogSummary(headers[header]) : undefined;
+    if (summary === undefined || peerId === memberId || membership.member(peerId) === undefined) {
+      this.#peers.delete(peerId);
+      return undefined;
+    }
+
+    this.#peers.set(peerId, { firstEnd: this.#peers.get(peerId)?.firstEnd ?? summary.end, commit: summary.commit });
+    return this.#checkHistory(peerId, summary);
+  }
+
+  /** Returns whether Raft may receive a message. A candidate repeats an election whose messages were dropped. */
+  admits(message: Message): boolean {
+    const { type } = message;
+    if (type === MessageType.vote || type === MessageType.preVote)
+      return this.#mayElect({ index: message.index, term: message.logTerm });
+    if (type === MessageType.voteResp || type === MessageType.preVoteResp)
+      return message.reject || this.#mayElect(this.#end());
+    return true;
+  }
+
+  onGone(id: bigint): void {
+    if (this.#isListening()) this.#gone.add(id);
+  }
+
+  /** Returns whether the member has just started, and a voter may still be about to report its log. */
+  #isListening(): boolean {
+    const { membership, memberId, cluster, ports } = this.#parts.member;
+    const isAwaited = (id: bigint) => id !== memberId && !this.#gone.has(id) && !cluster.connectionOf(id).isConnected;
+
+    return ports.clock.nowMs() < this.#listensUntilMs && membership.voters.some(({ id }) => isAwaited(id));
+  }
+
+  #mayElect(candidate: Position): boolean {
+    const { member } = this.#parts;
+    const { membership } = member;
+    const nowMs = member.ports.clock.nowMs();
+    if (this.#isListening()) return false;
+
+    // Raft itself refuses a candidate that is behind this member.
+    if (isBehind(candidate, this.#end())) return true;
+
+    const peers = [...this.#peers].filter(([id]) => membership.member(id) !== undefined);
+    const ahead = peers.find(([, { commit }]) => isBehind(candidate, commit));
+    if (ahead !== undefined) {
+      this.#logRefusal(...ahead);
+      return false;
+    }
+
+    // After a power cut, a peer may not know that its last entries were committed.
+    const canWin = (id: bigint) =>
+      membership.member(id)?.isLearner === false && member.cluster.connectionOf(id).isConnected;
+    if (!peers.some(([id, { firstEnd }]) => isBehind(candidate, firstEnd) && canWin(id))) return true;
+
+    this.#defersUntilMs ??= nowMs + deferenceTimeouts * member.options.electionMs;
+    return nowMs >= this.#defersUntilMs;
+  }
+
+  /** Of two members that have committed different entries, the one whose last commit has the earlier term stops. */
+  #checkHistory(peerId: bigint, summary: LogSummary): string | undefined {
+    const own = this.#commit;
+    const conflict = summary.commit.term > own.term ? findConflict(summary, own) : undefined;
+    if (conflict === undefined) return undefined;
+
+    const evidence =
+      `member ${formatId(peerId)} has committed entry ${conflict.index} of term ${conflict.term}, ` +
+      `and this member entry ${own.index} of term ${own.term}`;
+    this.#parts.quarantine(divergedQuarantine(evidence));
+    return "the two members have committed different entries";
+  }
+
+  /** Remembers where terms begin, which the log forgets when it is compacted. */
+  #follow(entries: readonly Entry[]): void {
+    const last = entries.at(-1);
+    if (last === undefined || last.index <= this.#commit.index) return;
+
+    if (last.term > this.#commit.term) {
+      const isStart = ({ term }: Entry, at: number) => term > Math.max(this.#commit.term, entries[at - 1]?.term ?? 0);
+      const starts = entries.filter(isStart).map(({ index, term }) => ({ index, term }));
+      this.#termStarts = [...starts.reverse(), ...this.#termStarts].slice(0, termStartsMax);
+    }
+    this.#commit = { index: last.index, term: last.term };
+  }
+
+  #end(): Position {
+    const { raftLog } = this.#parts;
+    return positionAt(raftLog, raftLog.lastIndex());
+  }
+
+  #logRefusal(id: bigint, { commit }: PeerLog): void {
+    if (commit.index <= this.#loggedIndex) return;
+
+    this.#loggedIndex = commit.index;
+    this.#parts.member.ports.log.info("not electing a candidate that lacks entries which a peer has committed", {
+      "remote-peer-id": formatId(id),
+      "remote-commit-index": commit.index,
+    });
+  }
+}

@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { EntryType, MemoryStorage, noBytes } from "@etcd-ts/raft";
+import fc from "fast-check";
+import { findConflict, formatLogSummary, type LogSummary, parseLogSummary, termStartsUpTo } from "./log-summary.ts";
+
+/** The terms of a log's entries, from index 1 on. */
+const logs = fc
+  .array(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 20 })
+  .map((terms) => terms.sort((left, right) => left - right));
+
+function summaryOf(terms: readonly number[]): LogSummary {
+  const raftLog = new MemoryStorage();
+  raftLog.append(terms.map((term, at) => ({ term, index: at + 1, type: EntryType.normal, data: noBytes })));
+
+  const end = { index: terms.length, term: terms.at(-1) ?? 0 };
+  return { end, commit: end, termStarts: termStartsUpTo(raftLog, end.index) };
+}
+
+test("a position conflicts with a summary if that log has a later term at its index, and never if it has the same", () => {
+  fc.assert(
+    fc.property(logs, fc.nat(), fc.integer({ min: 1, max: 6 }), (terms, seed, term) => {
+      const at = seed % terms.length;
+      const conflict = findConflict(summaryOf(terms), { index: at + 1, term });
+
+      // A summary has the start of each term, but not its end, so it can miss a term that is too high.
+      if (term === terms[at]) assert.equal(conflict, undefined);
+      if (term < (terms[at] ?? 0)) assert.notEqual(conflict, undefined);
+    }),
+  );
+});
+
+test("a summary survives its text form, and malformed text is ignored", () => {
+  fc.assert(
+    fc.property(logs, (terms) => {
+      assert.deepEqual(parseLogSummary(formatLogSummary(summaryOf(terms))), summaryOf(terms));
+    }),
+  );
+
+  for (const text of [undefined, "", "1:2", "1:2,x", "1:2,-1:3", `1:2,1:${"9".repeat(16)}`])
+    assert.equal(parseLogSummary(text), undefined);
+});

@@ -1,0 +1,118 @@
+/** Disks that are reverted while the cluster is degraded, copies without `--join`, and histories that meet after they have diverged. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MemberCluster } from "@etcd-ts/server/testing";
+import { Machine } from "../operations/machine.ts";
+import { RecoverySite } from "./recovery-site.ts";
+
+/** Returns a stopped cluster in which only the leader still has the key `new`: the follower was reverted, and the second missed it. */
+async function revertedCluster({ isCommitStored }: { readonly isCommitStored: boolean }) {
+  const cluster = await RecoverySite.start({ joins: false });
+  const { site, leader, follower, second } = cluster;
+  const image = follower.volume.copy();
+  second.stop();
+  await site.put(leader, "new");
+
+  if (isCommitStored) await site.pass(1_000);
+  leader.stop({ isPowerCut: !isCommitStored });
+  follower.stop();
+  follower.volume = image;
+  return cluster;
+}
+
+/** Starts a member that connects to its peers, but cannot win an election yet, so that the others would be first. */
+async function startSlowPeer(site: RecoverySite, machine: Machine) {
+  const peer = { receivesMessages: false };
+  machine.start();
+  await site.until(() => machine.member !== undefined);
+
+  const cluster = machine.member?.cluster;
+  assert.ok(cluster instanceof MemberCluster);
+  cluster.filterMessages({ admits: () => peer.receivesMessages, onGone() {} });
+  return peer;
+}
+
+test("a reverted member lets a peer win that has its forgotten write, but does not know that it is committed", async () => {
+  const { site, leader, follower, second } = await revertedCluster({ isCommitStored: false });
+  const peer = await startSlowPeer(site, leader);
+  follower.start();
+  second.start();
+  await site.pass(1_500);
+  peer.receivesMessages = true;
+
+  await site.startAll();
+  assert.ok(site.has(second, "new"));
+});
+
+test("members elect nobody while they lack a write that a peer has reported as committed", async () => {
+  const { site, leader, follower, second } = await revertedCluster({ isCommitStored: true });
+  await startSlowPeer(site, leader);
+  follower.start();
+  second.start();
+  await site.pass(500);
+  leader.stop();
+  await site.pass(8_000);
+  assert.equal(site.world.leaders.length, 0);
+
+  await site.startAll();
+  assert.ok(site.has(second, "new"));
+});
+
+test("a majority that starts without its third member elects a leader within an election timeout", async () => {
+  const { site, follower, second } = await RecoverySite.start({ joins: false });
+  site.stopAll();
+  follower.start();
+  second.start();
+
+  await site.pass(400);
+  assert.equal(site.world.leaders.length, 1);
+});
+
+for (const [way, writeCount] of [
+  ["entries", 1],
+  ["a snapshot", 60],
+] as const) {
+  test(`a member keeps the write that its cluster has lost, when it would catch up from ${way}`, async () => {
+    const { site, leader, follower, second } = await revertedCluster({ isCommitStored: true });
+    follower.start();
+    second.start();
+    for (let count = 0; count < writeCount; count++) await site.put(follower, "later");
+
+    leader.start();
+    await site.waits(leader, "diverged");
+    assert.match(await leader.volume.walText(), /new/);
+  });
+}
+
+test("of two leaders with copies of the witness, one stops and keeps its writes when they meet", async () => {
+  const { site, leader, follower } = await RecoverySite.start({ size: 2, hasWitness: true, joins: false });
+  site.world.storage.mountCopy(follower.host);
+  site.isolate(follower);
+  await site.until(() => site.world.leaders.length === 2);
+  await site.put(leader, "left");
+  await site.put(follower, "right");
+
+  site.isolate();
+  await site.waits(leader, "diverged");
+  assert.match(await leader.volume.walText(), /left/);
+  assert.ok(site.has(follower, "right"));
+});
+
+test("a clone is refused without --join too", async () => {
+  const { site, leader, follower } = await RecoverySite.start({ joins: false });
+  const clone = new Machine(site.world, { name: follower.name, host: "clone", flags: follower.flags });
+  clone.volume = follower.volume.copy();
+  clone.expectedExits.push({ name: "exit of a clone", errorClass: Error, message: /is a copy/ });
+  clone.start();
+
+  await site.waits(clone, "copy");
+  await site.put(leader, "later");
+});
+
+test("a member without --join that returns as a cluster of its own stops when its peers dial it", async () => {
+  const { site, follower } = await RecoverySite.start({ joins: false });
+  follower.flags = () => [`--initial-cluster=${follower.name}=${follower.peerUrl}`];
+  follower.replaceVolume();
+
+  await site.waits(follower, "second-cluster");
+});
