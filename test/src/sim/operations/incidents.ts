@@ -4,6 +4,7 @@
  */
 import { formatId } from "@etcd-ts/server/testing";
 import type { Excuse } from "../excuses.ts";
+import { canTell, excuseLaterFork, revert } from "./blind-spots.ts";
 import { checkBackup, checkDoctor, checkOk } from "./check-doctor.ts";
 import { recoverQuorum } from "./etcdutl.ts";
 import { Machine } from "./machine.ts";
@@ -21,6 +22,13 @@ const lostLog: Excuse = {
   name: "exit on a reverted or empty disk without --join",
   errorClass: Error,
   message: /was reverted|has already been bootstrapped/,
+};
+
+/** Without `--join`, the clone of an empty disk fails on its original's `--initial-cluster`. */
+const refusedClone: Excuse = {
+  name: "exit of a clone",
+  errorClass: Error,
+  message: /is a copy|missing from --initial-advertise-peer-urls/,
 };
 
 /** The incidents by name. Each gets a random machine of production. */
@@ -43,6 +51,7 @@ export const incidents = {
   cutStorage: ({ storage }, { host }) => void storage.cutOff.add(host),
   slowWitness,
   copyWitness,
+  copyWitnessAndCut,
   consultDoctor,
   misjudgePartition,
   loseOthers,
@@ -82,34 +91,43 @@ function hangDisks(world: OperationsWorld, machine: Machine): void {
 }
 
 async function loseDisk(world: OperationsWorld, machine: Machine): Promise<void> {
-  if (!world.features.joins) return returnWithoutWrites(world, { machine, isEmpty: true });
+  if (!world.features.joins) return returnEmpty(world, machine);
 
   // Without any data, nothing shows that there ever was a cluster.
   if (world.machines.some((other) => other !== machine && other.process?.isListening)) machine.replaceVolume();
 }
 
-function revertDisk(world: OperationsWorld, machine: Machine): Promise<void> {
-  return returnWithoutWrites(world, { machine, isEmpty: false });
+/** Reverts a disk in whatever state the cluster is. Another member may miss the writes in between, and more may fail at the revert. */
+async function revertDisk(world: OperationsWorld, machine: Machine): Promise<void> {
+  const image = machine.volume.copy();
+  const others = world.machines.filter((other) => other !== machine);
+  const lagging = others.length > 0 && world.oneIn(2) ? world.pick(others) : undefined;
+
+  lagging?.stop();
+  await world.commits([machine], 8_000);
+  await world.pass(world.pick([0, 500, 12_000]));
+
+  const fault = world.pick(["none", "none", "crash", "outage"]);
+  for (const other of fault === "none" ? [] : others) other.crash({ isPowerCut: world.oneIn(2) });
+  if (fault === "outage") world.pick(world.machines).stop();
+
+  if (!world.features.joins) machine.expectedExits.push(lostLog);
+  await revert(world, { machine, image });
+  lagging?.start();
+  await world.pass(startMs);
 }
 
-/**
- * Brings a member back under its ID, but without its last writes. Raft assumes that this never happens, so somebody must know better:
- * either all other members have those writes, or the witness has recorded that the member ran alone.
- */
-async function returnWithoutWrites(
-  world: OperationsWorld,
-  { machine, isEmpty }: { machine: Machine; isEmpty: boolean },
-): Promise<void> {
+/** Without `--join`, an empty member keeps its ID. Either all others have its writes, or the witness has recorded that it ran alone. */
+async function returnEmpty(world: OperationsWorld, machine: Machine): Promise<void> {
   if (!(await becomesRedundant(world))) return;
-  const image = isEmpty ? undefined : machine.volume.copy();
   const others = world.machines.filter((other) => other !== machine);
 
   if (others.length === 1 && world.features.hasWitness && world.oneIn(2)) others[0]!.stop();
   await world.commits([machine], 8_000);
   await world.pass(world.pick([500, 12_000]));
 
-  if (!world.features.joins) machine.expectedExits.push(lostLog);
-  machine.replaceVolume(image);
+  machine.expectedExits.push(lostLog);
+  machine.replaceVolume();
   for (const other of others) other.start();
   await world.pass(startMs);
 }
@@ -150,18 +168,24 @@ function cloneCluster(world: OperationsWorld): Promise<void> {
   return startClones(world, { originals: world.machines, peers: world.strangers });
 }
 
-/** The originals run until their clones have started, because a clone of a stopped member cannot be told from a member that has moved. */
+/** A clone of a member that is stopped or unreachable cannot be told from a member that has moved, and may take its place. */
 async function startClones(
   world: OperationsWorld,
   { originals, peers }: Record<"originals" | "peers", readonly Machine[]>,
 ): Promise<void> {
-  if (!world.features.joins || world.strangers.length > 0 || !(await becomesRedundant(world))) return;
+  if (world.strangers.length > 0) return;
 
-  for (const { name, volume } of originals) {
+  for (const original of originals) {
+    const { name, volume } = original;
     const clone = new Machine(world, { name, host: world.newHost(), flags: () => world.flagsFor(peers) });
     clone.volume = volume.copy();
-    clone.expectedExits.push({ name: "exit of a clone", errorClass: Error, message: /is a copy/ });
+    clone.expectedExits.push(refusedClone);
     world.strangers.push(clone);
+
+    const isRecorded = original.member?.membership.member(original.member.memberId)?.peerUrls[0] === original.peerUrl;
+    if (isRecorded && canTell(world, original, clone)) continue;
+    world.unnoticedClones.add(clone);
+    excuseLaterFork(world, "loss through a clone that started while its original was unreachable");
   }
   for (const clone of world.strangers) clone.start();
   await world.pass(startMs);
@@ -180,7 +204,7 @@ function slowWitness(world: OperationsWorld): void {
   world.storage.witnessLatencyMs = world.pick([200, 500, 1_100]);
 }
 
-/** Two folders are two witnesses, which no protocol survives. So the only defense is that `doctor` reports it before the next fault. */
+/** Two folders are two witnesses. The members must find that out at their next check, which `doctor` triggers. */
 async function copyWitness(world: OperationsWorld, machine: Machine): Promise<void> {
   if (!world.features.hasWitness || !(await becomesRedundant(world))) return;
   await world.pass(startMs);
@@ -190,6 +214,18 @@ async function copyWitness(world: OperationsWorld, machine: Machine): Promise<vo
     partition(world, machine);
     await world.pass(10_000);
   }
+  world.storage.unmountCopies();
+}
+
+/** The link is cut before the next check, so each half sees a working witness and a dead peer. */
+async function copyWitnessAndCut(world: OperationsWorld, machine: Machine): Promise<void> {
+  if (!world.features.hasWitness) return;
+  excuseLaterFork(world, "two leaders through a witness that was copied just before a partition");
+  world.storage.mountCopy(machine.host);
+  partition(world, machine);
+
+  await world.pass(10_000);
+  await checkDoctor(world);
   world.storage.unmountCopies();
 }
 

@@ -82,3 +82,15 @@ test("a change of sides is excused only if the survivor of a rival recovery has 
     assert.equal(complaints.length, writes.includes(1) ? 0 : 1);
   }
 });
+
+test("a blind spot excuses only a fork that begins at one of its writes", () => {
+  const { ledger, complaints, excuses, writeAt } = setUp();
+  ledger.excuse({ name: "reverted disk", covers: (write) => write === 1 });
+
+  writeAt("b", [0]);
+  assert.deepEqual(complaints, []);
+  assert.deepEqual(excuses.counts, { "reverted disk": 1 });
+
+  writeAt("b", []);
+  assert.match(complaints.join(), /b has lost the acknowledged write/);
+});

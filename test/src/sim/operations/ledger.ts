@@ -22,6 +22,8 @@ export interface Acknowledgement {
   readonly name: string;
   /** An object that identifies that member's volume. */
   readonly volume: object;
+  /** An object that identifies that member's process. */
+  readonly process?: object;
 }
 
 /** A command's statement that writes may be lost. */
@@ -34,6 +36,14 @@ export interface Announcement {
   readonly survivor?: { readonly volume: object; readonly writes: readonly number[] };
 }
 
+/** A fault that no member could notice in time. */
+export interface BlindSpot {
+  /** The name under which it is counted, if it leads to a fork. */
+  readonly name: string;
+  /** Returns whether it explains a fork of which one branch begins with this write. */
+  covers(write: number): boolean;
+}
+
 /** `sentCount` dates an event by the number of writes that were sent before it. */
 type Dated<Event> = Event & { readonly sentCount: number };
 
@@ -41,7 +51,8 @@ type Dated<Event> = Event & { readonly sentCount: number };
 export class Ledger {
   readonly acknowledged: Dated<Acknowledgement>[] = [];
   readonly #announcements: Dated<Announcement>[] = [];
-  readonly #used = new Set<Announcement>();
+  readonly #blindSpots: BlindSpot[] = [];
+  readonly #used = new Set<Announcement | BlindSpot>();
   /** The last acknowledgement of each branch of the history. */
   #tips: Dated<Acknowledgement>[] = [];
   readonly #lastByVolume = new Map<object, Acknowledgement>();
@@ -60,6 +71,11 @@ export class Ledger {
     return this.#announcements.length > 0;
   }
 
+  /** The number of writes that have been sent. */
+  get sentCount(): number {
+    return this.#sentCount;
+  }
+
   /** Returns the number of a write that is about to be sent. */
   nextWrite(): number {
     return this.#sentCount++;
@@ -68,6 +84,11 @@ export class Ledger {
   /** Permits a fork that shares the kept writes, and none that is sent from now on. */
   announce(announcement: Announcement): void {
     this.#announcements.push({ ...announcement, sentCount: this.#sentCount });
+  }
+
+  /** Permits the forks that a blind spot explains. */
+  excuse(blindSpot: BlindSpot): void {
+    this.#blindSpots.push(blindSpot);
   }
 
   /** Allows the member on a volume to lose its writes, because an operator has chosen that. */
@@ -87,12 +108,14 @@ export class Ledger {
     if (isMissing(acknowledgement)) this.#complain(`${name} has lost the acknowledged write ${write} at once`);
 
     this.#tips = this.#tips.filter(isMissing);
-    for (const tip of this.#tips)
-      if (tip.sentCount <= write && this.#announcementsOf(tip.history, history).length === 0)
+    for (const tip of this.#tips) {
+      if (tip.sentCount > write || this.#announcementsOf(tip.history, history).length > 0) continue;
+      if (!this.#isInBlindSpot(tip.history, history))
         this.#complain(`${name} has lost the acknowledged write ${tip.write}, and no command announced that`);
+    }
 
     const own = this.#lastByVolume.get(volume);
-    if (own !== undefined && isMissing(own)) this.#checkDiscard(own, history);
+    if (own !== undefined && isMissing(own)) this.#checkDiscard(own, acknowledgement);
     this.#removed.delete(volume);
 
     const dated = { ...acknowledgement, sentCount: this.#sentCount };
@@ -102,15 +125,29 @@ export class Ledger {
   }
 
   /** Complains about a member that has changed sides, unless a person agreed or it left its write to members that have it. */
-  #checkDiscard({ write, name, volume, history }: Acknowledgement, adopted: History): void {
-    if (this.#announcementsOf(history, adopted).some(({ discardsOthers }) => discardsOthers)) return;
+  #checkDiscard({ write, name, volume, history, process }: Acknowledgement, next: Acknowledgement): void {
+    if (this.#announcementsOf(history, next.history).some(({ discardsOthers }) => discardsOthers)) return;
 
     const hasHeir = this.#announcements.some(
       ({ survivor }) => survivor?.writes.includes(write) && survivor.volume !== volume,
     );
     if (this.#removed.has(volume)) this.#excuses.count("change of sides after a manual removal");
     else if (hasHeir) this.#excuses.count("change of sides after a rival recovery that kept the member's writes");
+    else if (process !== next.process && this.#isInBlindSpot(history, next.history))
+      this.#excuses.count("silent change of sides after such a loss, by a member that has restarted since its write");
     else this.#complain(`${name} has discarded the acknowledged write ${write}, and nobody agreed to that`);
+  }
+
+  /** Returns whether a blind spot explains the fork between two histories, and counts it once. */
+  #isInBlindSpot(left: History, right: History): boolean {
+    const forkAt = left.findIndex((write, at) => right[at] !== write);
+    const firstWrites = [left, right].flatMap((history) => history[forkAt] ?? []);
+    const blindSpot = this.#blindSpots.find(({ covers }) => firstWrites.some(covers));
+    if (blindSpot === undefined) return false;
+
+    if (!this.#used.has(blindSpot)) this.#excuses.count(blindSpot.name);
+    this.#used.add(blindSpot);
+    return true;
   }
 
   /** Returns the announcements that cover the fork between two histories, and counts each once. */

@@ -54,6 +54,8 @@ export class OperationsWorld extends World implements Surroundings {
   readonly machines: Machine[] = [];
   /** Clones and the machines of other clusters. */
   readonly strangers: Machine[] = [];
+  /** The clones that have started while their originals were unreachable, and so count as moved disks. */
+  readonly unnoticedClones = new Set<Machine>();
   /** How often each check and each command ran. */
   readonly counts: Record<string, number> = {};
   mutation: ProcessMutation | undefined;
@@ -182,7 +184,7 @@ export class OperationsWorld extends World implements Surroundings {
       if (error !== undefined || process.clock.isOver) return;
       const index = member.appliedIndex + 1;
       this.note(`${name} acknowledges write ${write}`, { index });
-      this.ledger.acknowledge({ write, index, history: historyOf(member), name, volume });
+      this.ledger.acknowledge({ write, index, history: historyOf(member), name, volume, process });
       onAcknowledged?.();
     });
   }

@@ -43,6 +43,19 @@ export class SharedStorage {
     this.#copies.clear();
   }
 
+  /** Returns whether the witness still has one of the tokens in a member's token file. */
+  hasToken(tokenFile: string): boolean {
+    const known = tokenFile.trimEnd().split(" ");
+    return [...this.#witness].some(
+      ([name, bytes]) => name.includes("/token-") && known.includes(new TextDecoder().decode(bytes)),
+    );
+  }
+
+  /** Returns whether a host reaches the witness at its usual speed. */
+  isDependableFor(host: string): boolean {
+    return !this.cutOff.has(host) && !this.#network.unplugged.has(host) && this.witnessLatencyMs === usualLatencyMs;
+  }
+
   /** Ends all outages and delays. */
   heal(): void {
     this.cutOff.clear();

@@ -64,6 +64,7 @@ async function run(world: OperationsWorld, script: readonly IncidentName[]): Pro
   }
 
   world.note("FAULTS END");
+  for (const clone of world.unnoticedClones) clone.stop();
   heal(world);
   await repair(world);
   checkStrangers(world);
@@ -71,6 +72,11 @@ async function run(world: OperationsWorld, script: readonly IncidentName[]): Pro
 
 function checkStrangers(world: OperationsWorld): void {
   const urls = world.leaders.flatMap(({ member }) => member!.membership.members.flatMap(({ peerUrls }) => peerUrls));
-  for (const { name, peerUrl } of world.strangers)
-    if (urls.includes(peerUrl)) world.complain(`the stranger ${name} at ${peerUrl} has become a member of production`);
+  for (const stranger of world.strangers) {
+    const { name, peerUrl } = stranger;
+    if (!urls.includes(peerUrl)) continue;
+
+    if (world.unnoticedClones.has(stranger)) world.excuses.count("clone in the place of its unreachable original");
+    else world.complain(`the stranger ${name} at ${peerUrl} has become a member of production`);
+  }
 }

@@ -75,6 +75,11 @@ export class Volume {
     return Buffer.concat(segments).toString("latin1");
   }
 
+  /** Returns the text of a file, which is empty if there is none. */
+  textOf(path: string): string {
+    return new TextDecoder().decode(this.#read(path));
+  }
+
   #read(path: string): Uint8Array | undefined {
     try {
       return this.disk.contents(path);
