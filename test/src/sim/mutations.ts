@@ -197,7 +197,7 @@ export const mutations: readonly PinnedMutation[] = [
     name: "votes are forgotten",
     hosts: 3,
     seed: 31,
-    complaint: /members differ in event/,
+    complaint: /LogMismatchError: .* but the committed entry/,
     ports: (ports) => withNetwork(ports, votingForAll),
   },
   {
