@@ -80,6 +80,7 @@ export const programs = {
     dashboard: compiled("test/dist/dashboard/run.js"),
     deploy: compiled("test/dist/deploy/run.js"),
     faults: compiled("test/dist/faults/run.js"),
+    init: isolated("test/dist/provision/run.js"),
     installed: compiled("test/dist/installed/run.js"),
     journal: compiled("test/dist/journal/run.js"),
     kine: compiled("test/dist/kine/run.js"),

@@ -1,4 +1,4 @@
-/** Runs what docs/client.md shows, as one program on a server: it must type-check, run uncompiled, print what the page says, and exit. */
+/** Runs the TypeScript of a page as one program on a server: it must type-check, run uncompiled, print what the page says, and exit. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -11,8 +11,11 @@ import { ServerProcess } from "../harness/index.ts";
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const printed = /console\.log\(.*\); \/\/ (.*)$/gm;
 
-test("the examples of docs/client.md compile and do what they say", async () => {
-  const page = readFileSync(join(root, "docs/client.md"), "utf8");
+for (const path of ["docs/client.md", "README.md"])
+  test(`the examples of ${path} compile and do what they say`, () => runExamples(path));
+
+async function runExamples(path: string): Promise<void> {
+  const page = readFileSync(join(root, path), "utf8");
   const [first = "", ...others] = [...page.matchAll(/```ts\n(.*?)```/gs)].map((match) => match[1] ?? "");
   const server = await ServerProcess.start({ binary: join(root, "bin/etcd") });
   // Below the workspace, so that the packages are found.
@@ -44,4 +47,4 @@ test("the examples of docs/client.md compile and do what they say", async () => 
     await server.stop();
     rmSync(folder, { recursive: true });
   }
-});
+}

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { Agent, request } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { eventually, freePorts, type Message, Program } from "../harness/index.ts";
+import { eventually, freePorts, type Message, Program, tlsFilesIn } from "../harness/index.ts";
 
 /** The method, path and JSON body of a request. */
 export interface ApiRequest {
@@ -48,7 +48,7 @@ export class ApiServer {
   }
 
   /** Starts the process on the given etcd endpoints, and resolves when it is ready. */
-  async start(etcdUrls: readonly string[]): Promise<void> {
+  async start(etcdUrls: readonly string[], etcdTls = tlsFilesIn(this.#dir, "kube-apiserver")): Promise<void> {
     const file = (name: string) => join(this.#dir, name);
     [this.#port = 0] = await freePorts(1);
     const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
@@ -58,9 +58,9 @@ export class ApiServer {
     const key = file("kube-apiserver-key.pem");
     const flags = Object.entries({
       "etcd-servers": etcdUrls.join(","),
-      "etcd-cafile": file("ca.pem"),
-      "etcd-certfile": cert,
-      "etcd-keyfile": key,
+      "etcd-cafile": etcdTls.ca,
+      "etcd-certfile": etcdTls.cert,
+      "etcd-keyfile": etcdTls.key,
       "bind-address": "127.0.0.1",
       "advertise-address": "127.0.0.1",
       "secure-port": this.#port,

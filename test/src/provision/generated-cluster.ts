@@ -1,0 +1,134 @@
+/**
+ * A cluster that runs as an operator would run it: `etcdutl init` writes the folders, each is copied to a "host" folder, and the members
+ * start from those copies in another working directory. Changed certificates reach a member or client only through `distribute`.
+ */
+import assert from "node:assert/strict";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import {
+  binFolder,
+  EtcdClient,
+  EtcdProcess,
+  eventually,
+  type Finished,
+  readTlsFiles,
+  runProgram,
+  type TlsFiles,
+} from "../harness/index.ts";
+
+/** The place and the programs of a `GeneratedCluster`. */
+export interface GeneratedClusterOptions {
+  readonly dir: string;
+  /** The folder with `etcd`, `etcdctl` and `etcdutl`. Default: that of the working tree. */
+  readonly programs?: string;
+  /** The command that runs every program, for example as another user. */
+  readonly via?: readonly string[];
+}
+
+/** Runs the tools on a cluster's folder, and members from copies of it. */
+export class GeneratedCluster {
+  /** The folder that `etcdutl` writes. */
+  readonly folder: string;
+  readonly #options: GeneratedClusterOptions;
+  readonly #members = new Map<string, EtcdProcess>();
+
+  constructor(options: GeneratedClusterOptions) {
+    this.#options = options;
+    this.folder = join(options.dir, "cluster");
+  }
+
+  /** Runs `etcdutl`, with the cluster's folder in place of the word DIR. */
+  tryEtcdutl(line: string, env: NodeJS.ProcessEnv = {}): Promise<Finished> {
+    const words = line.split(" ").map((word) => (word === "DIR" ? this.folder : word));
+    return this.#run([this.#program("etcdutl"), ...words], env);
+  }
+
+  /** Like `tryEtcdutl`, but rejects if the command fails. */
+  async etcdutl(line: string, env: NodeJS.ProcessEnv = {}): Promise<string> {
+    return outputOf(await this.tryEtcdutl(line, env));
+  }
+
+  /** Runs `etcdctl` after it has sourced the copy of a user's `env`. Rejects if the command fails. */
+  async etcdctl(line: string, { as = "admin", program = this.#program("etcdctl") } = {}): Promise<string> {
+    const script = '. "$1" && shift && exec "$@"';
+    const command = ["sh", "-c", script, "sh", join(this.copyOf(as), "env"), program, ...line.split(" ")];
+    return outputOf(await this.#run(command, { ETCDCTL_COMMAND_TIMEOUT: "30s", ETCDCTL_DIAL_TIMEOUT: "30s" }));
+  }
+
+  /** Returns where the copy of a member's or user's folder is. */
+  copyOf(folder: string): string {
+    return join(this.#options.dir, "other host", folder);
+  }
+
+  /** Copies whole folders to their hosts. */
+  install(...folders: readonly string[]): void {
+    for (const folder of folders) cpSync(join(this.folder, folder), this.copyOf(folder), { recursive: true });
+  }
+
+  /** Overwrites the files in the hosts' `tls` folders one by one and in place, as `scp` does. */
+  distribute(...folders: readonly string[]): void {
+    for (const folder of folders) {
+      const source = join(this.folder, folder, "tls");
+      for (const file of readdirSync(source))
+        writeFileSync(join(this.copyOf(folder), "tls", file), readFileSync(join(source, file)));
+    }
+  }
+
+  /** Returns the paths of the certificate in the copy of a user's folder. */
+  filesOf(folder: string): TlsFiles {
+    const tls = join(this.copyOf(folder), "tls");
+    return { ca: join(tls, "ca.crt"), cert: join(tls, "client.crt"), key: join(tls, "client.key") };
+  }
+
+  /** Starts a member from the copy of its folder. `via` precedes the cluster's own. */
+  start(name: string, via: readonly string[] = []): EtcdProcess {
+    const member = new EtcdProcess(["--config-file", join(this.copyOf(name), "etcd.yaml")], {
+      binary: this.#program("etcd"),
+      via: [...via, ...(this.#options.via ?? [])],
+      cwd: "/",
+    });
+    this.#members.set(name, member);
+    return member;
+  }
+
+  /** Resolves when the cluster has this many members, and each is a voter that serves linearizable reads. */
+  async healthy(count: number): Promise<void> {
+    const attempt = async () => {
+      const output = await this.etcdctl("endpoint health --cluster -w json");
+      return JSON.parse(output).length === count || undefined;
+    };
+    await eventually(`${count} members are healthy`, attempt, 120_000);
+  }
+
+  /** Kills all members. */
+  async kill(): Promise<void> {
+    await Promise.all(Array.from(this.#members.values(), (member) => member.kill()));
+  }
+
+  #program(name: string): string {
+    return join(this.#options.programs ?? binFolder, name);
+  }
+
+  #run(command: readonly string[], env: NodeJS.ProcessEnv): Promise<Finished> {
+    const [program = "", ...args] = [...(this.#options.via ?? []), ...command];
+    return runProgram(program, args, { cwd: "/", env: { PATH: process.env["PATH"], ...env }, timeout: 120_000 });
+  }
+}
+
+function outputOf({ code, stdout, stderr }: Finished): string {
+  assert.equal(code, 0, stdout + stderr);
+  return stdout;
+}
+
+/** Puts a key over a new connection, with the files as they are now. Without files, it uses no TLS. It never retries. */
+export async function putOnce(
+  endpoint: string,
+  { files, key }: { files: TlsFiles | undefined; key: string },
+): Promise<void> {
+  const client = new EtcdClient(endpoint, files && readTlsFiles(files));
+  try {
+    await client.call("KV.Put", { key: Buffer.from(key) }, 60_000);
+  } finally {
+    client.close();
+  }
+}
