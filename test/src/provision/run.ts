@@ -6,14 +6,24 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { chownSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { openArena } from "../chaos/index.ts";
-import { binFolder, type CheckContext, defineSuite, kubeApiServer } from "../harness/index.ts";
+import {
+  binFolder,
+  type CheckContext,
+  CountedWriters,
+  defineSuite,
+  EtcdClient,
+  kubeApiServer,
+  readTlsFiles,
+} from "../harness/index.ts";
 import { ApiServer } from "../kubernetes/index.ts";
 import { makeCa, makeCert } from "../process/index.ts";
-import { GeneratedCluster } from "./generated-cluster.ts";
+import { GeneratedCluster, putOnce } from "./generated-cluster.ts";
 import { expectSeparatePorts, Outsider } from "./outsiders.ts";
 
 const names = ["m1", "m2", "m3"];
+const writerPauseMs = 1000;
 const nobody = 65_534;
 const asNobody = ["setpriv", `--reuid=${nobody}`, `--regid=${nobody}`, "--clear-groups"];
 /** The host of the member with a number, in each form that `init` accepts. */
@@ -96,13 +106,9 @@ async function runCluster(
   await assert.rejects(cluster.etcdctl("get a", { program: goEtcdctl, as: "users/outsider" }), /permission denied/);
   if (hasApiServer) await runApiServer(context, { cluster, endpoints });
 
-  // The last step of a rotation shows that the checks reach every member from another host.
-  for (let step = 1; step <= 5; step++) {
-    assert.match(await cluster.etcdutl("cert rotate DIR --clients-updated"), new RegExp(`^Step ${step}`));
-    cluster.distribute(...names, "admin");
-  }
+  const puts = await rotateUnderLoad(context, { cluster, endpoints });
   assert.equal(await cluster.etcdctl("get a", { program: goEtcdctl }), "a\n1\n");
-  return `none of an outsider's ${attempts} requests succeeded`;
+  return `none of an outsider's ${attempts} requests succeeded, and none of ${puts} puts failed during a rotation`;
 }
 
 async function runApiServer(
@@ -128,4 +134,30 @@ async function runApiServer(
   assert.equal(created.status, 201);
   assert.match(await cluster.etcdctl("get /registry/namespaces/shop --keys-only"), /shop/);
   await server.stop();
+}
+
+/** Renews all certificates and rotates the CAs, while each put opens a new connection. Returns the number of puts. */
+async function rotateUnderLoad(
+  { defer }: CheckContext,
+  { cluster, endpoints }: { cluster: GeneratedCluster; endpoints: readonly string[] },
+): Promise<number> {
+  const files = cluster.filesOf("admin");
+  const writers = new CountedWriters(
+    endpoints.map((endpoint) => (key) => putOnce(endpoint, { files, key }).then(() => sleep(writerPauseMs))),
+  );
+  defer(() => writers.stop());
+
+  await cluster.etcdutl("cert renew DIR");
+  cluster.distribute(...names, "admin");
+  for (let step = 1; step <= 5; step++) {
+    assert.match(await cluster.etcdutl("cert rotate DIR --clients-updated"), new RegExp(`^Step ${step}`));
+    cluster.distribute(...names, "admin");
+  }
+  await writers.expectProgress();
+
+  const reader = new EtcdClient(endpoints[0] ?? "", readTlsFiles(files));
+  defer(() => reader.close());
+  const { errors, lost, acknowledged } = await writers.count(reader);
+  assert.deepEqual({ errors, lost }, { errors: [], lost: 0 });
+  return acknowledged;
 }
