@@ -13,6 +13,13 @@ export function withoutLargeValues(event: V2Event): V2Event {
   const { node, prevNode } = event;
   if ((node.value?.length ?? 0) + (prevNode?.value?.length ?? 0) <= residentCharsMax) return event;
 
+  return withoutValues(event);
+}
+
+/** Returns a copy of an event that lacks its values. */
+export function withoutValues(event: V2Event): V2Event {
+  const { node, prevNode } = event;
+
   return { ...event, node: withValue(node), prevNode: prevNode && withValue(prevNode), lacksValues: true };
 }
 

@@ -5,9 +5,10 @@
  */
 import { assert } from "../../lib/assert.ts";
 import { type Backend, buckets } from "../../ports/index.ts";
+import { withEmptyValues } from "./empty-values.ts";
 import type { V2Event } from "./event.ts";
 import { type EventHistory, historyEventsMax } from "./event-history.ts";
-import { withoutLargeValues } from "./history-values.ts";
+import { withoutLargeValues, withoutValues } from "./history-values.ts";
 import type { TreeNode } from "./node.ts";
 import { RecordBytes } from "./record-bytes.ts";
 import type { StoredNode, TreeObserver } from "./tree.ts";
@@ -32,6 +33,8 @@ export interface LoadedV2 {
 }
 
 const pageEntries = 10_000;
+/** The values in a larger record of an event are not even parsed when the bucket is loaded. */
+const parsedBytesMax = 8 * 1024;
 /** Events beyond this are staged before the commit: they count against what the store may have staged. */
 const eventCharsMax = 1024 * 1024;
 /** Nodes beyond this size are staged early too. Up to it they wait, so that a node that changes again is written once. */
@@ -212,12 +215,17 @@ export function loadV2Bucket(backend: Backend): LoadedV2 | undefined {
   // Record by record: the events may be larger than the memory of the process.
   backend.scan(buckets.v2, (key, value) => {
     if (key[0] === recordTags.node) nodes.push(decodeNode(key, value, directories));
-    else if (key[0] === recordTags.event) events.push(withoutLargeValues(decodeEvent(key, value)));
+    else if (key[0] === recordTags.event) events.push(loadEvent(key, value));
     else restoredIndex = decodeIndex(key, value);
   });
   if (nodes.length === 0) return undefined;
   events.sort((left, right) => left.node.modifiedIndex - right.node.modifiedIndex);
   return { nodes, events, index: events.at(-1)?.node.modifiedIndex ?? restoredIndex };
+}
+
+function loadEvent(key: Uint8Array, record: Uint8Array): V2Event {
+  if (record.length <= parsedBytesMax) return withoutLargeValues(decodeEvent(key, record));
+  return withoutValues(decodeEvent(key, withEmptyValues(record)));
 }
 
 /** Reads the event of an index that was staged or committed, and that the history still holds. */
