@@ -160,12 +160,17 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
   }
   tell("READY=1");
   watchDescriptors({ clock, log });
-  if (ports.memory !== undefined) {
-    releaseMemoryByLoad({ clock, memory: ports.memory });
-    sizeYoungGenerationByLoad(ports.memory);
-  }
+  fitMemoryToLoad(clock, ports.memory);
   // `bin/launch.cjs` tunes V8 for a long-running process on this event.
   clock.setTimer(settledMs, () => (process as EventEmitter).emit("settled"));
+}
+
+/** Makes the memory of the process follow its load. `memory` is undefined with `--memory-limit off`. */
+function fitMemoryToLoad(clock: NodeClock, memory: ReturnType<typeof openProcessMemory>): void {
+  if (memory === undefined) return;
+
+  releaseMemoryByLoad({ clock, memory });
+  sizeYoungGenerationByLoad(memory);
 }
 
 /** Exits with 1, or with 0 for a removed member, which a supervisor should not start again. */
