@@ -44,9 +44,21 @@ const figures: readonly [name: string, help: string, read: () => number][] = [
 
 /** These replace prom-client's gauges of the same names, which leave out the I/O threads. */
 const nodeHeapFigures: typeof figures = [
-  ["nodejs_heap_size_total_bytes", "Process heap size from Node.js in bytes.", () => processHeapUse().totalBytes],
-  ["nodejs_heap_size_used_bytes", "Process heap size used from Node.js in bytes.", () => processHeapUse().usedBytes],
-  ["nodejs_external_memory_bytes", "Node.js external memory size in bytes.", () => processHeapUse().externalBytes],
+  [
+    "nodejs_heap_size_total_bytes",
+    "The size of the JavaScript heaps of all threads, in bytes.",
+    () => processHeapUse().totalBytes,
+  ],
+  [
+    "nodejs_heap_size_used_bytes",
+    "The used part of the JavaScript heaps of all threads, in bytes.",
+    () => processHeapUse().usedBytes,
+  ],
+  [
+    "nodejs_external_memory_bytes",
+    "The memory of buffers outside the heaps of all threads, in bytes.",
+    () => processHeapUse().externalBytes,
+  ],
 ];
 
 /** The names of prom-client's metrics that `declareRuntimeMetrics` declares instead. */
@@ -54,7 +66,8 @@ export const replacedNodeMetrics: readonly string[] = nodeHeapFigures.map(([name
 
 /** Declares the runtime gauges, which are read on each scrape. */
 export function declareRuntimeMetrics(metrics: Metrics): void {
-  for (const [name, help, read] of [...figures, ...nodeHeapFigures]) metrics.gaugeOf({ name, help }, read);
+  for (const [name, help, read] of figures) metrics.gaugeOf({ name, help }, read);
+  for (const [name, help, read] of nodeHeapFigures) metrics.gaugeOf({ name, help }, read);
 }
 
 /** Returns the thread count of this process; 0 if it is unavailable. */
