@@ -100,7 +100,7 @@ export class GeneratedCluster {
     await eventually(`${count} members are healthy`, attempt, 120_000);
   }
 
-  /** Kills all members. */
+  /** Kills all members, and waits until they have exited. */
   async kill(): Promise<void> {
     await Promise.all(Array.from(this.#members.values(), (member) => member.kill()));
   }

@@ -70,34 +70,9 @@ test("a cluster from copied folders", async (t) => {
     }
   });
 
-  await t.test("renews its certificates and rotates its CAs without rejecting a request", async (t) => {
-    const admin = cluster.filesOf("admin");
-    const connected = new EtcdClient(client, readTlsFiles(admin));
-    let turn = 0;
-    const nextEndpoint = () => clients[turn++ % clients.length] ?? "";
-    // One writer opens a new connection for every put, to each member in turn. The other keeps its connection.
-    const writers = new CountedWriters([
-      (key) => putOnce(nextEndpoint(), { files: admin, key }).then(() => sleep(writerPauseMs)),
-      (key) => connected.call("KV.Put", { key: Buffer.from(key) }, 60_000).then(() => sleep(writerPauseMs)),
-    ]);
-    t.after(() => writers.stop().then(() => connected.close()));
-    cpSync(cluster.copyOf("admin"), cluster.copyOf("old admin"), { recursive: true });
-
-    await cluster.etcdutl("cert renew DIR");
-    cluster.distribute(...members, "admin");
-    await writers.expectProgress();
-    await rotate(cluster, writers);
-
-    const { errors, lost, acknowledged } = await writers.count(connected);
-    // A starved machine times out whatever the certificates are. The `init` suite, which runs alone, allows no error at all.
-    const failures = errors.filter((error) => !/etcdserver: request timed out|context deadline exceeded/.test(error));
-    assert.deepEqual({ failures, lost }, { failures: [], lost: 0 });
-    t.diagnostic(`${acknowledged} puts`);
-    await assert.rejects(
-      putOnce(client, { files: { ...cluster.filesOf("old admin"), ca: admin.ca }, key: "a" }),
-      /UNAVAILABLE/,
-    );
-  });
+  await t.test("renews its certificates and rotates its CAs without rejecting a request", (t) =>
+    renewAndRotate(t, { cluster, clients }),
+  );
 
   await t.test("adds a member, and refuses a rotation that would leave a member behind", async () => {
     await cluster.etcdutl(`init DIR m4=localhost ${(await planPorts(1)).flags}`);
@@ -111,6 +86,39 @@ test("a cluster from copied folders", async (t) => {
     assert.match((await cluster.tryEtcdutl("cert rotate DIR")).stderr, /the cluster has a member "m4" that .* lacks/);
   });
 });
+
+async function renewAndRotate(
+  t: TestContext,
+  { cluster, clients }: { cluster: GeneratedCluster; clients: readonly string[] },
+): Promise<void> {
+  const [client = ""] = clients;
+  const admin = cluster.filesOf("admin");
+  const connected = new EtcdClient(client, readTlsFiles(admin));
+  let turn = 0;
+  const nextEndpoint = () => clients[turn++ % clients.length] ?? "";
+  // One writer opens a new connection for every put, to each member in turn. The other keeps its connection.
+  const writers = new CountedWriters([
+    (key) => putOnce(nextEndpoint(), { files: admin, key }).then(() => sleep(writerPauseMs)),
+    (key) => connected.call("KV.Put", { key: Buffer.from(key) }, 60_000).then(() => sleep(writerPauseMs)),
+  ]);
+  t.after(() => writers.stop().then(() => connected.close()));
+  cpSync(cluster.copyOf("admin"), cluster.copyOf("old admin"), { recursive: true });
+
+  await cluster.etcdutl("cert renew DIR");
+  cluster.distribute(...members, "admin");
+  await writers.expectProgress();
+  await rotate(cluster, writers);
+
+  const { errors, lost, acknowledged } = await writers.count(connected);
+  // A starved machine times out whatever the certificates are. The `init` suite, which runs alone, allows no error at all.
+  const failures = errors.filter((error) => !/etcdserver: request timed out|context deadline exceeded/.test(error));
+  assert.deepEqual({ failures, lost }, { failures: [], lost: 0 });
+  t.diagnostic(`${acknowledged} puts`);
+  await assert.rejects(
+    putOnce(client, { files: { ...cluster.filesOf("old admin"), ca: admin.ca }, key: "a" }),
+    /UNAVAILABLE/,
+  );
+}
 
 /** Takes the five steps. Before each that depends on the members, one of them still lacks its files, and the step must refuse. */
 async function rotate(cluster: GeneratedCluster, writers: CountedWriters): Promise<void> {
