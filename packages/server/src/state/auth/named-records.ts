@@ -62,15 +62,16 @@ export class NamedRecords<T extends { readonly name: Uint8Array }> {
     return [...this.#stored.values()].map(({ record }) => record).sort((a, b) => compareBytes(a.name, b.name));
   }
 
-  /** Adds or replaces the record of its name. */
+  /**
+   * Adds or replaces the record of its name. It keeps `record` itself, because a pending password is recognized by the identity of its
+   * placeholder. The caller must therefore copy any field that is a view of a log entry.
+   */
   put(record: T): void {
     const name = nameOf(record);
-    const key = this.#stored.get(name)?.key ?? this.#freeKey(new Uint8Array(record.name));
-    const encoded = this.#codec.encode(record);
+    const key = this.#stored.get(name)?.key ?? this.#freeKey(record.name);
 
-    // The fields of `record` are views of log entries, and would keep their buffers alive.
-    this.#stored.set(name, { key, record: this.#codec.decode(new Uint8Array(encoded)) });
-    this.#backend.put(this.#bucket, key.slice(), encoded);
+    this.#stored.set(name, { key, record });
+    this.#backend.put(this.#bucket, key.slice(), this.#codec.encode(record));
   }
 
   delete(name: string): void {
