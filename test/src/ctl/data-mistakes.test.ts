@@ -59,6 +59,21 @@ describe("mistakes with data commands", () => {
     assert.match(await etcd.ctl(`export typo/ -o ${path}`), /^Exported 0 keys/);
   });
 
+  test("diff and get --decode warn if a mistyped key finds nothing", async () => {
+    assert.match((await etcd.run("diff @now --prefix typo/")).stderr, /neither source has a key/);
+    assert.match((await etcd.run("get typo --from @now --decode")).stderr, /no key was found/);
+  });
+
+  test("diff --decode says that a Secret's masked data may differ when its metadata does", async () => {
+    const secret = (name: string) =>
+      JSON.stringify({ apiVersion: "v1", kind: "Secret", metadata: { name }, data: { name } });
+    await etcd.ctl(`put secret ${secret("old")}`);
+
+    const { stdout } = await etcd.run("diff - --decode", `secret: '${secret("new")}'`);
+    await etcd.ctl("del secret");
+    assert.match(stdout, /"new".*the masked data may differ too/s);
+  });
+
   test("get and ls warn if they find nothing outside the prefix of an export", async () => {
     const exported = await etcd.ctl("export app/");
     const warningOf = async (line: string) => (await etcd.run(`${line} --from -`, exported)).stderr;

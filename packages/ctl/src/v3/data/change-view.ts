@@ -49,7 +49,10 @@ export function changeLines(change: KeyChange, decoder?: ValueDecoder): string {
     if (line.kind === "skipped") return "    ...\n";
     return `  ${lineSigns[line.kind]} ${terminalText(bytesOf(line.text), { isMultiline: true })}\n`;
   });
-  return heading + body.join("");
+
+  // A Secret's metadata changes along with its data, and must not pass for the whole difference.
+  const isMasked = decoder !== undefined && hasBoth && `${before}${after}`.includes('"<masked>"');
+  return heading + body.join("") + (isMasked ? "    (the masked data may differ too)\n" : "");
 }
 
 /** Returns a JSON line with both states of the key, in the form of an export's lines. */

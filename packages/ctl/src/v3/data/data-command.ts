@@ -33,8 +33,10 @@ export function dataCommand(command: Command<Session> & { run(session: Session):
 
 /** Returns the only argument as a prefix, which is empty by default. */
 export function prefixArgument({ args }: Session, command: string): Uint8Array {
-  if (args.length > 1)
-    throw new ExitError(exitCodes.badArgs, `${command} command takes at most one argument as prefix`);
+  if (args.length > 1) {
+    const advice = command === "export" ? "; to write to a file, use --output" : "";
+    throw new ExitError(exitCodes.badArgs, `${command} command takes at most one argument as prefix${advice}`);
+  }
   return bytesOf(args[0] ?? "");
 }
 

@@ -42,8 +42,8 @@ ${sourceHelp}`,
 
     const progress = new ProgressLine(shell, { title: "Comparing" });
     let isDifferent = false;
+    let done = 0;
     await withSides(session, { names, prefix }, async (sides) => {
-      let done = 0;
       for await (const pair of pairsOf(sides, prefix)) {
         progress.update({ done: ++done });
         if (!differs(pair)) continue;
@@ -53,6 +53,7 @@ ${sourceHelp}`,
       }
     }).finally(() => progress.clear());
 
+    if (done === 0 && prefix !== undefined) shell.err("Warning: neither source has a key with this prefix\n");
     if (isDifferent) throw new ExitError(diffExitCodes.different);
   },
 });

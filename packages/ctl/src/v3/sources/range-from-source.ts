@@ -26,6 +26,7 @@ export async function rangeFromSource(
   return withSource(session, choice, async (source) => {
     const response = await serve(source, request);
     if (response.count === 0) warnIfNotExported(session, { source, key: request.key });
+    if (response.count === 0 && session.flags.isOn("decode")) session.shell.err("Warning: no key was found\n");
     return response;
   }).catch((error: unknown) => {
     throw session.failure(error);
