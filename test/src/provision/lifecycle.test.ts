@@ -110,9 +110,7 @@ async function renewAndRotate(
   await rotate(cluster, writers);
 
   const { errors, lost, acknowledged } = await writers.count(connected);
-  // A starved machine times out whatever the certificates are. The `init` suite, which runs alone, allows no error at all.
-  const failures = errors.filter((error) => !/etcdserver: request timed out|context deadline exceeded/.test(error));
-  assert.deepEqual({ failures, lost }, { failures: [], lost: 0 });
+  assert.deepEqual({ errors, lost }, { errors: [], lost: 0 });
   t.diagnostic(`${acknowledged} puts`);
   await assert.rejects(
     putOnce(client, { files: { ...cluster.filesOf("old admin"), ca: admin.ca }, key: "a" }),

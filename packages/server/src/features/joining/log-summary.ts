@@ -1,5 +1,5 @@
 /**
- * What a member tells its peers about its log, and how two such summaries compare. The text form is a list of `term:index`: first the end
+ * The summary of its log that a member sends to its peers, and how two summaries compare. The text form is a list of `term:index`: first the end
  * of the log, then committed entries, newest first.
  */
 import type { MemoryStorage } from "@etcd-ts/raft";
