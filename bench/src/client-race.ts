@@ -8,7 +8,7 @@ import { EtcdClient } from "@etcd-ts/client";
 import { EtcdClient as GrpcJsClient, ServerProcess } from "@etcd-ts/test";
 import { Etcd3 } from "etcd3";
 
-/** The two calls that are raced. */
+/** The two calls that are benchmarked for each client. */
 interface Racer {
   put(key: string, value: string): Promise<unknown>;
   get(key: string): Promise<unknown>;
@@ -75,7 +75,7 @@ async function raceOne({
   return results;
 }
 
-/** Races all clients on a server of the given binary and prints a table. */
+/** Benchmarks all clients against a server of the given binary, and prints a table. */
 export async function raceClients(binary: string, seconds: number): Promise<void> {
   const server = await ServerProcess.start({ binary });
   const results: RaceResult[] = [];

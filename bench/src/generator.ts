@@ -25,7 +25,7 @@ export interface Job {
   /** Length of the measuring window; 0 measures the filling itself. */
   readonly seconds: number;
   readonly warmUpSeconds: number;
-  /** `node` takes the client on node:http2. */
+  /** The client to use: `node` selects the one on node:http2. */
   readonly client: string;
 }
 

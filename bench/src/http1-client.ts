@@ -10,7 +10,7 @@ const lastChunk = Buffer.from("\r\n0\r\n\r\n");
 /** Called once, with the status and the complete raw response. */
 export type Answered = (error: string | undefined, status: number, response: Buffer) => void;
 
-/** See the top of this file; made by `Http1Connection.open`. */
+/** A keep-alive connection for the load generator. Create it with `Http1Connection.open`. */
 export class Http1Connection {
   readonly #socket: Socket;
   #received: Buffer = Buffer.alloc(0);

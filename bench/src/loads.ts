@@ -35,7 +35,7 @@ export interface Load {
   readonly flags?: readonly string[];
   /** Clients connect over TLS, to a certificate that the server made. */
   readonly isSecure?: boolean;
-  /** Clients are users, and show their token with every call. */
+  /** Clients authenticate, and send their token with every call. */
   readonly hasAuth?: boolean;
   /**
    * Clients write each request separately and send pings, as Go clients do. Otherwise they batch the requests that one chunk of responses triggers.

@@ -1,5 +1,5 @@
 /**
- * One measurement: a generator process against one server, with the server's processor time and memory over the same
+ * One measurement: a generator process against one server, with the server's CPU time and memory over the same
  * window. Figures that a load does not have are undefined, never zero.
  */
 import { fork } from "node:child_process";
@@ -20,7 +20,7 @@ export interface Figures {
   readonly rssMb?: number | undefined;
 }
 
-/** Figures, and how busy the generator was while they were taken. */
+/** The figures, and the generator's CPU utilization during the measurement. */
 export interface Measurement {
   readonly figures: Figures;
   readonly generatorBusy: number;

@@ -98,7 +98,7 @@ export function countsLines(name: string, window: CountedWindow): string[] {
   });
 }
 
-/** Counts for each operation of a window: a row for each member, and their sum, which alone knows the segments. */
+/** Counts for each operation of a window: a row for each member, and their sum, which is the only row with TCP segments. */
 function rowsOf({ before, after, operations }: CountedWindow): number[][] {
   const share = (count: number): number => count / Math.max(1, operations);
   const rows = after.members

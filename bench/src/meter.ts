@@ -12,7 +12,7 @@ export interface Measured {
   readonly p99Ms: number;
   readonly errors: number;
   readonly firstError: string | undefined;
-  /** Share of one processor that the generator itself used. */
+  /** The generator's own CPU utilization, as a fraction of one core. */
   readonly generatorBusy: number;
 }
 

@@ -73,7 +73,7 @@ function framed(message: Uint8Array): Buffer {
   return frame;
 }
 
-/** Cuts gRPC messages out of chunks of any size. */
+/** Splits a stream of chunks into gRPC messages. */
 function messageCutter(onMessage: (message: Uint8Array) => void): (chunk: Buffer) => void {
   let rest: Buffer = Buffer.alloc(0);
   return (chunk) => {

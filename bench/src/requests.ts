@@ -1,6 +1,6 @@
 /**
- * Encoded requests of the loads that call and wait. The generator shares two cores with the server, so everything that
- * can be made once is made once, and the rest goes through the generated codecs.
+ * Encoded requests for the closed-loop loads. The generator shares two cores with the server, so constant parts are
+ * encoded once, and the rest goes through the generated codecs.
  */
 import {
   Compare,
@@ -31,7 +31,7 @@ const rangeKeys = 1_000;
 const pageKeys = 500;
 const encoder = new TextEncoder();
 
-/** The key of a number: fixed width, so that rising numbers are rising keys. */
+/** Returns the key for a number. Keys have a fixed width, so they sort in numeric order. */
 export function keyOf(number: number): Uint8Array {
   return encoder.encode(`key-${String(number).padStart(12, "0")}`);
 }
@@ -41,7 +41,7 @@ export function valueOfSize(sizeBytes: number): Uint8Array {
   return new Uint8Array(sizeBytes).fill(0x76);
 }
 
-/** Makes the source of a load's calls: each call of the returned function is the next request. */
+/** Returns a function that produces the next request of a load on each call. */
 export function callsOf(kind: CallKind, load: Load): () => Call {
   const value = valueOfSize(load.valueBytes);
   let rising = 0;

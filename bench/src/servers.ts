@@ -7,7 +7,7 @@ export interface Effort {
   readonly rounds: number;
   readonly seconds: number;
   readonly warmUpSeconds: number;
-  /** A first round that does not count: servers that were just started compile, and fill their caches. */
+  /** The length of the warm-up round, in which new servers JIT-compile and fill their caches. */
   readonly unmeasuredSeconds: number;
   readonly bigStoreKeys: number;
   readonly starts: number;

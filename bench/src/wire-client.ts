@@ -1,6 +1,4 @@
-/**
- * `LoadClient` on packages/wire: a few microseconds a call, so that the generator leaves the processors to the server.
- */
+/** `LoadClient` on packages/wire. A call costs a few microseconds, which leaves most CPU time to the server. */
 import type { ConnectionOptions } from "node:tls";
 import { AuthenticateRequest, AuthenticateResponse } from "@etcd-ts/proto";
 import { GrpcClient, Metadata } from "@etcd-ts/wire";

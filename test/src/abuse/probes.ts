@@ -11,9 +11,9 @@ export interface Probe {
   readonly call?: RawCall;
   readonly http?: string;
   readonly codeOnly?: boolean;
-  /** Releases of Go's gRPC refuse it in different ways; that it is refused is all that counts. */
+  /** Go's gRPC releases reject it with different errors, so only the rejection is checked. */
   readonly refusalOnly?: boolean;
-  /** The real etcd 3.4.23 crashes on it, so only survival is asked for. */
+  /** Go etcd 3.4.23 crashes on it, so the only check is that the server survives. */
   readonly crashesEtcd?: boolean;
 }
 
@@ -42,7 +42,7 @@ const putOperation = (key: string): Buffer => field(2, putOf(key, Buffer.from("v
 const repeat = (count: number, make: (index: number) => Uint8Array): Buffer =>
   Buffer.concat(Array.from({ length: count }, (_, index) => make(index)));
 
-/** A transaction in the success branch of a transaction, and so on. */
+/** Encodes transactions that are nested in each other's success branch. */
 function nestedTxn(depth: number): Buffer {
   let inner: Buffer = field(2, putOperation("deep"));
   for (let level = 1; level < depth; level++) inner = field(2, field(4, inner));

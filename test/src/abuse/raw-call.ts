@@ -1,6 +1,6 @@
 /**
  * Calls over `node:http2` with any headers and any bytes, and plain HTTP/1.1 requests, each reduced to what a client
- * can tell apart: status, gRPC code and text, body. Used to compare two servers' refusals.
+ * can observe: status, gRPC code and text, body. Used to compare two servers' refusals.
  */
 import { connect, type OutgoingHttpHeaders } from "node:http2";
 import { talk } from "./raw-socket.ts";

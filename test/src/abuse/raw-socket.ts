@@ -8,7 +8,7 @@ import { connect, type Socket } from "node:net";
 export interface Talk {
   /** Pieces, written one after the other. */
   readonly pieces: readonly Uint8Array[];
-  /** Longest time to wait for the server to hang up; default 200 ms. */
+  /** Longest time to wait for the server to close the connection; default 200 ms. */
   readonly listenMs?: number;
   /** Pause between pieces; default none. */
   readonly pauseMs?: number;

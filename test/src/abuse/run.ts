@@ -173,7 +173,7 @@ async function checkUsed(server: ServerProcess, before: number): Promise<string[
   return after - before <= usedGrowthBytesMost ? [] : [`after the storm: ${grown} MiB more memory in use`];
 }
 
-/** Waits until descriptors are given back; memory is allowed to keep a bounded amount. */
+/** Waits until file descriptors are released. Memory may stay higher by a bounded amount. */
 async function checkLeaks(server: ServerProcess, before: ProcessFigures): Promise<string[]> {
   const deadline = performance.now() + settleMs;
   for (;;) {

@@ -20,7 +20,7 @@ after(endAll);
 const dir = freshDirectory({ after });
 const certificates = await makeCertificates(dir);
 
-/** A credential, and whom it names. */
+/** A credential, and the user that it identifies. */
 interface Client extends Credential {
   readonly v3Root?: true;
   readonly v3Token?: true;

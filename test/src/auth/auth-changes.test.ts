@@ -83,7 +83,7 @@ test("a v2 watch delivers only while its client has access", async () => {
   assert.equal(await guest.text(), "");
 });
 
-test("a new password ends the old one and its signed tokens", async () => {
+test("a password change invalidates the old password and its signed tokens", async () => {
   const member = await SecuredMember.start(dir, [
     `--auth-token=jwt,sign-method=ES256,priv-key=${join(dir, "server-key.pem")}`,
   ]);

@@ -34,7 +34,7 @@ export async function runDisaster({ destination, points, random }: DisasterOptio
     for (const killsDuringOutage of [false, true])
       await injectFaults(cluster, { destination, load, killsDuringOutage });
     await sleep(lossMsMax + 500);
-    // A follower is spared, as the witness of the original's history. Its backup cannot write any more.
+    // A follower is kept as the reference for the original's history. Its backup can no longer write.
     const leader = await cluster.leader();
     const witness = cluster.members.find((member) => member !== leader)!;
     const destroyedMs = Date.now();

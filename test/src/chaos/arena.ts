@@ -11,10 +11,10 @@ import { join } from "node:path";
 import type { Place } from "../harness/index.ts";
 import { freePorts } from "../harness/index.ts";
 
-/** Members' places, and the network between them. */
+/** Assigns network locations to members, and controls the links between them. */
 export interface Arena {
   readonly kind: "namespaces" | "simulated" | "proxies";
-  /** Makes a place for a member. */
+  /** Allocates a network location for a member. */
   place(name: string): Promise<Place>;
   /** Drops all traffic from one member to another. */
   cut(from: string, to: string): void;

@@ -8,13 +8,13 @@ import { maintenanceEpisodes } from "./maintenance-episodes.ts";
 import { mixedEpisodes, mixedOrder } from "./mixed-episodes.ts";
 import type { OtherServer } from "./stage.ts";
 
-/** The members of a round, and its faults. */
+/** The programs that a round's members run, and the faults to inject. */
 export interface Cast {
-  /** Finds the program of a member; undefined: this project's. */
+  /** Returns the program that a member runs; undefined for etcd-ts. */
   programOf(name: string): OtherServer | undefined;
-  /** Whether members of etcd are among them. */
+  /** Whether any member runs Go etcd. */
   readonly hasEtcd: boolean;
-  /** Whether all of them serve v2. */
+  /** Whether all members serve the v2 API. */
   readonly hasV2: boolean;
   /** Mode of the bystander: `faults` tolerates unavailable members, `maintenance` no failed request. Undefined: no bystander. */
   readonly bystander: "faults" | "maintenance" | undefined;
@@ -23,7 +23,7 @@ export interface Cast {
   order(random: SeededRandom): string[];
 }
 
-/** The programs that take part, and how often each fault is done. */
+/** The server programs to run, and how often to inject each fault. */
 export interface CastOptions {
   /** The program of all members. */
   readonly exec?: OtherServer | undefined;
@@ -36,7 +36,7 @@ export interface CastOptions {
 
 const neighbours = ["m2", "m3"];
 
-/** Returns the cast that these settings ask for. */
+/** Returns the `Cast` for these options. */
 export function castOf({ exec, beside, isMaintenance, times }: CastOptions): Cast {
   const other = beside ?? exec;
   const programOf = (name: string) => (beside === undefined ? exec : neighbours.includes(name) ? beside : undefined);

@@ -37,7 +37,7 @@ function roleName(limitMs: number): string {
   return limitMs === failoverMs ? "the leader" : "a follower";
 }
 
-/** Cuts links until the writes have resumed, and some seconds more. */
+/** Cuts links until writes have resumed, waits 1 to 3.5 seconds more, then heals the network. */
 async function partition(
   stage: Stage,
   fault: string,
@@ -69,7 +69,7 @@ async function fillDisk(stage: Stage, isLeader: boolean): Promise<void> {
   await stage.run(victim);
 }
 
-/** Every member leads in turn. */
+/** Transfers leadership to each member in turn. */
 export async function transferLeadership(stage: Stage): Promise<void> {
   const { leader, followers } = await stage.roles();
   for (const member of [...followers, leader]) {
@@ -78,7 +78,7 @@ export async function transferLeadership(stage: Stage): Promise<void> {
   }
 }
 
-/** Restarts all members in order, one after the other. */
+/** Restarts the members one at a time, each with a graceful shutdown. */
 async function rollingRestart(stage: Stage): Promise<void> {
   for (const member of [...stage.cluster.members]) {
     const { others } = await stage.roles();
@@ -98,7 +98,7 @@ async function replaceAll(stage: Stage): Promise<void> {
   }
 }
 
-/** Replaces a member by one of this project. */
+/** Replaces a member with a new etcd-ts member. */
 export async function replace(stage: Stage, old: ClusterMember): Promise<void> {
   const { client } = stage.cluster.members.find((member) => member !== old)!;
   const next = await stage.cluster.plan(`${old.name}x`);
@@ -128,7 +128,7 @@ export async function replace(stage: Stage, old: ClusterMember): Promise<void> {
   stage.cluster.forget(old);
 }
 
-/** All faults by name, in no order, but for the last. */
+/** All faults by name. Only the position of the last one matters. */
 export const episodes: ReadonlyMap<string, Episode> = new Map<string, Episode>([
   ["kill the leader", async (stage) => kill(stage, (await stage.roles()).leader, failoverMs)],
   ["kill a follower", async (stage) => kill(stage, (await stage.roles()).followers[0]!, followerMs)],

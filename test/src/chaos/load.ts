@@ -12,7 +12,7 @@ import { bystanderPrefix, type Recorder, type Seat } from "./recorder.ts";
 const clientCount = 6;
 const pauseMs = 12;
 const timeoutMs = 2_000;
-/** Seconds of a simulated schedule whose requests last for more than any round. */
+/** The length of the generated schedule in seconds, which provides enough requests for any round. */
 const planSeconds = 3_000;
 const afterBystander = Uint8Array.of(bystanderPrefix.charCodeAt(0) + 1);
 
@@ -23,11 +23,11 @@ export interface LoadParts {
   readonly seed: number;
   /** Whether the load also goes to Go etcd members. */
   readonly hasEtcd: boolean;
-  /** Returns any member that runs, if there is one. */
+  /** Returns the connection to any running member, if there is one. */
   pick(): Seat | undefined;
 }
 
-/** The load; it begins at once. */
+/** Generates the client load, starting on construction. */
 export class Load {
   readonly #parts: LoadParts;
   readonly #specs: Iterator<{ spec: Spec; step: number }>;
@@ -76,7 +76,7 @@ function spareBystander({ requestDeleteRange, requestTxn }: Partial<RequestOp>):
 
 type Spec = Exclude<CallSpec, { kind: "defragment" }>;
 
-/** The requests of a schedule. Those that are slow to check, or that compact the history, are rare. */
+/** Yields the requests of a generated schedule, without HashKV calls and with few compactions. */
 function* specsOf(seed: number): Iterator<{ spec: Spec; step: number }> {
   const { steps } = createPlan({ seed, seconds: planSeconds, hosts: 1 });
   for (const { what, number } of steps) {

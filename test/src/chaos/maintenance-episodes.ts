@@ -8,7 +8,7 @@ import type { Stage } from "./stage.ts";
 
 const timeoutMs = 30_000;
 
-/** Compacts up to the latest revision that the observer has, through every member. */
+/** Compacts up to the latest revision that the observer has received, through every member. */
 async function compact(stage: Stage): Promise<void> {
   const { recorder, cluster } = stage;
   for (const seat of stage.seatsOf(cluster.members)) {

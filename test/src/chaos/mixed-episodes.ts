@@ -38,7 +38,7 @@ export const mixedEpisodes: ReadonlyMap<string, Episode> = new Map<string, Episo
   [replacement, (stage) => replace(stage, stage.cluster.members.find((member) => !stage.isOurs(member))!)],
 ]);
 
-/** Returns their order in a round. */
+/** Returns the names of the mixed episodes in the order in which a round runs them. */
 export function mixedOrder(random: SeededRandom): string[] {
   return [...random.shuffled([...twice, once]), replacement, ...random.shuffled(twice)];
 }

@@ -12,13 +12,13 @@ import type { Outage } from "./probe.ts";
 export const electionMs = 1_000;
 /** The acceptable outage for each kind of fault. */
 export const limits = {
-  /** A dead, stopped or cut-off leader. */
+  /** The limit when the leader is killed, paused or partitioned. */
   failoverMs: 2 * electionMs,
   /** A leader that receives nothing can still send until unacknowledged data fills its connections. No vote is granted until then. */
   stepDownMs: 2.5 * electionMs,
-  /** A leader that is told to stop, or removed, hands over first. */
+  /** The limit when the leader is shut down or removed, and transfers leadership first. */
   handoverMs: 1.5 * electionMs,
-  /** A follower that is away delays nobody. */
+  /** The limit when a follower is unavailable, which should not delay writes. */
   followerMs: 0.75 * electionMs,
 } as const;
 
@@ -60,7 +60,7 @@ export function describeOutage({ outageMs, stalledMs, splits }: Measured): strin
   return `${outageMs.toFixed(0)} ms${stalled}${splits > 0 ? `, ${splits} terms without a leader` : ""}`;
 }
 
-/** A line for each kind of fault. */
+/** Returns one summary line for each kind of fault. */
 export function summaryOf(measured: readonly Measured[]): string[] {
   const faults = [...new Set(measured.map(({ fault }) => fault))].sort();
   return faults.map((fault) => {

@@ -21,7 +21,7 @@ export interface Outage {
 
 let puts = 0;
 
-/** Waits until a put is acknowledged; undefined when none was in half a minute. */
+/** Measures the time until a put is acknowledged. Returns undefined if none is within 30 seconds. */
 export async function probe(recorder: Recorder, seats: () => readonly Seat[]): Promise<Outage | undefined> {
   const begunMs = performance.now();
   let resumedMs: number | undefined;

@@ -33,7 +33,7 @@ export class Seat {
     });
   }
 
-  /** Calls a method; keeping a lease alive is a stream that ends with its first answer. */
+  /** Calls a method. A lease keep-alive uses a stream, which is closed after its first response. */
   call<I, O>(method: MethodInfo<I, O>, request: I, timeoutMs: number): Promise<Answer<O>> {
     if (this.#isClosed) return Promise.resolve({ ok: false, code: grpc.status.UNAVAILABLE, text: "that life is over" });
     if (method.kind === "bidi") return this.#callStream(method, request, timeoutMs);
@@ -47,7 +47,7 @@ export class Seat {
     });
   }
 
-  /** Opens a stream; its errors must be listened to. */
+  /** Opens a stream. The caller must handle its `error` events. */
   open<I, O>(method: MethodInfo<I, O>, timeoutMs?: number): grpc.ClientDuplexStream<I, O> {
     const options = timeoutMs === undefined ? {} : { deadline: Date.now() + timeoutMs };
     return this.#client.makeBidiStreamRequest(method.path, ...codecOf(method), options);
@@ -77,7 +77,7 @@ function codecOf<I, O>(method: MethodInfo<I, O>): [encode: (message: I) => Buffe
   return [(message) => Buffer.from(method.request.encode(message)), (bytes) => method.response.decode(bytes)];
 }
 
-/** The history while it is written. */
+/** Sends requests and appends them, with their outcomes, to the history. */
 export class Recorder {
   readonly history: History = { calls: [], observer: logOf(-1), watches: [], unrecordedPrefix: bystanderPrefix };
   #sequence = 0;
@@ -132,14 +132,14 @@ export class Recorder {
   }
 }
 
-/** Where a request goes, which step it belongs to, and how long it may take. */
+/** The target member, step number and timeout of a request. */
 export interface SendOptions {
   readonly seat: Seat;
   readonly step: number;
   readonly timeoutMs: number;
 }
 
-/** An empty log of a watch for everything. */
+/** Returns an empty log for a watch on all keys. */
 export function logOf(step: number): WatchLog {
   return { step, key: "\0", end: "\0", prevKv: true, filters: [], told: [] };
 }

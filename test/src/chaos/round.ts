@@ -40,7 +40,7 @@ export interface RoundParts {
   readonly print: (line: string) => void;
 }
 
-/** Runs one round of faults under load and judges what clients saw. */
+/** Runs one round of faults under load, and checks the clients' history. */
 export async function runRound({ arena, seed, only, cast, print }: RoundParts): Promise<RoundResult> {
   const recorder = new Recorder();
   const random = new SeededRandom(seed);
@@ -119,7 +119,10 @@ async function underLoad(
   }
 }
 
-/** Runs `act` next to the cast's bystander. Its problems are complaints, unless Go members take part: those do lose leases. */
+/**
+ * Runs `act` while the bystander runs. Its problems count as violations, except with Go members, which are known to
+ * lose leases.
+ */
 async function observed(
   stage: Stage,
   { cast, print }: Pick<RoundParts, "cast" | "print">,
@@ -173,7 +176,7 @@ async function examine(stage: Stage): Promise<void> {
     { kind: "hashKv", back: 0 },
     { kind: "leases" },
   ] as const) {
-    // Etcd before 3.6 does not say which revision it hashed; that all members have the same hashes is asked below.
+    // etcd before 3.6 does not report which revision it hashed. The members' hashes are compared with each other below.
     const asked = cluster.members.filter((member) => spec.kind !== "hashKv" || stage.isOurs(member));
     for (const seat of stage.seatsOf(asked)) {
       const call = await recorder.send(requestOf(spec, recorder), { seat, step: -1, timeoutMs: 10_000 });

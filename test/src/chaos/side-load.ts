@@ -17,11 +17,11 @@ export interface SideLoadParts {
   readonly random: SeededRandom;
   /** Whether all members serve v2. */
   readonly hasV2: boolean;
-  /** Returns any member that runs, if there is one. */
+  /** Returns the connection to any running member, if there is one. */
   pick(): Seat | undefined;
 }
 
-/** The load; it begins at once. */
+/** Generates the v2 and authentication load, starting on construction. */
 export class SideLoad {
   readonly #parts: SideLoadParts;
   readonly #kept: string[] = [];

@@ -1,6 +1,6 @@
 /**
- * A cluster of real processes with everything around it that a fault needs: the network between the members, a small disk for the
- * first of them, clients, and what was measured. Faults are done here and undone here.
+ * A cluster of real processes, with its network, a small disk for the first member, clients and outage measurements.
+ * Episodes use it to inject and heal faults.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -24,7 +24,7 @@ import { bystanderPrefix, type Recorder, Seat } from "./recorder.ts";
 const diskBytes = 420 * 1024 * 1024;
 const commonFlags = ["--log-level", "info", "--snapshot-count", "500"];
 const ownFlags = ["--snapshot-catchup-entries", "200"];
-/** The time after healing within which the leader and its followers know each other. */
+/** The time allowed after healing for the leader and its followers to reconnect. */
 const settleMs = 1_500;
 
 /** A server of another implementation, and the flags that it needs in addition to etcd's usual ones. */
@@ -38,11 +38,11 @@ export interface StageParts {
   readonly arena: Arena;
   readonly random: SeededRandom;
   readonly recorder: Recorder;
-  /** Finds the program of a member; undefined: this project's. */
+  /** Returns the program that a member runs; undefined for etcd-ts. */
   programOf(name: string): OtherServer | undefined;
 }
 
-/** The cluster and its surroundings; `start` bootstraps the cluster. */
+/** The cluster under test, with its network and clients. `start` bootstraps it. */
 export class Stage {
   readonly cluster: ProcessCluster;
   readonly arena: Arena;
@@ -86,7 +86,7 @@ export class Stage {
     return { ...place, dataDir: join(this.disk.dir, "data"), env: { ...place.env, ...this.disk.env, ...both } };
   }
 
-  /** Starts a member, or starts it again, and lets clients find it once it serves. */
+  /** Starts or restarts a member, and makes it available to clients once it serves requests. */
   async run(member: ClusterMember, state: "new" | "existing" = "new"): Promise<void> {
     await this.cluster.run(member, state, this.#programOf(member.name) ?? { flags: ownFlags });
     this.#seat(member);
@@ -134,7 +134,7 @@ export class Stage {
     return members.flatMap(({ name }) => this.#seats.get(name) ?? []);
   }
 
-  /** The leader and the others, in random order. */
+  /** Returns the leader, and the followers in random order. */
   async roles(): Promise<{
     leader: ClusterMember;
     followers: ClusterMember[];
@@ -147,7 +147,7 @@ export class Stage {
     return { leader, followers, others };
   }
 
-  /** Measures the outage that a fault makes, on members that should go on. */
+  /** Measures the write outage that a fault causes on the members that should keep serving. */
   async measure(fault: string, on: readonly ClusterMember[], limitMs: number): Promise<void> {
     const { term } = this.recorder;
     const outage = await probe(this.recorder, () => this.seatsOf(on));
@@ -155,7 +155,7 @@ export class Stage {
     else this.measured.push({ fault, limitMs, ...outage, splits: Math.max(0, this.recorder.term - term - 1) });
   }
 
-  /** Waits until every member serves and all know each other again. */
+  /** Heals the network, and waits until every member serves reads and has had time to reconnect. */
   async settle(): Promise<void> {
     this.arena.heal();
     await eventually("every member takes writes", async () => {
@@ -178,7 +178,7 @@ export class Stage {
     await this.cluster.kill();
   }
 
-  /** Removes everything; to be called after `kill`. */
+  /** Stops the cluster and removes its files. Call it after `kill`. */
   async stop(): Promise<void> {
     await this.cluster.stop();
     this.disk.remove();

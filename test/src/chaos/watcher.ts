@@ -14,11 +14,11 @@ const silentMs = 2_000;
 export interface WatcherParts {
   readonly recorder: Recorder;
   readonly log: WatchLog;
-  /** A member to watch on; undefined: none lives. */
+  /** Returns a member to watch on; undefined if none is running. */
   pick(): Seat | undefined;
 }
 
-/** The watcher; it begins with revision 1. */
+/** Watches all keys from revision 1, and reconnects after failures. */
 export class Watcher {
   readonly #parts: WatcherParts;
   #next = 1;

@@ -40,7 +40,7 @@ async function checkPages(client: EtcdClient): Promise<void> {
   }
   const seen: string[] = [];
   for await (const { key } of client.entries(prefixed("p/"), { pageSize: 60 })) {
-    // All pages show one revision: a key that goes away meanwhile is still there.
+    // All pages are read at one revision, so a key that is deleted meanwhile is still listed.
     if (seen.length === 0) await client.delete("p/0249");
     seen.push(key);
   }

@@ -27,7 +27,7 @@ interface WatchLog {
   error?: EtcdError;
 }
 
-/** Runs one schedule, and rejects at the first broken promise. Resolves to how much was checked. */
+/** Runs one schedule, and rejects at the first violated guarantee. Resolves to how much was checked. */
 export async function checkAgainstModel(seed: number): Promise<{ events: number; leases: number; locks: number }> {
   using cluster = await SimulatedCluster.start({ seed, tokens: seed % 2 === 0 ? "simple" : "jwt" });
   return await new ModelRun(cluster, new SeededRandom(seed)).run();

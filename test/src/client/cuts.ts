@@ -118,7 +118,7 @@ export async function checkLocks({
   return lockCount;
 }
 
-/** Outages are shorter than the lease's time, so it must outlive them all. */
+/** Checks that a lease survives all outages, which are shorter than its TTL. */
 async function checkLease({ isOver, direct, cut }: Ordeal): Promise<void> {
   let lease = await cut.lease(3, { timeoutMs: 10_000 }).catch(() => undefined);
   while (lease === undefined) lease = await cut.lease(3, { timeoutMs: 10_000 }).catch(() => undefined);

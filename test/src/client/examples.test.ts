@@ -45,7 +45,7 @@ test("the configuration example follows its settings and survives an invalid val
   await program.stop();
 });
 
-test("the service discovery example sees an instance come and go", async (t) => {
+test("the service discovery example reports when an instance registers and leaves", async (t) => {
   const first = start(t, "service-discovery.mjs", "a:1");
   await first.prints("instances: a:1");
   const second = start(t, "service-discovery.mjs", "b:1");

@@ -47,7 +47,7 @@ export class FlakyProxy {
     return this.#sockets.size / 2;
   }
 
-  /** Ends all connections and listens no more. */
+  /** Closes all connections and stops listening. */
   stop(): void {
     this.#server.close();
     for (const socket of this.#sockets) socket.destroy();

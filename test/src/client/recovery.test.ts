@@ -118,7 +118,7 @@ test("a new watch that needs a login does not make a quiet one resume from a com
   await expectEvent(cluster, { watcher: quiet, key: "stable/a" });
 });
 
-test("after a change of password, a new watch and a lease fail without a storm, and an established watch continues", async () => {
+test("after a change of password, a new watch and a lease fail without a retry storm, and an established watch continues", async () => {
   using cluster = await start();
   const ann = cluster.client("ann");
   const old = await watching(cluster, { user: ann, key: "stable/a" });

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { runProgram, ServerProcess } from "../harness/index.ts";
 import { mask, type Shown } from "./etcdctl.ts";
 
-/** How a member is protected. */
+/** The TLS and authentication settings of a member. */
 export interface Protection {
   readonly isSecure: boolean;
   readonly hasUsers: boolean;

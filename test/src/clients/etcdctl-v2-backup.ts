@@ -13,7 +13,7 @@ const listing = ["get /many/0", "get /many/64", "ls --recursive --sort", "get /k
 
 const snapshotCount = 20;
 const writing = ["--enable-v2", "--snapshot-count", String(snapshotCount)];
-/** Enough for several snapshots, and for keys behind the last one. */
+/** Enough for several snapshots, and for keys written after the last one. */
 const keys = 3 * snapshotCount + 5;
 
 /** Backs up a fresh member with an etcdctl. Returns no violations if the real etcd and etcd-ts restore the same data. */

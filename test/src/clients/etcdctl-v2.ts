@@ -20,7 +20,7 @@ const masks: readonly (readonly [RegExp, string])[] = [
   [/(TTL: |"ttl":)(\d+)/g, "$1<seconds>"],
 ];
 
-/** An etcdctl and the server it talks to. */
+/** An etcdctl binary and the server that it connects to. */
 interface Talk {
   readonly server: ServerProcess;
   readonly program: string;
@@ -105,7 +105,7 @@ function inLineOrder(output: string): string {
   return lines.split("\n").sort().join("\n");
 }
 
-/** Replaces what differs between any two servers. */
+/** Masks the values that differ between any two servers. */
 function mask(output: string): string {
   return masks.reduce((text, [pattern, replacement]) => text.replace(pattern, replacement), output);
 }

@@ -14,7 +14,7 @@ const lineTimeoutMs = 20_000;
 const bytesOf = (text: string): Buffer => Buffer.from(text, "latin1");
 const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
 
-/** Which lines to run, and with what. */
+/** The programs to compare, and the command lines to generate. */
 export interface GeneratedOptions {
   /** Path or name of the server program. */
   readonly binary: string;
@@ -89,7 +89,7 @@ class Side {
     return side;
   }
 
-  /** Runs a line; returns how it ended, with what differs between any two runs masked, and the store afterwards. */
+  /** Runs a command line. Returns its masked output and exit status, and the store's content afterwards. */
   async run(line: GeneratedLine): Promise<Ended & { readonly store: string }> {
     const revision = line.isWatch ? String(await this.#putPool()) : "";
     const fill = (text: string): string => text.replace(poolRevision, revision);
@@ -156,7 +156,7 @@ async function runOurs({ args, env, stdin, isWatch }: GeneratedLine): Promise<En
   return Promise.race([ended, late]).finally(() => clearTimeout(timer));
 }
 
-/** Node passes only UTF-8 to a child, so bash spells the bytes. */
+/** Node passes only UTF-8 to a child, so bash produces the bytes from escapes. */
 async function runReal(program: string, { args, env, stdin, isWatch }: GeneratedLine): Promise<Ended> {
   const spell = (text: string): string => `$'${bytesOf(text).toString("hex").replace(/../g, "\\x$&")}'`;
   const variables = Object.entries({ ETCDCTL_API: "3", ...env }).map(([name, value]) => `${name}=${spell(value)}`);

@@ -4,7 +4,7 @@
  */
 import type { SeededRandom } from "../harness/index.ts";
 
-/** One run of `etcdctl`. A watch runs `false` for its first event and ends so; its input stays open until then. */
+/** One run of `etcdctl`. A watch exits by running `false` on its first event; its input stays open until then. */
 export interface GeneratedLine {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;

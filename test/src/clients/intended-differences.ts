@@ -1,4 +1,7 @@
-/** Where our `etcdctl` differs from a real one on purpose. The differential test leaves such lines out; `test/src/ctl` covers ours. */
+/**
+ * The intended differences between our `etcdctl` and Go's. The differential test leaves such lines out; `test/src/ctl`
+ * covers ours.
+ */
 import { isUtf8 } from "node:buffer";
 import type { GeneratedLine } from "./generated-lines.ts";
 

@@ -1,6 +1,6 @@
 /**
  * The npm package `etcd3` (1.1.2) through its own API, as an application uses it: put, get, delete, transactions, a
- * watcher that must see every change, leases that take their keys along, and a lock between two clients.
+ * watcher that must see every change, leases that delete their keys, and a lock between two clients.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";

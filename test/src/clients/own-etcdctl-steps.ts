@@ -7,7 +7,7 @@
 export interface OwnStep {
   /** Arguments, split at spaces; a list where an argument holds a space. `$name` is what an earlier step saved. */
   readonly args: string | readonly string[];
-  /** Text that is typed into it. */
+  /** Text that is written to standard input. */
   readonly stdin?: string;
   /** Variables added to the environment. */
   readonly env?: Readonly<Record<string, string>>;
@@ -21,7 +21,7 @@ export interface OwnStep {
 
 const formats = ["simple", "fields", "json", "protobuf", "table"];
 
-/** The same command in every form of output, and in one that does not exist. */
+/** Returns the same command for every output format, and for an invalid one. */
 function inAllFormats(args: string, rest: Omit<OwnStep, "args"> = {}): OwnStep[] {
   return [...formats, "yaml"].map((format) => ({ ...rest, args: `${args} -w ${format}` }));
 }

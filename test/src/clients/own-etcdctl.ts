@@ -12,7 +12,7 @@ const silenceMs = 300;
 /** Both servers advertise this peer URL, so that both clusters have the same IDs. */
 const peerUrl = "http://127.0.0.1:9";
 
-/** The ids that follow from the name of the peer; all others are random. */
+/** The IDs that are derived from the peer URL. All others are random. */
 const knownIds = ["14965690091421844185", "cfb0cfd8b5c842d9", "15924974678803371007", "dd00e018a32a53ff"];
 const isKnown = `(?!${knownIds.join("|")})`;
 
@@ -47,7 +47,7 @@ const masks: readonly (readonly [RegExp, string])[] = [
   [/^etcd-ts version: .*\n/gm, ""],
 ];
 
-/** Everything that one command line showed. */
+/** The output and exit status of one command line. */
 interface Shown {
   readonly step: OwnStep;
   readonly text: string;

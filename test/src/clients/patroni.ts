@@ -100,7 +100,7 @@ class PatroniNode {
 
   readonly output = (): string => this.#program?.output ?? "";
 
-  /** Asks the node itself whether it has this role. */
+  /** Returns whether the node reports that it has this role. */
   async is(role: "leader" | "replica"): Promise<boolean> {
     return (await fetch(`http://127.0.0.1:${this.#ports.rest}/${role}`)).status === 200;
   }

@@ -60,7 +60,7 @@ test("a rolling restart under load loses no acknowledged write", async () => {
         await member.client.call("KV.Put", { key: Buffer.from(`load-${i}`), value: Buffer.from("x") }, 2_000);
         acknowledged.push(`load-${i}`);
       } catch {
-        // A write without an answer may or may not be there: it promises nothing.
+        // A write without a response may or may not have been applied.
       }
     }
   })();

@@ -95,7 +95,7 @@ test("a healthy cluster has no findings, also under load; a misconfigured member
   const archive = join(dir, "archive");
   const flags = [`--backup-url=file://${archive}`, `--backup-key-file=${keyFile("a")}`];
   const { cluster, m1, m3, at } = await startCluster(t, flags);
-  // While the new leader takes over the backup, it cannot vouch for it.
+  // While the new leader takes over the backup, it cannot report the backup as healthy.
   await eventually(
     "m1 uploads",
     async () => /: uploading\n/.exec((await etcdctl(at, "snapshot", "backup-status")).text)?.[0],
@@ -310,7 +310,7 @@ test("a password works without a quorum, for the diagnosis and for nothing else"
   assert.equal((await fetch(`http://${at}/dashboard/api/cluster`, { headers: { authorization: token } })).status, 401);
 });
 
-test("with Go etcd it reports what it can, and says what it could not check", {
+test("with Go etcd it reports what it can, and lists what it could not check", {
   skip: skipWithout("etcd"),
 }, async (t) => {
   const cluster = new ProcessCluster({ binary: "etcd" });

@@ -101,7 +101,7 @@ test("users and roles apply on every member, wherever they were created", option
   await call(second!, "UserGrantRole", { user: "root", role: "root" });
   const guest = { name: "guest", password: "welcome" };
   const outcome = await call(ours(), "UserAdd", guest).catch(({ details }) => details);
-  // 3.4 knows no hashes, and ours puts nothing else into the log.
+  // 3.4 does not support password hashes, and ours puts nothing else into the log.
   if (release === "3.4") {
     assert.equal(outcome, "etcdserver: not capable");
     await call(first!, "UserAdd", guest);

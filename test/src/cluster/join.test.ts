@@ -92,7 +92,7 @@ test("with authentication on, joining needs the token", async (t) => {
   await Promise.all([joiner.stop(), server.stop()]);
 });
 
-test("a member that was restored alone waits, says why on its client port, and rejoins without a restart", async (t) => {
+test("a member that was restored alone waits, reports why on its client port, and rejoins without a restart", async (t) => {
   const directory = freshDirectory(t);
   const nodes = (await nodesIn(directory, 3)) as [Node, Node, Node];
   const flags = ["--join", nodes.map(({ peerUrl }) => peerUrl).join(","), "--bootstrap-expect", "3"];

@@ -1,6 +1,6 @@
 /**
- * Snapshots between members of this server and of a real etcd, both ways: to one that was away, and to one that is new. `ETCD_TS_PEER`
- * names the other program; without it, it is the one installed.
+ * Sends snapshots between etcd-ts and Go etcd in both directions, to a member that was down and to a new one.
+ * `ETCD_TS_PEER` names the Go binary; the default is the installed one.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -55,7 +55,7 @@ async function v2(member: ClusterMember, form?: Record<string, string>): Promise
   return [response.headers.get("x-etcd-index"), ((await response.json()) as { node: unknown }).node];
 }
 
-/** The member holds all that the leader does, and still does when it starts again. */
+/** Checks that the member has all of the leader's data, also after a restart. */
 async function check(late: ClusterMember, { leader, lease }: { leader: ClusterMember; lease: string }): Promise<void> {
   for (const isAgain of [false, true]) {
     if (isAgain) {

@@ -61,7 +61,7 @@ class Writers {
   }
 }
 
-/** Lets etcd's own client watch from the first revision; `keys` are those that it has heard of, in order. */
+/** Watches from the first revision with etcd's own client. `keys` lists the keys that it has received, in order. */
 function watchWithEtcdctl(endpoints: string) {
   const flags = ["--prefix", "--rev", "1", "--endpoints", endpoints];
   const watch = new Program(["etcdctl", "watch", "load/", ...flags], { env: { ...process.env, ETCDCTL_API: "3" } });
@@ -78,7 +78,7 @@ async function settleVersion({ ports }: ClusterMember, version: string): Promise
   });
 }
 
-test("members of etcd are replaced by ours and the other way round: no write is lost, no watch ends", {
+test("replacing Go members with etcd-ts and back loses no write and ends no watch", {
   skip: release === undefined ? "etcd is not installed" : false,
 }, async () => {
   for (const name of ["m1", "m2", "m3"]) await cluster.plan(name);

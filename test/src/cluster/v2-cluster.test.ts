@@ -34,7 +34,7 @@ async function ask(member: ClusterMember, path: string, form?: Record<string, st
   return (await response.json()) as V2Reply;
 }
 
-/** Everything a member's tree shows, as text, with the index it has reached. */
+/** Returns a member's whole v2 tree and its current index, as text. */
 async function treeOf(member: ClusterMember): Promise<string> {
   const response = await fetch(`http://127.0.0.1:${member.ports[0]}/v2/keys/?recursive=true&sorted=true`);
   return `${response.headers.get("x-etcd-index")} ${await response.text()}`;

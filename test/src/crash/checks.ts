@@ -1,7 +1,7 @@
 /**
- * The examination after every restart. One Range of everything is compared with what two watchers rebuilt from events
- * alone, the watchers' history with every acknowledged write, and each writer's keys with its own memory. Nothing is
- * taken on trust: a write counts as kept only if the store, both histories and the writer agree.
+ * The checks after every restart. A Range of all keys is compared with the state that two watchers rebuilt from events,
+ * the watchers' history with every acknowledged write, and each writer's keys with its own record. A write counts as
+ * durable only if the store, both histories and the writer agree.
  */
 import type { EtcdClient, Message } from "../harness/index.ts";
 import type { HistoryAnchor } from "./history-anchor.ts";
@@ -10,7 +10,7 @@ import type { LeaseClient } from "./lease-client.ts";
 import { keyValueOf, type Watcher } from "./watcher.ts";
 import type { Writer } from "./writer.ts";
 
-/** Everything that remembers something across a crash. */
+/** The clients' records that are kept across a crash. */
 export interface Memory {
   readonly writers: readonly Writer[];
   readonly watchers: readonly Watcher[];
@@ -63,7 +63,7 @@ async function examineWatcher(
   return complaints;
 }
 
-/** Acknowledged writes of a writer that a watcher's history does not hold, or holds differently. */
+/** Returns a writer's acknowledged writes that are missing or different in a watcher's history. */
 function missing(writer: Writer, watcher: Watcher): string[] {
   return writer.acknowledged
     .filter((write) => !isRecorded(write, watcher.history.get(write.revision)))

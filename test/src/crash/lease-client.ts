@@ -1,6 +1,7 @@
 /**
- * A client that grants and revokes leases and remembers which were acknowledged. Long ones must survive every crash
- * until revoked, revoked ones must stay away, and short ones must end by themselves, keys and all, after the last crash.
+ * A client that grants and revokes leases, and records which calls were acknowledged. Long leases must survive every
+ * crash until they are revoked, and revoked ones must not reappear. Short ones must expire, with their keys, after the
+ * last crash.
  */
 import type { EtcdClient, Message, SeededRandom } from "../harness/index.ts";
 

@@ -137,7 +137,7 @@ class CrashRun {
     this.#counts.writes += writers.reduce((sum, writer) => sum + writer.acknowledged.length, 0);
   }
 
-  /** Hashes, then sometimes compacts, and may leave so soon that the kill falls into the compaction. */
+  /** Records a hash, then sometimes compacts. It may return early, so that the kill interrupts the compaction. */
   async #maybeCompact(client: EtcdClient): Promise<void> {
     const { watchers, anchor } = this.#memory;
     const seen = Math.min(...watchers.map((watcher) => watcher.revision));

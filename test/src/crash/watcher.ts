@@ -16,7 +16,7 @@ export class Watcher {
   /** Effects of each revision that no check has looked at yet. */
   readonly history = new Map<number, Effect[]>();
   readonly #lastSequence = new Map<string, number>();
-  /** Complaints about the events so far. */
+  /** The violations found in the events so far. */
   readonly complaints: string[] = [];
   #revision = 1;
   /** Ahead of `#revision` only while a response with several revisions is being processed. */
@@ -33,7 +33,7 @@ export class Watcher {
     return this.#revision;
   }
 
-  /** Watches on, from the revision after the last one seen. */
+  /** Resumes the watch at the revision after the last one seen. */
   resume(client: EtcdClient): void {
     const stream = client.stream("Watch.Watch");
     this.#stream = stream;
@@ -45,13 +45,13 @@ export class Watcher {
     stream.write({ createRequest: { key: everything, rangeEnd: everything, startRevision } });
   }
 
-  /** Stops listening, as a crash does. */
+  /** Drops the watch stream, as a crash does. */
   drop(): void {
     this.#stream?.cancel();
     this.#stream = undefined;
   }
 
-  /** Waits until a revision was seen; false when it did not come in time. */
+  /** Waits until a revision has been received. Returns false on timeout. */
   async reach(revision: number, timeoutMs: number): Promise<boolean> {
     if (this.#revision >= revision) return true;
     return new Promise((resolve) => {

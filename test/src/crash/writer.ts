@@ -68,7 +68,7 @@ export class Writer {
     this.acknowledged.push({ revision, effects });
   }
 
-  /** A put, a deletion, or a transaction over several keys, guarded by what the keys must hold. */
+  /** Generates a put, a delete, or a multi-key transaction that compares the keys' expected values. */
   #next(): { effects: Effect[]; request: Message } {
     const present = [...this.#values.keys()];
     const kind = this.#random.below(10);

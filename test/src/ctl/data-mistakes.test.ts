@@ -64,7 +64,7 @@ describe("mistakes with data commands", () => {
     assert.match((await etcd.run("get typo --from @now --decode")).stderr, /no key was found/);
   });
 
-  test("diff --decode says that a Secret's masked data may differ when its metadata does", async () => {
+  test("diff --decode reports that a Secret's masked data may differ when its metadata does", async () => {
     const secret = (name: string) =>
       JSON.stringify({ apiVersion: "v1", kind: "Secret", metadata: { name }, data: { name } });
     await etcd.ctl(`put secret ${secret("old")}`);

@@ -71,7 +71,7 @@ describe("a lock or an election that is lost", { concurrency: true }, () => {
     await leader.printed(/first/);
     using candidate = start("elect", "office", "second");
     const id = await lastLease("office", 2);
-    // It learns of both events at once: that its predecessor is gone, and that it is gone itself.
+    // The candidate receives the deletions of its predecessor's key and of its own key together.
     candidate.child.kill("SIGSTOP");
     await client.delete({ prefix: "office/" });
     await client.call(services.Lease.LeaseRevoke, { id });

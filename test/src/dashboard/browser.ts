@@ -8,7 +8,7 @@ import { delimiter, join } from "node:path";
 import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from "playwright-core";
 
 const programs = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
-/** Longest wait for anything that a page is to show. */
+/** The timeout for an element to appear on a page. */
 const patienceMs = 20_000;
 /** The browser logs this error for members that were killed on purpose. */
 const expected = /Failed to load resource/;

@@ -9,7 +9,7 @@ import { closePage, openPage } from "./browser.ts";
 import type { Scenario } from "./scenario.ts";
 
 const scrollSteps = 60;
-/** Rows that a page draws at the most: those in sight, and a few above and below. */
+/** The maximum number of rendered rows: the visible ones, and a few above and below. */
 const rowsMax = 60;
 /** Maximum number of name requests per step: one for each gap that became visible, and one that was in flight. */
 const loadsPerStepMax = 3;

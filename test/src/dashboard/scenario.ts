@@ -5,7 +5,7 @@ import type { Browser, Page } from "playwright-core";
 export interface ScenarioParts {
   readonly browser: Browser;
   readonly binary: string;
-  /** Keys in the store of the scenario about many. */
+  /** The number of keys in the many-keys scenario. */
   readonly keyCount: number;
   /** Saves a screenshot, if `--story-shots` names a folder. */
   readonly shoot: (page: Page, name: string) => Promise<void>;

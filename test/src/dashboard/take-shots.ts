@@ -1,4 +1,4 @@
-/** Makes the pictures of docs/dashboard.md: a cluster that works, seen in light and dark colours, a moment after one of its members was restarted. */
+/** Takes the screenshots of docs/dashboard.md: a cluster under load, in light and dark mode, shortly after a member restart. */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
@@ -16,7 +16,7 @@ export interface ShotParts {
   readonly folder: string;
 }
 
-/** Takes each picture in both colours, as `NAME-light.png` and `NAME-dark.png`. */
+/** Takes each screenshot in both themes, as `NAME-light.png` and `NAME-dark.png`. */
 export async function takeShots({ browser, binary, folder }: ShotParts): Promise<void> {
   mkdirSync(folder, { recursive: true });
   const cluster = await ProcessCluster.start(3, { binary });

@@ -159,7 +159,10 @@ async function scaleDownAfterNewPassword(release: ChartRelease): Promise<void> {
   await release.expectVoters(1);
 }
 
-/** Helm still believes in one replica. After a full outage, pod 0 comes back first, and must not bootstrap a second cluster. */
+/**
+ * Helm's values still specify one replica. After a full outage, pod 0 comes back first, and must not bootstrap a second
+ * cluster.
+ */
 async function loseVolumeAfterKubectlScale(release: ChartRelease): Promise<void> {
   const { pods } = release;
   await pods.scale(3);

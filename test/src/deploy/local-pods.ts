@@ -1,5 +1,5 @@
 /**
- * Plays the kubelet for the chart's StatefulSet: runs its container as local processes, with the command, environment, secrets and
+ * Emulates the kubelet for the chart's StatefulSet: runs its container as local processes, with the command, environment, secrets and
  * service account that the API server holds when a pod is created. Only addresses and mount paths are replaced.
  */
 import assert from "node:assert/strict";

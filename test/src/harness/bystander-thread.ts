@@ -9,7 +9,7 @@ import { eventually } from "./eventually.ts";
 
 const writeEveryMs = 250;
 const probeEveryMs = 1_000;
-/** Longer than a member takes to find out that it is unhealthy. */
+/** Longer than a member takes to detect that it is unhealthy. */
 const healthTimeoutMs = 10_000;
 const reachTimeoutMs = 2_000;
 /** With a quorum, a write succeeds and a member is healthy at least this often, whatever the faults. */

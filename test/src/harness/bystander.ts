@@ -3,7 +3,7 @@
  * time, holds a lock on that lease, writes a counter, watches the counter on every member, and probes their health.
  *
  * It runs in a thread of its own, so that the suite's load does not delay it. If the machine delays it anyway, a lease that may have
- * expired for that reason is counted, but not held against the cluster.
+ * expired for that reason is counted, but is not a violation.
  */
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
@@ -25,11 +25,11 @@ export interface BystanderOptions {
   readonly expectsFaults?: boolean;
 }
 
-/** Everything that a bystander has experienced. */
+/** The problems and statistics that a bystander has recorded. */
 export interface BystanderReport {
-  /** One line for each lost lease or lock, missed event, silent watch and refusal. Empty if the cluster did right. */
+  /** One line for each lost lease or lock, missed event, stalled watch and rejected request. Empty if there were none. */
   readonly problems: readonly string[];
-  /** Losses that are not held against the cluster, with the reason. */
+  /** Losses that do not count as violations, with the reason. */
   readonly excused: readonly string[];
   /** Requests and probes that found a member unavailable, which `expectsFaults` allows. */
   readonly outageCount: number;

@@ -1,7 +1,7 @@
 /**
- * A plain etcd v3 client on @grpc/grpc-js and the message files of the npm package `etcd3`: independent of this
- * project's own wire and codecs on purpose, so that a mistake in those cannot hide itself from the suites.
- * Messages are what proto-loader makes of them: camelCase, 64-bit integers as decimal strings, bytes as Buffer.
+ * A plain etcd v3 client on @grpc/grpc-js and the .proto files of the npm package `etcd3`. It shares no code with this
+ * project's transport and codecs, so that their bugs cannot cancel out. Messages are in proto-loader's format:
+ * camelCase, 64-bit integers as decimal strings, bytes as Buffer.
  */
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
@@ -13,7 +13,7 @@ import type { TlsClientOptions } from "./tls-files.ts";
 // biome-ignore lint/suspicious/noExplicitAny: the messages are described at run time only.
 export type Message = any;
 
-/** A bidirectional stream; errors end it and must be listened to. */
+/** A bidirectional stream. Errors end it, and the caller must handle its `error` events. */
 export type Stream = grpc.ClientDuplexStream<Message, Message>;
 
 const protoFolder = join(dirname(createRequire(import.meta.url).resolve("etcd3/package.json")), "proto");
@@ -28,7 +28,7 @@ const definitions = loadSync(join(protoFolder, "rpc.proto"), {
 /** One connection to one server. */
 export class EtcdClient {
   readonly #client: grpc.Client;
-  /** Goes with every call and new stream while it is set. */
+  /** The auth token that is sent with every call and new stream while it is set. */
   token: string | undefined;
 
   /** Connects on the first call. With `tls`, the server's certificate must name `localhost`, because SNI allows no IP address. */

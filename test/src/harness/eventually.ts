@@ -1,4 +1,4 @@
-/** Polls for a state that real processes reach in their own time. */
+/** Polls until real processes reach an expected state. */
 import { setTimeout as sleep } from "node:timers/promises";
 
 const pollMs = 20;

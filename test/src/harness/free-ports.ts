@@ -1,7 +1,7 @@
 /**
- * Free ports for servers that cannot bind port 0. They lie below the ephemeral ranges of Linux and macOS, so the kernel gives none
- * away before a server starts or while it restarts. To reserve a port against other test processes, a process listens on the port
- * `portCount` above it until it exits.
+ * Free ports for servers that cannot bind port 0. They lie below the ephemeral ranges of Linux and macOS, so the kernel
+ * assigns none of them before a server starts or while it restarts. To reserve a port against other test processes, a
+ * process listens on the port `portCount` above it until it exits.
  */
 import { once } from "node:events";
 import { createServer, type Server } from "node:net";

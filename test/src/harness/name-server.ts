@@ -16,11 +16,11 @@ export interface Service {
   readonly port: number;
 }
 
-/** See the top of this file. */
+/** A DNS server that serves the given SRV records on loopback. */
 export class NameServer {
   readonly #socket: Socket;
   readonly #services: ReadonlyMap<string, readonly Service[]>;
-  /** Names asked for, in order. */
+  /** The names that were queried, in order. */
   readonly asked: string[] = [];
 
   private constructor(services: ReadonlyMap<string, readonly Service[]>) {
@@ -30,7 +30,7 @@ export class NameServer {
     );
   }
 
-  /** Answers for these names from now on, on a free port. */
+  /** Starts a server for these names on a free port. */
   static async open(services: Readonly<Record<string, readonly Service[]>>): Promise<NameServer> {
     const server = new NameServer(new Map(Object.entries(services)));
     await new Promise<void>((resolve) => server.#socket.bind(0, "127.0.0.1", resolve));

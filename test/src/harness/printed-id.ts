@@ -1,5 +1,5 @@
 /**
- * Matches the id of a member, a cluster or a lease where etcd prints it: hexadecimal without leading zeros, so that one id in 256 has fourteen
- * digits or fewer. Eleven are few enough for every run of these tests, and too many for an index or a hash.
+ * Matches a member, cluster or lease ID as etcd prints it: hexadecimal without leading zeros, so one ID in 256 has 14
+ * digits or fewer. A minimum of 11 digits matches practically every ID, but no index or hash.
  */
 export const printedId = "[0-9a-f]{11,16}";

@@ -47,7 +47,7 @@ export interface ClusterOptions extends ServerTls {
   readonly flagsOf?: (name: string) => readonly string[];
   /** Makes the members find each other with `--join` and this `--bootstrap-expect`; default: `--initial-cluster`. */
   readonly bootstrapExpect?: number;
-  /** Finds a place for a member; default: free ports on 127.0.0.1. */
+  /** Allocates the host and ports of a member; default: free ports on 127.0.0.1. */
   readonly place?: (name: string) => Promise<Place>;
   /** Where the cluster creates its directory; default: the system's temporary directory. */
   readonly parentDir?: string;
@@ -241,7 +241,7 @@ export class ProcessCluster {
     });
   }
 
-  /** Appends this many entries, without changing a key, that a member which missed them needs a snapshot. */
+  /** Appends so many entries, without changing a key, that a member which missed them needs a snapshot. */
   async outrun(leader: ClusterMember): Promise<void> {
     const nothing = { key: Buffer.from("none") };
     for (let count = 0; count < manyEntries; count += entriesAtATime)

@@ -1,10 +1,10 @@
 /**
- * Reads the kernel's figures of a running process: processor time of all its threads, resident memory, open descriptors. Read from /proc, so
- * Linux only; elsewhere every figure is 0 and the callers say so.
+ * Reads a process's CPU time, resident memory (RSS) and open file descriptors from /proc. On systems other than Linux,
+ * every figure is 0.
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 
-/** A moment in the life of a process. */
+/** A sample of a process's resource usage. */
 export interface ProcessFigures {
   /** User and system time of all threads, dead ones included, in microseconds. */
   readonly cpuUs: number;

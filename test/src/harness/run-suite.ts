@@ -65,7 +65,7 @@ export async function runSuite<Defaults extends OptionDefaults>(
   return await run.run();
 }
 
-/** Throws an error that lists the complaints, if there are any. */
+/** Throws an error that lists the violations, if there are any. */
 export function expectNoComplaints(complaints: readonly string[]): void {
   if (complaints.length > 0) throw new Error(complaints.join("\n"));
 }

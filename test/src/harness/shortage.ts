@@ -1,7 +1,7 @@
 /**
  * Loaded into a server before its own modules (`node --import`): makes the files below SHORTAGE_DIR share the number of bytes that
  * the file SHORTAGE_LIMIT holds, as long as there is one. A write that would grow them beyond fails with ENOSPC, as on a full disk, and
- * the free space is told accordingly.
+ * the free space is reported accordingly.
  */
 import fs, { type StatsFs } from "node:fs";
 import { type FileHandle, open, type statfs } from "node:fs/promises";

@@ -28,7 +28,7 @@ process.on("exit", () => {
   for (const dir of mountPoints) unmount(dir);
 });
 
-/** Makes a disk at a path that is not there yet. */
+/** Creates a small disk at a path that does not exist yet. */
 export function makeSmallDisk(dir: string, sizeBytes: number): SmallDisk {
   mkdirSync(dir);
   const mounted = spawnSync("mount", ["-t", "tmpfs", "-o", `size=${sizeBytes}`, "tmpfs", dir]);

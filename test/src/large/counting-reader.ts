@@ -21,7 +21,7 @@ export interface ReadFigures {
 const kvsTag = 0x12;
 const megabyte = 1024 * 1024;
 
-/** Finds the key-values in a RangeResponse that comes bit by bit. */
+/** Finds the key-value pairs in a RangeResponse that arrives in chunks. */
 class FieldScanner {
   kvs = 0;
   isInOrder = true;
@@ -63,7 +63,7 @@ function varint(bytes: Buffer, at: number): { value: number; end: number } {
   return { value: 0, end: 0 };
 }
 
-/** Hands the bodies of gRPC messages on as they come. */
+/** Passes on the bodies of gRPC messages as they arrive. */
 class MessageScanner {
   bytes = 0;
   announcedBytes = 0;

@@ -41,7 +41,7 @@ function partsOf(options: OptionValues<typeof defaults>): Record<string, Part> {
   };
 }
 
-/** Finds the largest value to the byte, which a server with default flags accepts for a key of one byte. */
+/** Finds the exact size of the largest value that a server with default flags accepts for a one-byte key. */
 async function largestValue(client: GrpcClient, most: number): Promise<string> {
   let accepted = 0;
   let refused = most;
@@ -68,7 +68,7 @@ async function doubledValue(client: GrpcClient, most: number): Promise<string> {
     try {
       await put(client, "v", new Uint8Array(size));
     } catch (error) {
-      // The machine decides how far it goes, but the flag must have raised the limit.
+      // The actual maximum depends on the machine, but the flag must have raised the limit.
       if (taken.length === 0) throw error;
       return `${taken.join(", ")}; ${size / mebibyte} MiB: ${String(error)}`;
     }
@@ -95,7 +95,7 @@ async function fillKeys(
   return `${count} keys of 256 bytes in ${took}: ${memory} MB; ${restart}`;
 }
 
-/** Watches as many keys as there are watchers, over ten streams, and takes the time from a put to its event. */
+/** Watches one key per watcher over ten streams, and measures the latency from a put to its event. */
 async function addWatchers(
   server: ServerProcess,
   { client, count }: { client: GrpcClient; count: number },
@@ -135,7 +135,7 @@ async function addWatchers(
   return `${count} watchers in ${took}: ${memory} MB; from a put to its event ${median.toFixed(1)} ms at the median`;
 }
 
-/** Grants leases, then as many that expire at once, and takes the time until the last of these is gone. */
+/** Grants leases, then as many that expire at once, and measures the time until the last of these is gone. */
 async function grantLeases(
   server: ServerProcess,
   { client, count }: { client: GrpcClient; count: number },

@@ -29,7 +29,7 @@ export interface StallFigures {
 const heartbeatMs = 5;
 const clock = new NodeClock();
 
-/** Runs from `start` to `stop`. */
+/** Measures request latencies between `start` and `stop`. */
 export class StallMeter {
   readonly #puts: number[] = [];
   readonly #heartbeats: number[] = [];
@@ -76,7 +76,7 @@ export function open(endpoint: string): GrpcClient {
   return new GrpcClient(stream, { clock, authority: endpoint });
 }
 
-/** Calls, and rejects with the server's text. */
+/** Makes a call, and rejects with the server's error message if it fails. */
 export function call(client: GrpcClient, path: string, request: Uint8Array): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     client.unary(path, request, {}, (result) => {

@@ -1,4 +1,4 @@
-/** What a built server says about itself and its platform, and the header of its Defragment response. */
+/** Tests the version and platform information of a built server, and the header of its Defragment response. */
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -30,7 +30,7 @@ test("--version and a metric report the package's version and the commit, and /v
   assert.match(await text("/v3/maintenance/defragment", { method: "POST", body: "{}" }), /"header":.*"revision":"1"/);
 });
 
-test("on Alpine the server and the embedded one say that they need glibc", async (t) => {
+test("on Alpine, the server and the embedded server report that they need glibc", async (t) => {
   const preload = join(freshDirectory(t), "alpine.cjs");
   const code =
     'const fs = require("fs"), { existsSync } = fs; fs.existsSync = (path) => path === "/etc/alpine-release" || existsSync(path);';

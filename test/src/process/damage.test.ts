@@ -51,7 +51,7 @@ test("damage in the middle of the log is refused with file and offset, and nothi
 test("a record torn by a crash is truncated and saved in a copy, and earlier data is served", async (t) => {
   const dataDir = freshDirectory(t);
   const segment = await writtenMember(dataDir);
-  // Of the last record, a put of 8 KiB, a sector never reached the disk; nor did the store, which is behind the log.
+  // Simulates a crash in which one sector of the last record, an 8 KiB put, and the store's commit never reached the disk.
   const contents = readFileSync(segment);
   const sector = Math.ceil((contents.indexOf(Buffer.alloc(4096, 7)) + 512) / 512) * 512;
   overwrite(segment, sector, Buffer.alloc(512));

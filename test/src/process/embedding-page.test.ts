@@ -1,4 +1,4 @@
-/** The examples of docs/embedding.md, run as they stand there, with the package that users would install. */
+/** The examples of docs/embedding.md, run verbatim, with the package that users would install. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -28,7 +28,7 @@ async function countKeys(client: EtcdClient): Promise<number> {
   return Number((await client.call("KV.Range", range)).count);
 }
 
-test("a full disk stops writes with a clear error, loses nothing, and is overcome by a restart with space", async (t) => {
+test("a full disk stops writes with a clear error, loses nothing, and a restart with free space recovers", async (t) => {
   const disk = makeSmallDisk(join(tmpdir(), `etcd-small-disk-${process.pid}`), 220 * mebibyte);
   t.after(() => disk.remove());
   disk.fill(140 * mebibyte);

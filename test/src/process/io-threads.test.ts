@@ -28,7 +28,7 @@ async function write(client: EtcdClient, numbers: readonly number[], round: numb
   }
 }
 
-test("the threads run where Node allows them, and the member says so otherwise", async (t) => {
+test("I/O threads run where Node supports them, and otherwise the member reports that they are unavailable", async (t) => {
   const { etcd, endpoint } = await startMember(freshDirectory(t), [], env);
   const metrics = await (await fetch(`http://${endpoint}/metrics`)).text();
   // Later releases of older lines may be able to transfer sockets too.

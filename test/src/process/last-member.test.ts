@@ -1,4 +1,7 @@
-/** The last member of a cluster is restarted without a quorum: its data can be read and saved, and it says that it is not ready. */
+/**
+ * The last member of a cluster is restarted without a quorum: its data can be read and saved, and it reports that it is
+ * not ready.
+ */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { join } from "node:path";

@@ -17,7 +17,7 @@ test("V8 knows every flag that a server sets, and a start writes nothing into th
   assert.deepEqual(readdirSync(join(folder, "dist")), ["etcd.cjs"]);
 });
 
-test("a command that was copied alone says to use a link", async (t) => {
+test("a command that was copied without its installation suggests using a link", async (t) => {
   for (const name of ["etcd", "etcdctl", "etcdutl"]) {
     const copy = join(freshDirectory(t), name);
     cpSync(bin(name), copy);

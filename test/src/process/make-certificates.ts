@@ -12,7 +12,7 @@ async function openssl(...args: string[]): Promise<void> {
   assert.equal(said.code, 0, said.stderr);
 }
 
-/** `NAME.pem` and `NAME-key.pem` of a CA. */
+/** Creates a CA as `NAME.pem` and `NAME-key.pem`. */
 export async function makeCa(dir: string, name: string): Promise<void> {
   const files = ["-keyout", join(dir, `${name}-key.pem`), "-out", join(dir, `${name}.pem`)];
   await openssl("req", "-x509", ...newKey, ...files, "-days", "2", "-subj", `/CN=${name}`);
@@ -20,15 +20,15 @@ export async function makeCa(dir: string, name: string): Promise<void> {
 
 /** How a certificate differs from an ordinary one of this machine. */
 export interface CertOptions {
-  /** Alternative names as openssl writes them; default: those of loopback. */
+  /** Subject alternative names (SANs) in openssl's syntax; default: those of loopback. */
   readonly names?: string;
-  /** Days from now to its end; a negative number makes one that has ended. */
+  /** Days until it expires. A negative number creates an expired certificate. */
   readonly days?: number;
   /** Its subject as openssl writes it; default: the common name `NAME`. */
   readonly subject?: string;
 }
 
-/** A certificate from a CA, with its key. */
+/** Creates a certificate that the CA signs, and its key. */
 export async function makeCert(dir: string, name: string, ca: string, options: CertOptions = {}): Promise<void> {
   const { names = ownNames, days = 2, subject = `/CN=${name}` } = options;
   const request = join(dir, `${name}.csr`);
@@ -40,7 +40,7 @@ export async function makeCert(dir: string, name: string, ca: string, options: C
   await openssl("x509", "-req", "-in", request, ...issuer, ...out);
 }
 
-/** `NAME-crl.pem`: the list of one certificate that its CA revoked. */
+/** Writes `NAME-crl.pem`, a certificate revocation list (CRL) that revokes one certificate. */
 export async function revokeCert(dir: string, name: string, ca: string): Promise<void> {
   const config = join(dir, `${name}-crl.cnf`);
   const index = join(dir, `${name}-index.txt`);

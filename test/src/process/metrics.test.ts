@@ -11,7 +11,7 @@ const recorded = readFileSync(new URL("../../src/process/testdata/metrics-3.4.23
   .split("\n")
   .filter((line) => line !== "" && !line.startsWith("#"));
 
-/** Metrics that are not there, and why. */
+/** The metrics that are not exported, with the reasons. */
 const absent: readonly (readonly [pattern: RegExp, why: string])[] = [
   [/^etcd_debugging_disk_backend_commit_/, "bbolt's own steps; the store is LMDB"],
   [/^etcd_debugging_auth_revision/, "needs auth"],
@@ -28,7 +28,7 @@ function familiesOf(text: string): Set<string> {
   return new Set([...text.matchAll(/^# TYPE (\S+) (\S+)$/gm)].map(([, name, type]) => `${name} ${type}`));
 }
 
-test("every metric of etcd 3.4.23 that one member can feed is exported, with its type", {
+test("every metric of etcd 3.4.23 that applies to a single member is exported, with its type", {
   skip: skipWithout("curl"),
 }, async (t) => {
   const { etcd, endpoint } = await startMember(freshDirectory(t), ["--compat", "3.4"]);
@@ -40,7 +40,7 @@ test("every metric of etcd 3.4.23 that one member can feed is exported, with its
   await etcd.stop();
 });
 
-test("requests count by the client's API version; --metrics extensive adds the time of calls", {
+test("requests are counted by the client's API version; --metrics extensive adds request latencies", {
   skip: skipWithout("curl", "etcdctl"),
 }, async (t) => {
   const { etcd, endpoint } = await startMember(freshDirectory(t), ["--metrics", "extensive"]);

@@ -1,4 +1,4 @@
-/** What etcd 3.8 added for clients and operators, on a real process. */
+/** Tests the client and operator features that etcd 3.8 added, on a real process. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bin, type Message, ServerProcess } from "../harness/index.ts";

@@ -1,4 +1,4 @@
-/** The commands of the README and of the pages for operators, run as they stand there; only the address is that of the test's server. */
+/** Runs the commands of the README and of the operator pages verbatim, except for the server's address. */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

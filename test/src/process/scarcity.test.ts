@@ -1,4 +1,7 @@
-/** Real processes that lack file descriptors or disk space: optional operations fail alone and name the cause, and serving goes on. */
+/**
+ * Real processes that lack file descriptors or disk space: only optional operations fail, with an error that names the
+ * cause, and the member keeps serving.
+ */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";

@@ -10,7 +10,7 @@ after(endAll);
 
 interface Bootstrap {
   readonly scheme: "http" | "https";
-  /** The name under which the records stand. */
+  /** The DNS name of the SRV records. */
   readonly service: string;
   readonly flags: readonly string[];
 }

@@ -19,7 +19,7 @@ const failingSyncs = `
   fs.fdatasync = (fd, done) => (fault() ? setImmediate(done, fault()) : fdatasync(fd, done));
   fs.fdatasyncSync = (fd) => { if (fault()) throw fault(); fdatasyncSync(fd); };`;
 
-test("a failed fsync is not acknowledged, and ends the process with code 1, the file and the repair", async (t) => {
+test("a failed fsync is not acknowledged, and the process exits with code 1, naming the file and how to repair it", async (t) => {
   const dir = freshDirectory(t);
   const dataDir = join(dir, "data");
   const script = join(dir, "fail.cjs");
@@ -39,7 +39,7 @@ test("a failed fsync is not acknowledged, and ends the process with code 1, the 
   assert.match(etcd.stderr, /Check the disk, then restart the member/);
 });
 
-test("a truncated WAL ends the start with code 1, the file and the repair, even if no store shows the loss", async (t) => {
+test("a truncated WAL fails the start with code 1, naming the file and how to repair it, even if no store shows the loss", async (t) => {
   const dataDir = freshDirectory(t);
   const { etcd, endpoint } = await startMember(dataDir);
   const client = new EtcdClient(endpoint);

@@ -63,7 +63,7 @@ test("probes and releases pass an exhausted limit on the JSON gateway and on v2"
   assert.deepEqual(new Set(await Promise.all(exempt)), new Set([200]));
 });
 
-test("a put that keeps its value pays for that value", async () => {
+test("a put that keeps the existing value is charged for that value's size", async () => {
   await json("rate-limit/delete", { name: "default" });
   await putJson("kept", "x".repeat(100_000));
   await json("rate-limit/set", { name: "default", write_bytes: 1000 });

@@ -1,4 +1,7 @@
-/** The life of clusters that `etcdutl init` wrote, with real processes on loopback. The `init` suite runs them on separate hosts. */
+/**
+ * Tests the lifecycle of clusters that `etcdutl init` wrote, with real processes on loopback. The `init` suite runs
+ * them on separate hosts.
+ */
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** Checks that clients without a permitted identity get nowhere in a cluster that `etcdutl init` wrote. */
+/** Checks that clients without a permitted identity are denied access to a cluster that `etcdutl init` wrote. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { get } from "node:https";

@@ -129,7 +129,7 @@ test("the cache serves repeated reads, and never a value that was overwritten el
   assert.equal(await read(), "2");
 });
 
-test("a keep-alive is answered after its sender has half-closed", options, async () => {
+test("a keep-alive gets a response after its sender has half-closed", options, async () => {
   const stream = tenant.stream(Lease.LeaseKeepAlive);
   for (const id of [1n, 1n, 99n]) void stream.send({ id });
   stream.finish();

@@ -43,7 +43,7 @@ for (const { name, expected, actual, how } of different) {
   });
 }
 
-test("compareShape() accepts other values under other ids, and refuses other types and fields", () => {
+test("compareShape() accepts different values and IDs, and rejects different types and fields", () => {
   const expected = { followers: { "6e3bd23ae5f1eae0": { fail: 0 } } };
   assert.deepEqual(compareShape(expected, { followers: { a8266ecf031671f3: { fail: 7 } } }), []);
   assert.equal(compareShape(expected, { followers: { a8266ecf031671f3: { fail: "7" } } }).length, 1);

@@ -9,7 +9,7 @@ type Fields = { readonly [name: string]: Json };
 
 const indexFields = new Set(["createdIndex", "modifiedIndex", "index"]);
 const timePattern = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
-/** Time stamp that Go prints for no time at all. */
+/** Go's zero time, which stands for an unset timestamp. */
 const never = "0001-01-01T00:00:00Z";
 const hexIdPattern = new RegExp(`^${printedId}$`);
 const ttlToleranceSeconds = 2;
@@ -18,7 +18,7 @@ const ttlToleranceSeconds = 2;
 export interface Comparing {
   /** Added to every index of the document. */
   readonly shift: number;
-  /** Listings are compared in the order in which they come. */
+  /** Whether the order of a listing must match too. */
   readonly isSorted: boolean;
 }
 

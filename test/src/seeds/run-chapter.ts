@@ -14,7 +14,7 @@ const pollMs = 50;
 const peerRequestTimeoutMs = 5_000;
 const padsMax = 100;
 
-/** Runs a chapter; the list of complaints is empty when the document is right. */
+/** Runs a chapter, and returns its differences from the document. */
 export async function runChapter(chapter: Chapter, program: readonly string[]): Promise<string[]> {
   const terminal = new Terminal([...program, ...(chapter.flags ?? [])]);
   const run = new ChapterRun(chapter, terminal);
@@ -77,7 +77,7 @@ class ChapterRun {
     await this.#until(`${watch} waits`, async () => (await watchersAt(url)) > before);
   }
 
-  /** Makes hidden changes until the server reaches the chapter's next index. */
+  /** Writes a filler key until the next change will have the given index. */
   async #reachIndex({ index }: Index): Promise<void> {
     const url = [...this.#servers.values()][0]?.url ?? "";
     for (let pads = 0; pads <= padsMax; pads++) {
@@ -113,7 +113,7 @@ class ChapterRun {
     this.#judge(command, differences);
   }
 
-  /** The running member that says of itself that it has this role. */
+  /** Returns the running member that reports this role. */
   async #member(role: "leader" | "follower"): Promise<Server> {
     let found: Server | undefined;
     await this.#until(`a member is ${role}`, async () => {

@@ -1,5 +1,5 @@
 /**
- * Every command of the three documents of etcd's v2 family, with real curl and real flags. `--only 001` selects a document,
+ * Runs every command in the etcd 2, 0.4 and 0.2 documents, with real curl and real flags. `--only 001` selects a document,
  * `--chapter WORD` the chapters whose title contains the word, and `--exec "PROGRAM FLAGS"` another server.
  *
  * The documents name fixed ports, so each runs in a network namespace of its own. With `--here`, or where the system allows no

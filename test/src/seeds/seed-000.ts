@@ -1,7 +1,7 @@
 /**
- * "etcd API" of the etcd 2 documentation, chapter by chapter. Its examples come from many servers, so each chapter
- * first makes the changes that its first index implies, and numbers from other runs are replaced. A response that
- * neither etcd 2.3 nor 3.4 gives as printed has a remark.
+ * The chapters of "etcd API" in the etcd 2 documentation. Its examples come from different servers, so each chapter
+ * first advances the store to its first index, and numbers from other runs are replaced. Where neither etcd 2.3 nor 3.4
+ * returns the printed response, the step has a `remark`.
  */
 import { printedId } from "../harness/index.ts";
 import { type Chapter, given, type Json, type Seed, type Start, type Step } from "./step.ts";

@@ -19,7 +19,7 @@ function peer(i: 1 | 2 | 3 | 4): Start {
   };
 }
 
-/** Starts of the three machines of a cluster. */
+/** The steps that start a cluster of three machines. */
 export const cluster: readonly Step[] = [peer(1), peer(2), peer(3)];
 
 function configured(config: string, response: Json): Run {

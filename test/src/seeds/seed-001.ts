@@ -1,7 +1,7 @@
 /**
- * "etcd API" of the etcd 0.4 documentation, chapter by chapter; its lock and leader modules are those of 0.3, because 0.4.9
- * had dropped them. Numbers of other runs and answers that no release gave as printed are treated as in `seed-000.ts`; for
- * the errors that the modules' chapters describe without a command, the command is added.
+ * The chapters of "etcd API" in the etcd 0.4 documentation. The lock and leader modules are those of 0.3, because 0.4.9
+ * removed them. Numbers from other runs, and responses that no release returns as printed, are handled as in
+ * `seed-000.ts`. Where a module's chapter describes an error without a command, a command is added.
  */
 import { as04, cluster, config, machineChapters } from "./seed-001-machines.ts";
 import { type Chapter, given, type Json, type Seed, type Start, type Step } from "./step.ts";
@@ -17,7 +17,7 @@ const indexHeaders = {
   "X-Raft-Index": /^\d+$/,
   "X-Raft-Term": /^\d+$/,
 };
-/** Time stamp that Go prints for no time at all. */
+/** Go's zero time, which stands for an unset timestamp. */
 const never = "0001-01-01T00:00:00Z";
 const listingRemark = "the document leaves out the key of the root, and /foo which its text sees there";
 const ttlMessage = "The given TTL in POST form is not a number";

@@ -6,9 +6,9 @@
 /** A JSON value, as a document prints it. */
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
 
-/** Expected output and end of a command. */
+/** The expected output and exit status of a command. */
 export interface Answer {
-  /** HTTP status of the last response; default: none is looked at. */
+  /** The HTTP status of the last response. By default it is not checked. */
   readonly status?: number;
   /** Headers of the last response. */
   readonly headers?: Readonly<Record<string, string | RegExp>>;
@@ -16,15 +16,15 @@ export interface Answer {
   readonly json?: Json;
   /** A body with the same fields of the same types; the values are an example. */
   readonly shape?: Json;
-  /** The whole body as text, white space at its end aside, or what it must match. */
+  /** The whole body as text, ignoring trailing whitespace, or a pattern that it must match. */
   readonly text?: string | RegExp;
-  /** Expected text of curl about the connection. */
+  /** A pattern that curl's stderr must match. */
   readonly stderr?: RegExp;
   /** The expected exit of curl; by default it must succeed. */
   readonly exit?: "failing" | "either way";
 }
 
-/** Runs a command to its end. */
+/** Runs a command and waits for it to exit. */
 export interface Run extends Answer {
   readonly run: string;
   /** Sent to a member of this role instead of the one that the command names. */
@@ -35,13 +35,13 @@ export interface Run extends Answer {
   readonly remark?: string;
 }
 
-/** Runs a command "in one terminal" while the next ones run in another; goes on when the server has the watcher. */
+/** Starts a command in the background ("in one terminal"), and continues once the server has registered the watcher. */
 export interface Watch {
   readonly watch: string;
   readonly as: string;
 }
 
-/** Expected output of the command in the other terminal, once it has ended. */
+/** The expected output of a background command, after it has exited. */
 export interface Returns extends Answer {
   readonly returns: string;
   readonly remark?: string;
@@ -53,17 +53,17 @@ export interface Start {
   readonly as: string;
   /** The server responds only once the next one has started, so continue without waiting. */
   readonly needsNext?: boolean;
-  /** Address for clients, as far as a scheme and port. */
+  /** The client URL: scheme, host and port. */
   readonly url: string;
 }
 
-/** Ends a server: by its name, or whichever leads. */
+/** Sends a signal to a server, selected by name or as the current leader. */
 export interface Kill {
   readonly kill: string;
   readonly signal: "SIGINT" | "SIGKILL";
 }
 
-/** A command that the document supposes to have run already; it must work. */
+/** A setup command that the document assumes has already run. It must succeed. */
 export interface Given {
   readonly given: string;
 }
@@ -73,12 +73,12 @@ export function given(...commands: readonly string[]): Given[] {
   return commands.map((command) => ({ given: command }));
 }
 
-/** Makes hidden changes until the next one has this index, so that the numbers of the document are those of the server. */
+/** Writes a filler key until the next change will have this index, so that the server's indexes match the document's. */
 export interface Index {
   readonly index: number;
 }
 
-/** One line of a table. */
+/** One step of a chapter. */
 export type Step = Run | Watch | Returns | Start | Kill | Given | Index;
 
 /** Steps that share a folder and its servers; every chapter begins in an empty folder. */
@@ -86,7 +86,7 @@ export interface Chapter {
   readonly title: string;
   /** Flags that select the release, which the document's own program did not need. */
   readonly flags?: readonly string[];
-  /** Added to every index in the document: releases differ in what they write before the first request. */
+  /** An offset for every index in the document, because releases differ in how much they write before the first request. */
   readonly shift?: number;
   /** Puts the certificates of the document's `fixtures/ca` in place. */
   readonly hasCertificates?: boolean;

@@ -1,7 +1,7 @@
 /**
- * A folder with the programs of a document in it, and a shell there. curl is told by its own configuration file to keep the
- * response headers, so that the commands stay as they are written. Everything started here ends with `close`, and servers also with
- * this process, however that dies.
+ * A shell in a temporary folder that contains the programs that a document uses. A curl configuration file saves the
+ * response headers, so that commands run unchanged. `close` kills everything that was started here. Servers are also
+ * killed when this process exits or crashes.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -33,7 +33,7 @@ const outputKept = 65_536;
 const commandTimeoutMs = 90_000;
 const stopTimeoutMs = 10_000;
 
-/** See the top of this file. */
+/** Runs a document's commands and servers in a temporary folder. */
 export class Terminal {
   readonly folder = mkdtempSync(join(tmpdir(), "etcd-seed-"));
   readonly #shells = new Set<Program>();
@@ -49,7 +49,7 @@ export class Terminal {
     }
   }
 
-  /** Runs a command to its end. */
+  /** Runs a command and waits for it to exit. */
   async run(command: string): Promise<Ended> {
     const home = this.#curlHome();
     const shell = this.#spawn(command, home);
@@ -57,7 +57,7 @@ export class Terminal {
     return { exit, stdout: shell.stdout, stderr: shell.stderr, ...lastResponse(join(home, "headers")) };
   }
 
-  /** Starts a server, whether it will serve or not. */
+  /** Starts a server without waiting for it to become ready. */
   start(command: string, url: string): Server {
     const shell = this.#spawn(`exec ${command}`, this.folder);
     endWithUs(shell.child);
@@ -75,7 +75,7 @@ export class Terminal {
     };
   }
 
-  /** Ends what still runs and removes the folder. */
+  /** Kills all remaining processes and removes the folder. */
   async close(): Promise<void> {
     for (const shell of this.#shells) await exitWithin(shell, 0);
     rmSync(this.folder, { recursive: true, force: true });

@@ -1,4 +1,4 @@
-/** Combines odd settings, and spells them as flags, environment variables or a config file. */
+/** Combines unusual settings, and renders them as flags, environment variables or a config file. */
 import { SeededRandom } from "../harness/index.ts";
 import { gatewaySettings, proxySettings, type Setting, serverSettings } from "./odd-settings.ts";
 

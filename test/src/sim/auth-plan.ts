@@ -27,7 +27,7 @@ export type AuthSpec =
 
 const gapMs = 400;
 
-/** Draws the steps with their moments. */
+/** Generates the authentication steps and their times. */
 export function drawAuth({
   seed,
   durationMs,

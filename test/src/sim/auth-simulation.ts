@@ -13,14 +13,14 @@ const { Auth, KV } = services;
 const key = bytesOf("a");
 /** A user name that does not exist. */
 const intruder = "mallory";
-/** A role that is granted twice, or `root` when it is there, changes nothing the second time. */
+/** Changes that have no effect when repeated, such as granting a role that the user already has. */
 const repeatable: ReadonlySet<AuthChange> = new Set<AuthChange>(["userGrantRole"]);
 
 /** Changes users and roles, and checks the results. */
 export class AuthSimulation {
   readonly #hosts: readonly SimulatedHost[];
   readonly #complain: (text: string) => void;
-  /** Changes that were certainly made, and those that may have been. */
+  /** The numbers of changes that were certainly applied, and that may have been. */
   #made = 0;
   #possible = 0;
   #isEnabled = false;
@@ -30,7 +30,7 @@ export class AuthSimulation {
     this.#complain = complain;
   }
 
-  /** Does a step at a host; nothing happens while it does not serve. */
+  /** Runs a step on a host. Does nothing while the host is not serving. */
   do(spec: AuthSpec, host: number): void {
     const life = this.#hosts[host]!.life;
     if (life?.serving !== true) return;
@@ -100,7 +100,7 @@ export class AuthSimulation {
   }
 }
 
-/** Returns all that a member knows of users and roles, as one text. */
+/** Returns a member's users and roles as one string. */
 function contentOf({ auth: { store } }: Member): string {
   const users = store.userNames().map((name) => `${name}=${store.user(name)!.roles.join("+")}`);
   const roles = store.roleNames().map((name) => {

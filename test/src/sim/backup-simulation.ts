@@ -22,7 +22,7 @@ import { runPlan } from "./run-plan.ts";
 import type { Mutation } from "./simulated-host.ts";
 import type { Plan } from "./step.ts";
 
-/** The complaints about one schedule, and what its archive went through. */
+/** The violations of one schedule, and statistics about its archive. */
 export interface BackupVerdict {
   readonly complaints: readonly string[];
   readonly excused: ExcuseCounts;

@@ -31,12 +31,12 @@ export function textOf(bytes: Uint8Array): string {
   return text;
 }
 
-/** Key and end of a span. */
+/** Returns the key and range end of a span as bytes. */
 export function spanOf({ key, end }: Span): { key: Uint8Array; rangeEnd: Uint8Array } {
   return { key: bytesOf(key), rangeEnd: bytesOf(end) };
 }
 
-/** The put of a step. */
+/** Builds the put request of a step. */
 export function putOf(spec: PutSpec): PutRequest {
   const { prevKv, ignoreValue, ignoreLease } = spec;
   const key = bytesOf(spec.key);
@@ -44,12 +44,12 @@ export function putOf(spec: PutSpec): PutRequest {
   return PutRequest.create({ key, value, lease: leaseId(spec.lease), prevKv, ignoreValue, ignoreLease });
 }
 
-/** The delete of a step. */
+/** Builds the delete request of a step. */
 export function deleteOf(spec: DeleteSpec): DeleteRangeRequest {
   return DeleteRangeRequest.create({ ...spanOf(spec), prevKv: spec.prevKv });
 }
 
-/** The range of a step; `latest` is the newest revision that clients have seen. */
+/** Builds the range request of a step. `latest` is the newest revision that clients have seen. */
 export function rangeOf(spec: RangeSpec, latest: number): RangeRequest {
   const { serializable, limit, countOnly, keysOnly, sortOrder, sortTarget } = spec;
   const revision = spec.back === undefined ? 0 : Math.max(1, latest - spec.back);
@@ -57,7 +57,7 @@ export function rangeOf(spec: RangeSpec, latest: number): RangeRequest {
   return RangeRequest.create({ ...spanOf(spec), ...options, revision });
 }
 
-/** The transaction of a step. */
+/** Builds the transaction request of a step. */
 export function txnOf(spec: TxnSpec, latest: number): TxnRequest {
   const operation = (each: TxnSpec["success"][number]): RequestOp => {
     if (each.kind === "put") return RequestOp.create({ requestPut: putOf(each) });

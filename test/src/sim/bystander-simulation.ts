@@ -42,7 +42,7 @@ const tombstoneKeyBytes = 18;
 const putsPerTxn = 100;
 /** The timeout of a probe, which is Kubernetes' default. */
 const probeMsMax = 1_000;
-/** That of the real peer transport. */
+/** The timeout of the real peer transport. */
 const peerTimeoutMs = 5_000;
 /** The reads that each member gets during a leadership transfer, one per millisecond. */
 const transferReadCount = 30;

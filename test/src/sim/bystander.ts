@@ -40,7 +40,7 @@ interface Connection<Request> {
   isEnded: boolean;
 }
 
-/** Complains when it loses its lease or lock, misses an event, or is refused. Call `tick` every 100 ms. */
+/** Reports a violation if it loses its lease or lock, misses an event, or is rejected. Call `tick` every 100 ms. */
 export class Bystander {
   readonly #parts: BystanderParts;
   #renewing: Connection<{ id: bigint }> | undefined;
@@ -144,7 +144,7 @@ export class Bystander {
     this.#renewedMs = this.#nowMs;
   }
 
-  /** Pings the member, and returns whether the connection is worth keeping. */
+  /** Pings the member, and returns whether the connection is still usable. */
   #isUsable<Request>(connection: Connection<Request> | undefined): boolean {
     if (connection === undefined || connection.isEnded || !connection.life.serving) return false;
     connection.life.clock.enter(() => {

@@ -10,7 +10,7 @@ import type { Life, SimulatedHost } from "./simulated-host.ts";
 import type { CallSpec } from "./step.ts";
 import type { World } from "./world.ts";
 
-/** Where a request goes, and which step it belongs to. */
+/** The host that a request is sent to, and its step. */
 export interface Target {
   readonly host: SimulatedHost;
   readonly index: number;
@@ -95,7 +95,7 @@ function start(life: Life, { kind, request }: Request, done: (response: Answer<A
   stream.send(request);
 }
 
-/** The header of a call's response, if it was answered. */
+/** Returns the header of a call's response; undefined without a response. */
 export function headerOf(call: AnyCall): ResponseHeader | undefined {
   return call.response?.header;
 }

@@ -1,4 +1,4 @@
-/** Draws a schedule from a seed: bursts of requests from many clients on a handful of keys, and faults between them. */
+/** Generates a schedule from a seed: bursts of requests from many clients on a handful of keys, and faults between them. */
 import { CompareResult, CompareTarget, FilterType, SortOrder, SortTarget } from "@etcd-ts/proto";
 import { SeededRandom } from "@etcd-ts/server/testing";
 import { drawAuth } from "./auth-plan.ts";
@@ -21,7 +21,7 @@ import { drawWitness, witnessHosts } from "./witness-plan.ts";
 
 const keys = ["a", "a/", "a/1", "a/2", "b", "b/x", "c", "d", "e"];
 const leaseTtls = [1, 2, 2, 3, 5, 8, 60];
-/** Mean time between requests: some schedules are busy, and in some every change has the cluster for itself. */
+/** Mean times between requests. Some schedules are busy, and in others requests rarely overlap. */
 const meanGapsMs = [50, 100, 200, 400];
 const clusterSizes = [1, 1, 3, 3, 3, 3, 3, 3, 5, 7];
 
@@ -29,7 +29,7 @@ const clusterSizes = [1, 1, 3, 3, 3, 3, 3, 3, 5, 7];
 export interface PlanOptions {
   readonly seed: number;
   readonly seconds: number;
-  /** 0 or left out: drawn, from 1 to 7. */
+  /** The number of hosts. If 0 or omitted, it is chosen at random from 1 to 7. */
   readonly hosts?: number;
   /** Whether the log is a journal in a database, and not Raft. */
   readonly journal?: boolean;
@@ -37,7 +37,7 @@ export interface PlanOptions {
   readonly witness?: boolean;
 }
 
-/** Draws a plan from the seed. */
+/** Generates a plan from the seed. */
 export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false, witness = false }: PlanOptions): Plan {
   const durationMs = seconds * 1000;
   const draw = new Draw(new SeededRandom(seed));
@@ -87,7 +87,7 @@ export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false, 
   return journal ? { ...plan, journal, bootstrapMembers: hosts, forcedStart: undefined } : plan;
 }
 
-/** How members start, and whether all but one are lost in the end. */
+/** Chooses the election options, and whether the schedule ends with a forced start. */
 function drawEnding(draw: Draw, hosts: number): Pick<Plan, "tickAdvance" | "forcedStart" | "preVote"> {
   const tickAdvance = draw.oneIn(2);
   const forcedStart: ForcedStartPlan = {
@@ -100,7 +100,7 @@ function drawEnding(draw: Draw, hosts: number): Pick<Plan, "tickAdvance" | "forc
   return { tickAdvance, forcedStart: isForced ? forcedStart : undefined, preVote: !draw.oneIn(4) };
 }
 
-/** Draws the parts of one plan from one source of random numbers. */
+/** Generates the parts of one plan from one random source. */
 class Draw {
   readonly #random: SeededRandom;
   #values = 0;

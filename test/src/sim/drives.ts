@@ -15,7 +15,7 @@ import {
 /** The process that uses the drives, and is notified of their faults. */
 export interface DriveUser {
   readonly clock: Clock;
-  /** Called when the disk fails the process. */
+  /** Called when a disk operation of the process fails. */
   onTrouble(): void;
 }
 
@@ -62,7 +62,7 @@ export class Drives {
     return this.#disk;
   }
 
-  /** Draws the duration of an fsync. */
+  /** Returns a random duration for an fsync. */
   syncMs(): number {
     return this.#delayMs({ kind: "datasync" });
   }
@@ -73,7 +73,7 @@ export class Drives {
     return this.#backend;
   }
 
-  /** The process is gone, and perhaps the power with it. */
+  /** Detaches the drives from a process that has exited, optionally with a power cut. */
   detach(isPowerCut: boolean): void {
     this.#backend?.crash({ keepsRunningCommit: this.#random.below(2) === 0 });
     this.#backend = undefined;
@@ -116,7 +116,7 @@ export class Drives {
     this.#full = isFull;
   }
 
-  /** Ends slowness and lack of space. */
+  /** Clears the slow-disk and full-disk faults. */
   heal(): void {
     this.#slowMs = 0;
     this.#full = false;
@@ -147,7 +147,7 @@ function writtenLength(bytes: Uint8Array): number {
   return length;
 }
 
-/** Whether an operation needs space of its own. */
+/** Returns whether an operation allocates disk space. */
 function grows({ kind, path }: DiskOperation): boolean {
   if (kind === "preallocate" || kind === "create" || kind === "mkdir") return true;
   // The WAL writes into preallocated space.

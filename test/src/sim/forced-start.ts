@@ -26,7 +26,7 @@ export interface ForcedStartParts {
   /** Waits until a condition holds, and returns whether it does. */
   holds(condition: () => boolean): Promise<boolean>;
   pass(ms: number): Promise<void>;
-  /** Watches go on no later than at this revision. */
+  /** Makes all watches resume no later than right after this revision. */
   rewind(revision: number): void;
   complain(text: string): void;
 }
@@ -36,7 +36,7 @@ const writesBefore = 20;
 const lastWrites = 12;
 const keys = ["a", "b", "c"];
 
-/** Loses all hosts but one, and brings that one back alone. */
+/** Destroys all hosts but one, and restarts that one as a single-member cluster. */
 export class ForcedStart {
   readonly #parts: ForcedStartParts;
   readonly #plan: ForcedStartPlan;
@@ -47,7 +47,7 @@ export class ForcedStart {
     this.#plan = plan;
   }
 
-  /** Loses the others, and brings the survivor back alone; false when it does not serve. */
+  /** Destroys the other hosts, and restarts the survivor alone. Returns false if it does not serve. */
   async run(): Promise<boolean> {
     const { hosts, network, v2, complain, holds } = this.#parts;
     const { survivor, how, cutMs, lastMs } = this.#plan;

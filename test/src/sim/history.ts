@@ -61,7 +61,7 @@ export interface Call<Kind extends CallKind = CallKind> {
   /** Text of the error, if the call failed. */
   error: string | undefined;
 }
-/** A call of any kind, told apart by `kind`. */
+/** A call of any kind, discriminated by `kind`. */
 export type AnyCall = { [Kind in CallKind]: Call<Kind> }[CallKind];
 
 /** A change of one key, as a watch reported it. */
@@ -73,7 +73,7 @@ export interface SeenEvent {
   readonly prevKv: Kv | undefined;
 }
 
-/** A key-value with texts instead of bytes. */
+/** A key-value pair with strings instead of bytes. */
 export interface Kv {
   readonly key: string;
   readonly value: string;
@@ -115,7 +115,7 @@ export interface WatchLog {
 /** All calls and watches of a schedule. */
 export interface History {
   readonly calls: AnyCall[];
-  /** Watches everything from the first revision on; its log is what the other checks build on. */
+  /** A watch on all keys from the first revision. The other checks rely on its log. */
   readonly observer: WatchLog;
   readonly watches: WatchLog[];
   /** Prefix of the keys of a client whose calls are not recorded. Revisions that change only such keys need no author. */

@@ -41,7 +41,7 @@ const outageExit: Excuse = {
   errorClass: JournalError,
   message: /^cannot open the journal.*the database is down/,
 };
-/** Of two processes that start with one ID at about the same time, neither can tell that it is the original. */
+/** When two processes start with the same ID at about the same time, neither can determine which is the original. */
 const tieExit: Excuse = {
   name: "exit of an original that started together with its copy",
   errorClass: JournalError,

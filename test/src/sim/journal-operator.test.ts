@@ -8,7 +8,7 @@ import type { JournalMutation } from "./journal-operator-server.ts";
 
 const seedsMax = 200;
 
-/** Returns a mutation's port, on which all databases seem alike in some fields of their origin. */
+/** Returns a faulty database port that reports the same values for these origin fields in every database. */
 function withOrigin(alike: Partial<JournalOrigin>): NonNullable<JournalMutation["database"]> {
   return (database) => ({
     read: (index) => database.read(index).then((reading) => ({ ...reading, origin: { ...reading.origin!, ...alike } })),
@@ -87,7 +87,7 @@ const mutations: readonly (JournalMutation & { name: string; seed: number; viola
   },
 ];
 
-test("a journal cluster keeps its promises under operators' mistakes", async () => {
+test("a journal cluster keeps its guarantees despite operator mistakes", async () => {
   for (let seed = 1; seed <= 25; seed++) {
     const { violations } = await runJournalOperator(seed);
     assert.deepEqual(violations, [], `npm run suite -- sim --journal-operator --seed ${seed}`);

@@ -1,6 +1,7 @@
 /**
- * The operator model of the journal. A seeded schedule does to a production cluster what people do: it clones databases and servers,
- * swaps and rewinds the database, wipes and misconfigures servers, and adds kills and outages. `OperatorChecks` judges every step.
+ * The operator model of the journal. A seeded schedule clones databases and servers, swaps and rewinds the database,
+ * wipes and misconfigures servers, and injects kills and outages. `OperatorChecks` checks the invariants after every
+ * step.
  */
 
 import { SeededRandom } from "@etcd-ts/server/testing";
@@ -135,7 +136,7 @@ class Schedule {
       ["a synchronous standby", { timeline: journal.origin.timeline + 1 }],
     ] as const);
     this.#record(`swap production's database for ${how}`);
-    // From now on an earlier physical clone cannot be told from a former primary, which the manual states as a limit.
+    // From now on an earlier physical clone is indistinguishable from a former primary, which the manual states as a limit.
     if (how !== "a loaded dump") await this.#disown(journal.origin.tables);
     journal.origin = { ...journal.origin, ...origin };
   }

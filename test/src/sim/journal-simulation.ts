@@ -20,9 +20,9 @@ import type { Life, SimulatedHost } from "./simulated-host.ts";
 import type { Step } from "./step.ts";
 import type { World } from "./world.ts";
 
-/** As the PostgreSQL adapter's, after which a statement's outcome is unknown. */
+/** The PostgreSQL adapter's timeout, after which a statement's outcome is unknown. */
 const silenceMs = 3_000;
-/** Even in calm weather, one statement in a hundred fails. */
+/** The baseline fault rates: one statement in a hundred fails. */
 const calm: Weather = { lossShare: 10, duplicateShare: 0, delayMs: 0 };
 
 const unreachable: Excuse = {
@@ -60,7 +60,7 @@ export class JournalSimulation {
     this.#journal = new MemoryJournal({ clock: parts.world.clock, openDigest: openSha256 });
   }
 
-  /** Starts the member of a host's new life. */
+  /** Starts the member for a new process run of a host. */
   start(
     { index, life, onFatal }: { readonly index: number; readonly life: Life; onFatal(error: Error): void },
     { ports, options }: { readonly ports: MemberPorts; readonly options: MemberOptions },
@@ -75,7 +75,7 @@ export class JournalSimulation {
     return this.#hasLostTail ? [...excuses, lostTail] : excuses;
   }
 
-  /** Carries out a step that means something else on a journal. Returns false for all others. */
+  /** Runs a step that behaves differently on a journal. Returns false for all other steps. */
   do({ what, host: index }: Step): boolean {
     const { world, hosts } = this.#parts;
     if (what.kind === "place" || what.kind === "damage") hosts()[index]!.wipe();
@@ -111,7 +111,7 @@ export class JournalSimulation {
     put(witness, (error) => {
       isAcknowledged = error === undefined;
     });
-    // Long enough for the witness to commit its store, so that it remembers the write after a crash.
+    // Long enough for the acknowledging server to commit its store, so that the write survives a crash.
     await pass(1_500);
     if (!isAcknowledged) return complain("a write before the failover was not acknowledged");
     if (this.#random.below(2) === 0) witness.pause(1_000);
@@ -119,7 +119,7 @@ export class JournalSimulation {
     this.#journal.tables = standby;
     this.#hasLostTail = true;
     await pass(200);
-    // Few enough that no checkpoint replaces the history before the witness has seen it.
+    // Few enough that no checkpoint replaces the history before the acknowledging server has seen it.
     for (let count = this.#random.below(4); count > 0 && others.length > 0; count--) put(others[0]!, () => {});
     await pass(5_000);
     if (hosts().some(({ life }) => life?.serving === true)) complain("a server serves although entries were lost");
@@ -158,7 +158,7 @@ export class JournalSimulation {
     });
   }
 
-  /** A statement does not outlive its process by long: that would be a heartbeat of a second process with the same ID. */
+  /** A statement must not arrive long after its process died, or it would look like a heartbeat of a duplicate process. */
   #late(operation: () => unknown, life: Life): void {
     if (!life.clock.dead) operation();
   }

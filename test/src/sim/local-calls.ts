@@ -28,7 +28,7 @@ export interface Tampering {
   message?(path: string, message: unknown): unknown[];
 }
 
-/** Handlers by path, and calling them. */
+/** Registers gRPC handlers by path, and calls them in process. */
 export class LocalCalls {
   readonly #tampering: Tampering;
   readonly #unary = new Map<string, (call: UnaryCall) => void>();

@@ -1,12 +1,12 @@
 /**
- * `npm run suite -- sim --seed N [--seeds COUNT] [--seconds S] [--hosts M] [--all]`: runs schedules from one seed on, and
- * stops at the first that fails, with the command that repeats it and its steps, as few as were found to be enough. With
- * `--all` it goes on, and names each that fails with its first complaint. With `--quotas` it runs the schedules of
- * `quota-simulation.ts` instead, and with `--journal` the members run on a journal in place of Raft.
- * `--operator`, `--journal-operator` and `--joining` run the operator models for backup, the journal and joining.
- * `--operations` runs the model that combines joining, the witness, backup, recovery and `doctor`.
- * `--bystander` runs the schedules of `bystander-simulation.ts`. `--witness` gives those, or the usual schedules, a witness.
- * `--witness-model` runs the model check of `witness-model.ts`.
+ * `npm run suite -- sim --seed N [--seeds COUNT] [--seconds S] [--hosts M] [--all]`: runs schedules from seed N on. It
+ * stops at the first failure, and prints the command that reproduces it and its minimized steps. With `--all` it
+ * continues, and prints the first violation of each failing seed. With `--quotas` it runs the schedules of
+ * `quota-simulation.ts` instead, and with `--journal` the members run on a journal in place of Raft. `--operator`,
+ * `--journal-operator` and `--joining` run the operator models for backup, the journal and joining. `--operations` runs
+ * the model that combines joining, the witness, backup, recovery and `doctor`. `--bystander` runs the schedules of
+ * `bystander-simulation.ts`. `--witness` gives those, or the usual schedules, a witness. `--witness-model` runs the
+ * model check of `witness-model.ts`.
  */
 
 import { numberOption, parseOptions } from "../harness/index.ts";

@@ -29,7 +29,7 @@ import {
   swapsBeforeCommit,
 } from "./v2-mutations.ts";
 
-/** A mutation and how many members it takes to show. */
+/** A mutation, and the number of hosts needed to expose it. */
 export interface NamedMutation extends Mutation {
   readonly name: string;
   readonly hosts: number;
@@ -47,7 +47,7 @@ const timeToLivePath = "/etcdserverpb.Lease/LeaseTimeToLive";
 const watchPath = "/etcdserverpb.Watch/Watch";
 const consistentIndex = Uint8Array.from("consistent_index", (letter) => letter.charCodeAt(0));
 
-/** All mutations, which the checks must notice. */
+/** All mutations, each of which the checks must detect. */
 export const mutations: readonly PinnedMutation[] = [
   {
     name: "the log is never synced",

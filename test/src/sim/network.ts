@@ -47,7 +47,7 @@ interface Station {
   readonly identity: PeerIdentity;
   readonly sinceMs: number;
   receiver: PeerReceiver | undefined;
-  /** Hosts of the members it knows. */
+  /** The host index of each known member, by member ID. */
   readonly indexes: Map<bigint, number>;
   readonly links: WireLinks;
 }
@@ -176,7 +176,7 @@ export class Network {
     return !this.#cut.has(`${from.index}>${to}`) && this.#stations.get(to)?.life.clock.dead !== false;
   }
 
-  /** The station a message reaches, if it leaves at all. */
+  /** Returns the endpoint that receives a message; undefined if the link is cut, the message is lost or the target is down. */
   #reach(from: { index: number }, to: number | undefined): Station | undefined {
     if (to === undefined || this.#cut.has(`${from.index}>${to}`) || this.#happens(this.#weather.lossShare))
       return undefined;

@@ -12,7 +12,7 @@ import type { World } from "./world.ts";
 const { MemberAdd, MemberList, MemberPromote, MemberRemove } = services.Cluster;
 const answerMs = 8_000;
 const retryMs = 300;
-/** How long a corrupted host gets to show whether it starts. */
+/** The time allowed for a corrupted host to start or fail. */
 const damageMs = 2_000;
 
 /** The desired membership of a host: a voter at once, a learner first, or none. */
@@ -29,7 +29,7 @@ export interface OperatorParts {
   options(index: number, initialCluster: string): MemberOptions;
 }
 
-/** The operator: one job at a time. */
+/** The simulated operator, which runs one job at a time. */
 export class Operator {
   readonly #parts: OperatorParts;
   #asked = 0;

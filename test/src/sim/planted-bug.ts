@@ -1,9 +1,12 @@
-/** Throws one error inside a member, in a chosen phase of its life, to show that a simulated world does not excuse or swallow it. */
+/**
+ * Throws one error inside a member, in a chosen phase of its lifecycle, to show that a simulated world does not excuse
+ * or swallow it.
+ */
 import type { Backend, Disk, Logger, Member } from "@etcd-ts/server";
 import { forwarding } from "./forwarding.ts";
 import type { ProcessMutation } from "./process-mutation.ts";
 
-/** The phases of a member's life in which a bug can be planted. */
+/** The phases of a member's lifecycle in which a bug can be planted. */
 export type Phase =
   | "bootstrap"
   | "joining"

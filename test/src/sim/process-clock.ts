@@ -18,7 +18,7 @@ export class ProcessClock implements Clock {
   /** Calls that came due while the process was paused or blocked. */
   #held: (() => void)[] = [];
 
-  /** `onPowerCut` is told when the process ran into a disk without power. */
+  /** `onPowerCut` is called when the process accesses a disk that has lost power. */
   constructor(world: FakeClock, onPowerCut: () => void) {
     this.#world = world;
     this.#onPowerCut = onPowerCut;
@@ -46,7 +46,7 @@ export class ProcessClock implements Clock {
     this.#wallOffsetMs += byMs;
   }
 
-  /** Every other second, so that schedules meet leaders of both kinds, and the change between them. */
+  /** Returns true in every other second, so that schedules cover busy leaders, idle leaders and the transitions. */
   isBusy(): boolean {
     return this.nowMs() % 2_000 < 1_000;
   }
@@ -79,7 +79,7 @@ export class ProcessClock implements Clock {
     }
   }
 
-  /** Ends the process: nothing of it runs any more. */
+  /** Kills the process, so that none of its callbacks run again. */
   kill(): void {
     this.#dead = true;
     this.#held = [];

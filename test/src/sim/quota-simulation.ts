@@ -5,7 +5,7 @@
  *
  * - The fixed quotas, which were set before the first write, are never exceeded.
  * - The use that a member tracks is the use that its records add up to.
- * - Any two members, in any of their lives, have the same rules, use and revision at the same log index.
+ * - Any two members, across all restarts, have the same rules, use and revision at the same log index.
  */
 
 import { Compare, KeyValue, type MethodInfo, RangeRequest, RequestOp, services, type TxnRequest } from "@etcd-ts/proto";
@@ -41,7 +41,7 @@ export interface QuotaOutcome {
   lives: number;
 }
 
-/** Runs the schedule of one seed for so many simulated seconds. */
+/** Runs the schedule of one seed for the given number of simulated seconds. */
 export function simulateQuotas(seed: number, seconds: number, mutation?: Mutation): Promise<QuotaOutcome> {
   return new QuotaSimulation(seed, mutation).run(seconds * 1000);
 }

@@ -72,7 +72,7 @@ export function repeatWithoutProof({ log, events }: Member): void {
   });
 }
 
-/** Returns a leader that takes every forward for one of a new session, and so recognizes no duplicate. */
+/** Returns a leader that treats every forwarded proposal as part of a new session, and so detects no duplicates. */
 export function forgettingForwards(): Interference {
   let session = 0n;
   return {

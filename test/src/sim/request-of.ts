@@ -36,7 +36,7 @@ export const methods: { [Kind in CallKind]: MethodInfo<CallTypes[Kind][0], CallT
 /** A distance into the future that no revision can reach before the response, wherever the observer is. */
 const farAhead = 100_000;
 
-/** Revisions that clients know; steps count back from them. */
+/** The revisions that clients have seen. Steps specify revisions relative to them. */
 export interface Seen {
   /** The highest revision that any client has seen. */
   readonly latest: number;
@@ -44,7 +44,7 @@ export interface Seen {
   readonly observed: number;
 }
 
-/** The request of a step. */
+/** Builds the request of a step. */
 export function requestOf(spec: Exclude<CallSpec, { kind: "defragment" }>, { latest, observed }: Seen): Request {
   switch (spec.kind) {
     case "range":

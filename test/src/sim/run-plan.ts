@@ -6,13 +6,13 @@ import { type Outcome, type SimulationParts, simulate } from "./simulate.ts";
 import type { Plan } from "./step.ts";
 import { checkV2 } from "./v2-check.ts";
 
-/** A schedule that was run and judged. */
+/** The result of running and checking a schedule. */
 export interface Verdict {
   readonly outcome: Outcome;
   readonly complaints: readonly string[];
 }
 
-/** Runs and judges a schedule. */
+/** Runs a schedule and checks its history. */
 export async function runPlan(plan: Plan, parts: SimulationParts = {}): Promise<Verdict> {
   const outcome = await simulate(plan, parts);
   parts.pulse?.beat(plan.durationMs);

@@ -1,4 +1,4 @@
-/** Runs many schedules, on as many threads as the host has processors; a schedule itself is one thread's work. */
+/** Runs many schedules on one thread per CPU. Each schedule runs on a single thread. */
 import { availableParallelism } from "node:os";
 import { type Job, type Report, SimulationThread } from "./simulation-thread.ts";
 

@@ -1,7 +1,7 @@
-/** Makes a failing schedule short: leaves out halves, quarters, … of its steps as long as it still fails. */
+/** Minimizes a failing schedule by removing halves, quarters, … of its steps as long as it still fails. */
 import type { Plan, Step } from "./step.ts";
 
-/** Makes a plan shorter; `fails` runs one. At most `runsMax` runs. */
+/** Minimizes a plan, calling `fails` at most `runsMax` times to test candidates. */
 export async function shrink(plan: Plan, fails: (plan: Plan) => Promise<boolean>, runsMax: number): Promise<Plan> {
   let { steps } = plan;
   let runs = 0;
@@ -21,7 +21,7 @@ export async function shrink(plan: Plan, fails: (plan: Plan) => Promise<boolean>
   return { ...plan, steps };
 }
 
-/** A step in one line. */
+/** Formats a step as one line. */
 export function describeStep({ number, atMs, host, what }: Step): string {
   return `  #${number} at ${atMs.toFixed(0)} ms, host ${host}: ${JSON.stringify(what)}`;
 }

@@ -12,7 +12,7 @@ test("the same seed produces a byte-identical history", async () => {
   assert.equal(hashOf(first.outcome), hashOf(second.outcome));
 });
 
-test("clusters of one to seven keep their promises through crashes, power cuts, partitions, full and slow disks", async () => {
+test("clusters of one to seven keep their guarantees through crashes, power cuts, partitions, full and slow disks", async () => {
   for (let seed = 1; seed <= 15; seed++) {
     const { complaints } = await runPlan(createPlan({ seed, seconds: 20 }));
     assert.deepEqual(complaints, [], `npm run suite -- sim --seed ${seed} --seconds 20`);

@@ -60,9 +60,9 @@ export interface Outcome {
 
 /** Settings with which a schedule may be run. */
 export interface SimulationParts {
-  /** Makes the members wrong on purpose. */
+  /** A deliberate bug to inject into the members. */
   readonly mutation?: Mutation | undefined;
-  /** Beats with each event of the schedule. */
+  /** The liveness signal, which is updated on each event. */
   readonly pulse?: Pulse | undefined;
 }
 

@@ -54,13 +54,13 @@ export interface SimulatedHostParts {
   /** Called when a process run has begun to serve. */
   onServing(life: Life): void;
   onEnd(life: Life): void;
-  /** Its member was removed from the cluster. */
+  /** Called when the host's member has been removed from the cluster. */
   onRemoved(): void;
   /** Called to report a violation. */
   onComplaint(text: string): void;
 }
 
-/** Starts members on a journal, and knows which of their failures are expected. */
+/** Starts members on a journal, and lists their expected failures. */
 export interface HostJournal {
   start(
     host: { readonly index: number; readonly life: Life; onFatal(error: Error): void },
@@ -75,17 +75,17 @@ export interface Life {
   readonly number: number;
   readonly clock: ProcessClock;
   readonly calls: LocalCalls;
-  /** Complains about the bugs that are logged to it. */
+  /** A logger that reports a violation when a bug is logged. */
   readonly log: Logger;
   member: Member | undefined;
-  /** The v2 API; there once the member is. */
+  /** The v2 API; undefined until the member has started. */
   v2: HttpRoute | undefined;
   serving: boolean;
   /** Whether an operation has failed because the disk was full. */
   troubled: boolean;
 }
 
-/** Users of simulations come with certificates. */
+/** Simulated users authenticate with certificates, so passwords are not needed. */
 const noPasswords = { hash: async () => "", matches: async () => false };
 const restartMs = 250;
 /** How long it takes to corrupt a disk. */
@@ -142,7 +142,7 @@ export class SimulatedHost {
     return this.#options !== undefined;
   }
 
-  /** Starts the process; tries again while that fails for a reason that may pass. */
+  /** Starts the process, and retries after transient failures. */
   start(): void {
     const options = this.#options;
     if (this.#life !== undefined || options === undefined) return;

@@ -11,7 +11,7 @@ import type { ExcuseCounts } from "./excuses.ts";
 import { Pulse } from "./pulse.ts";
 import type { Plan } from "./step.ts";
 
-/** A schedule to run: drawn from a seed, or as it is; with one of `mutations`, by name, or `endless`. */
+/** A schedule to run, given as a seed or a plan. It may name one of `mutations`, or `endless`. */
 export interface Job {
   readonly plan: PlanOptions | Plan;
   readonly mutation?: string;
@@ -19,9 +19,9 @@ export interface Job {
   readonly detailed?: boolean;
 }
 
-/** Verdict of a thread on its schedule. */
+/** The result of a schedule, as its thread reports it. */
 export interface Report {
-  /** Complaints about the schedule; none when all is well. */
+  /** The violations of the schedule; empty if it passed. */
   readonly complaints: readonly string[];
   readonly excused: ExcuseCounts;
   /** Whether one of its events never ended, so that a rerun would hang just as long. */

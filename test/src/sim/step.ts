@@ -1,6 +1,7 @@
 /**
- * The steps of a schedule: plain data, so that a failing one can be printed, and made shorter by leaving steps out. Steps name revisions by
- * their distance from what clients have seen, and leases by a number, because the real ones are known only when the step is done.
+ * The steps of a schedule. They are plain data, so that a failing schedule can be printed and minimized. Steps specify
+ * revisions relative to those that clients have seen, and leases by a number, because the real values are known only at
+ * run time.
  */
 import type { CompareResult, CompareTarget, FilterType, SortOrder, SortTarget } from "@etcd-ts/proto";
 import type { V2Dialect } from "@etcd-ts/server";
@@ -50,7 +51,7 @@ export interface DeleteSpec extends Span {
 export interface CompareSpec extends Span {
   readonly target: CompareTarget;
   readonly result: CompareResult;
-  /** Version, or revisions back, or number of a lease. */
+  /** A version, a relative revision or a lease number, depending on the compare target. */
   readonly number: number;
   readonly value: string;
 }
@@ -76,7 +77,7 @@ export type CallSpec =
   | { readonly kind: "hashKv"; readonly back: number }
   | { readonly kind: "defragment" };
 
-/** A watch that is opened, and opened again after each crash, from where it was. */
+/** A watch, which resumes from its last revision after each crash. */
 export interface WatchSpec extends Span {
   readonly kind: "watch";
   /** How many revisions before the newest one seen. Negative is in the future, and undefined means from now on. */
@@ -96,16 +97,16 @@ export type FaultSpec =
   | { readonly kind: "slowDisk"; readonly delayMs: number; readonly forMs: number }
   | { readonly kind: "fullDisk"; readonly forMs: number }
   | { readonly kind: "jump"; readonly byMs: number }
-  /** The host gets new drives and a new place in the cluster; or none. */
+  /** Replaces the host's drives and removes its member. With `stays`, the host rejoins as a new member. */
   | { readonly kind: "place"; readonly stays: boolean; readonly asLearner: boolean }
-  /** A bit of what it stored flips, and then the same. */
+  /** Flips a bit of the host's stored data, then replaces its drives and membership as `place` does. */
   | { readonly kind: "damage"; readonly asLearner: boolean }
   | { readonly kind: "moveLeader"; readonly to: number }
-  /** Links from one host to another that carry nothing. */
+  /** Cuts the given directed links between hosts. */
   | { readonly kind: "partition"; readonly links: readonly (readonly [number, number])[]; readonly forMs: number }
   | { readonly kind: "weather"; readonly weather: Weather; readonly forMs: number };
 
-/** A fault on the way to the witness, or the operator's change of it. Loss is in thousandths. */
+/** A network fault between members and the witness, or setting or removing the witness. `lossShare` is in thousandths. */
 export type WitnessSpec =
   | { readonly kind: "witnessCut"; readonly hosts: readonly number[]; readonly forMs: number }
   | { readonly kind: "witnessWeather"; readonly lossShare: number; readonly delayMs: number; readonly forMs: number }
@@ -119,18 +120,18 @@ export interface ProgressSpec {
 /** One step of a schedule, and its time. */
 export interface Step {
   readonly atMs: number;
-  /** Position in the whole schedule: names the step when others are left out. */
+  /** The position in the original schedule, which identifies the step after minimization. */
   readonly number: number;
   /** Index of the host it concerns. */
   readonly host: number;
   readonly what: CallSpec | WatchSpec | FaultSpec | ProgressSpec | V2Spec | AuthSpec | WitnessSpec;
 }
 
-/** Which host is left, how its process ends, and how long it is alone before. */
+/** The host that survives, how its process ends, and how long it is partitioned before that. */
 export interface ForcedStartPlan {
   readonly survivor: number;
   readonly how: CrashKind;
-  /** 0: it is connected until the end. */
+  /** The duration of the partition; 0 means that the survivor stays connected. */
   readonly cutMs: number;
   /** How long the last writes are in flight. */
   readonly lastMs: number;

@@ -15,11 +15,11 @@ const historyMax = 1000;
 /** Facts from other checks that watches are compared with. */
 export interface WatchCheckParts {
   readonly log: V2Log;
-  /** Paths that went with each removal, by its index. */
+  /** The paths that each removal deleted, by event index. */
   readonly removed: ReadonlyMap<number, readonly string[]>;
 }
 
-/** Lists complaints about the events that watches received. */
+/** Checks the events that watches received, and returns the violations. */
 export function checkV2Watches(history: V2History, parts: WatchCheckParts): string[] {
   const reached = reachedBy(history);
   return history.watches.flatMap((watch) =>

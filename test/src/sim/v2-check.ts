@@ -6,7 +6,7 @@ import { isLogged, V2Log } from "./v2-log.ts";
 import { V2Replay } from "./v2-replay.ts";
 import { V2Times } from "./v2-times.ts";
 
-/** Checks the whole history of v2; returns no complaints if all is well. */
+/** Checks the whole v2 history, and returns the violations. */
 export function checkV2(history: V2History): string[] {
   const log = new V2Log(history);
   const times = new V2Times(history);

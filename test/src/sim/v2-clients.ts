@@ -9,7 +9,7 @@ import type { V2Call, V2ErrorJson, V2EventJson, V2History } from "./v2-history.t
 import type { V2CallSpec } from "./v2-step.ts";
 import type { World } from "./world.ts";
 
-/** Where a request goes, and which step it belongs to. */
+/** The host that a request is sent to, and its step. */
 export interface V2Target {
   readonly host: SimulatedHost;
   readonly index: number;

@@ -85,7 +85,7 @@ function requestOf({ method, key, form }: V2Asked, signal: AbortSignal): HttpReq
   };
 }
 
-/** A form as it is sent. */
+/** Encodes a form for a request. */
 export function textOf(form: V2Form): string {
   const pairs = Object.entries(form).filter(([, value]) => value !== undefined);
   return pairs.map(([name, value]) => `${name}=${encodeURIComponent(value!)}`).join("&");

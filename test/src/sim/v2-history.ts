@@ -107,7 +107,7 @@ export interface V2Dump {
   readonly ms: number;
   readonly host: number;
   readonly life: number;
-  /** Whether nothing was wrong in the cluster then. */
+  /** Whether the cluster was free of faults at the time of the dump. */
   readonly calm: boolean;
   readonly index: number;
   /** The sampled tree; undefined if that state was later lost. */

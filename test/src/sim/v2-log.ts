@@ -18,7 +18,7 @@ interface Sighting {
 /** The log of the tree. */
 export class V2Log {
   readonly complaints: string[] = [];
-  /** Events of clients' keys by index, without the namespace; undefined: of the members' own records. */
+  /** Events on client keys by index, without the namespace. Undefined marks an event on the members' own records. */
   readonly events = new Map<number, V2EventJson | undefined>();
   /** The newest index that is known. */
   readonly last: number;

@@ -18,7 +18,7 @@ export interface ModelNode {
   readonly expiration: string;
 }
 
-/** The right outcome of an operation: an event, or an error's number and cause. */
+/** The expected outcome of an operation: an event, or an error code and cause. */
 export type Predicted =
   | { readonly event: V2EventJson; readonly failure?: undefined }
   | { readonly failure: { readonly code: number; readonly cause: string }; readonly event?: undefined };
@@ -41,7 +41,7 @@ export class V2Model {
     return form["prevExist"] === "true" ? this.#update(write) : this.#set(write);
   }
 
-  /** Returns the right answer to a read. */
+  /** Returns the expected response to a read. */
   read(key: string, recursive: boolean): Predicted {
     const missing = this.#missing(key);
     if (missing !== undefined) return { failure: missing };
@@ -62,7 +62,7 @@ export class V2Model {
     const modified = node!.modifiedIndex ?? 0;
     const { dir = false, value = "", expiration = "", createdIndex: created = 0 } = node!;
     const isUpdate = action === "update" || action === "compareAndSwap";
-    // A directory's own index stays when its TTL changes; only the event tells the index of the change.
+    // A directory's own index stays when its TTL changes; only the event reports the index of the change.
     const kept = isUpdate && dir ? (this.nodes.get(key)?.modified ?? modified) : modified;
     if (!isUpdate && prevNode === undefined) this.#makeParents(key, modified);
     this.nodes.set(key, { dir, value, created, modified: kept, expiration });
@@ -150,7 +150,7 @@ export class V2Model {
     return { action, node, prevNode: this.#shown(key, before) };
   }
 
-  /** Returns the obstacle on the way to a path: the first part that is not there, or a file. */
+  /** Returns the error for the first path component that is missing or is not a directory. */
   #missing(key: string): { code: number; cause: string } | undefined {
     let at = "/";
     for (const name of key.split("/").filter((part) => part !== "")) {

@@ -32,7 +32,7 @@ export function endsShifted(byMs: number) {
   });
 }
 
-/** Nodes that were set to end at once do so when the tree next expires anything: a second early. */
+/** A bug: nodes expire one second early. */
 export const endsEarly = applying((request) =>
   request.method === syncMethod ? { ...request, time: request.time + 1000n * nanosPerMs } : request,
 );
@@ -43,21 +43,21 @@ export const renewalsNotify = applying((request, store) => {
   return { ...request, refresh: false, val: store.peek(request.path)?.value ?? request.val };
 });
 
-/** A compare with an index takes any index. */
+/** A bug: a `prevIndex` comparison matches any index. */
 export const comparesNoIndex = applying((request, store) =>
   request.prevIndex > 0
     ? { ...request, prevIndex: store.peek(request.path)?.modifiedIndex ?? request.prevIndex }
     : request,
 );
 
-/** A restarted member's history lacks an event. */
+/** A bug: a restarted member's history lacks an event. */
 export function losesAnEvent({ v2 }: Member, { number }: Life): void {
   if (number === 1) return;
   const watch = v2.watch.bind(v2);
   v2.watch = (options) => watch({ ...options, sinceIndex: options.sinceIndex === 0 ? 0 : options.sinceIndex + 1 });
 }
 
-/** The index is that of the last event but one when a member starts. */
+/** A bug: a member loses its last event when it starts, so its index goes back. */
 export function forgetsLastIndex(ports: MemberPorts, store: MemoryDisk): MemberPorts {
   const bucket = store.bucket(buckets.v2);
   const keys: { key: Uint8Array; index: number }[] = [];
@@ -71,7 +71,7 @@ export function forgetsLastIndex(ports: MemberPorts, store: MemoryDisk): MemberP
   return ports;
 }
 
-/** A compare-and-swap is answered as soon as the member's own tree agrees. */
+/** A bug: a compare-and-swap succeeds as soon as the member's local tree matches, before the commit. */
 export function swapsBeforeCommit(route: HttpRoute): HttpRoute {
   return async (request) => {
     const text = decoder.decode(request.body);
@@ -102,12 +102,12 @@ function swapped({
   return { ...present, headers: { ...present.headers, "X-Etcd-Index": String(index) }, body };
 }
 
-/** A quorum read is answered from the member's own tree. */
+/** A bug: a quorum read is served from the member's local tree. */
 export function readsLocally(route: HttpRoute): HttpRoute {
   return (request) => route({ ...request, query: request.query.replace("quorum=true", "quorum=false") });
 }
 
-/** A stream loses every tenth event. */
+/** A bug: a stream loses every tenth event. */
 export function losesOfStreams(route: HttpRoute): HttpRoute {
   return async (request) => {
     const response = (await route(request))!;

@@ -1,7 +1,4 @@
-/**
- * Draws the steps of the v2 API from the seed, from a stream of random numbers of their own: the other steps of a
- * schedule stay what they are.
- */
+/** Generates the v2 steps from a separate random stream, so that a schedule's other steps stay the same. */
 import { SeededRandom } from "@etcd-ts/server/testing";
 import type { V2CallSpec, V2Compare, V2FloodSpec, V2WatchSpec } from "./v2-step.ts";
 
@@ -14,7 +11,7 @@ const compares: V2Compare[] = ["seenValue", "seenIndex", "seenBoth", "wrongValue
 /** One step with the v2 API. */
 export type V2Spec = V2CallSpec | V2WatchSpec | V2FloodSpec;
 
-/** The steps with their moments; none in some schedules. */
+/** Generates the v2 steps and their times. Some schedules have none. */
 export function drawV2({ seed, durationMs }: { seed: number; durationMs: number }): { atMs: number; what: V2Spec }[] {
   const draw = new V2Draw(new SeededRandom(seed * 7 + 3_000_000));
   const steps: { atMs: number; what: V2Spec }[] = [];
@@ -121,7 +118,7 @@ class V2Draw {
     };
   }
 
-  /** Now and then a key below a file, or a directory in place of one. */
+  /** Returns a file's key, or occasionally a directory or an invalid key below a file. */
   #file(): string {
     if (this.oneIn(25)) return this.pick(directories);
     return this.oneIn(25) ? `${this.pick(files)}/below` : this.pick(files);

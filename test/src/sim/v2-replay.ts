@@ -10,7 +10,7 @@ import { type ModelNode, V2Model } from "./v2-model.ts";
 import { endProblem, type V2Times } from "./v2-times.ts";
 
 const expireAction = "expire";
-/** Time stamp of a node without a TTL in stored trees. */
+/** Go's zero time, which stored trees use for a node without a TTL. */
 const noTime = "0001-01-01T00:00:00Z";
 /** The error code that leaves the outcome of a request unknown. */
 const unknownOutcome = 300;
@@ -25,7 +25,7 @@ export interface ReplayParts {
 /** Replays the log on the model, and compares every response with it. */
 export class V2Replay {
   readonly complaints: string[] = [];
-  /** Paths that went with each removal, by its index. */
+  /** The paths that each removal deleted, by event index. */
   readonly removed = new Map<number, readonly string[]>();
   readonly #parts: ReplayParts;
   readonly #model = new V2Model();
@@ -131,7 +131,7 @@ export class V2Replay {
     this.#parts.times.checkExpired(event, { index, knownMs: this.#parts.log.known(index).ms });
   }
 
-  /** A read, or a write that was refused. */
+  /** Checks a read or a rejected write against the model. */
   #reader(index: number, call: V2Call): void {
     const { asked } = call;
     if (isLogged(call)) this.#parts.times.checkPresent(this.#model, call);

@@ -69,7 +69,7 @@ export class V2Simulation {
     }
   }
 
-  /** A host began to serve. */
+  /** Reports that a host has started serving. */
   serving(index: number, life: Life): void {
     for (const { client, host } of this.#watches) if (host === index) client.open(life);
   }
@@ -100,7 +100,7 @@ export class V2Simulation {
     return now === undefined ? [] : forgetIndexes(this.history, last, now);
   }
 
-  /** Nodes that any member holds beyond their time, while nothing is wrong. */
+  /** Counts the expired nodes that members still hold. Call it only while there are no faults. */
   overdue(): number {
     const { world, hosts } = this.#parts;
     const slowest = Math.min(

@@ -19,17 +19,17 @@ export interface V2CallSpec {
   readonly noValueOnSuccess: boolean;
 }
 
-/** A watch that is opened again when it ends, from where it was if it is a long poll. */
+/** A watch that is reopened when it ends. A long poll resumes from its last index. */
 export interface V2WatchSpec {
   readonly kind: "v2watch";
   readonly key: string;
   readonly recursive: boolean;
   readonly stream: boolean;
-  /** Indexes back from the newest seen; undefined: the next change. */
+  /** The number of indexes before the newest one seen; undefined waits for the next change. */
   readonly back: number | undefined;
 }
 
-/** Many writes at once, so that the history of events is too short for them. */
+/** A burst of writes that overflows the event history. */
 export interface V2FloodSpec {
   readonly kind: "v2flood";
   readonly count: number;

@@ -1,11 +1,11 @@
 /**
- * Times to live of the v2 tree neither stretch nor shrink. The end of a node's time is a moment of the calendar of
- * whichever member took the request; nodes expire by the leader's wall clock, through the log. So
+ * Checks that v2 nodes expire neither early nor late. The member that receives a request computes the expiration from
+ * its own wall clock. The leader proposes the expiry through the log, based on its wall clock. Therefore:
  *
  * - a node's expiration is its member's wall-clock time plus the requested TTL;
  * - no node expires before some wall clock has reached that time;
- * - once a leader has led for an election timeout beyond the end, and could commit in that time, nothing that goes
- *   through the log finds the node any more.
+ * - once a leader has led for an election timeout past the expiration, and could commit in that time, no request that
+ *   goes through the log finds the node.
  */
 import { show } from "./model/answers.ts";
 import type { V2Call, V2EventJson, V2History, V2Sample } from "./v2-history.ts";
@@ -61,7 +61,7 @@ export class V2Times {
     if (problem !== undefined) this.#complain(told.author, problem);
   }
 
-  /** A node ends no sooner than its time. */
+  /** Checks that a node did not expire before its expiration time. */
   checkExpired({ node, prevNode }: V2EventJson, { index, knownMs }: { index: number; knownMs: number }): void {
     const endMs = Date.parse(prevNode?.expiration ?? "");
     if (Number.isNaN(endMs)) return void this.complaints.push(`v2: event ${index} ends ${node?.key}, which has no end`);
@@ -116,7 +116,7 @@ export class V2Times {
     }
   }
 
-  /** The leader of the highest term at each look. */
+  /** Returns the leader with the highest term at each sampling time. */
   #leaders(): V2Sample[] {
     const leaders: V2Sample[] = [];
     for (const sample of this.#samples) {
@@ -152,7 +152,7 @@ export class V2Times {
   }
 }
 
-/** An event's author, and when it was known. */
+/** The call that caused an event, and when the event was first observed. */
 interface Told {
   readonly author: V2Call;
   readonly knownMs: number;

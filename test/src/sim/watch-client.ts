@@ -75,7 +75,7 @@ export class WatchClient {
     this.#stream = undefined;
   }
 
-  /** Asks how far the watch is. */
+  /** Requests a progress notification for the watch. */
   askProgress(): void {
     const stream = this.#stream;
     this.#life?.clock.enter(() => stream?.send(WatchRequest.create({ progressRequest: {} })));
@@ -131,7 +131,7 @@ export class WatchClient {
   }
 }
 
-/** An event with texts instead of bytes. */
+/** Converts an event's bytes to strings. */
 export function eventOf({ type, kv, prevKv }: mvccpb.Event): SeenEvent {
   const key = textOf(kv!.key);
   return {
@@ -142,7 +142,7 @@ export function eventOf({ type, kv, prevKv }: mvccpb.Event): SeenEvent {
   };
 }
 
-/** A key-value with texts instead of bytes. */
+/** Converts a key-value pair's bytes to strings. */
 export function kvOf({ key, value, createRevision, modRevision, version, lease }: mvccpb.KeyValue): Kv {
   return { key: textOf(key), value: textOf(value), createRevision, modRevision, version, lease };
 }

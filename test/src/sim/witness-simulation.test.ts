@@ -7,7 +7,7 @@ import { runPlan } from "./run-plan.ts";
 import type { Mutation } from "./simulated-host.ts";
 import type { Step } from "./step.ts";
 
-test("two and four members with a witness keep their promises, and survive the loss of a half", async () => {
+test("two and four members with a witness keep their guarantees, and survive the loss of half of the members", async () => {
   // The first 24 seeds cut every set of links of two members and the witness.
   for (let seed = 1; seed <= 24; seed++) {
     const { complaints } = await runPlan(createPlan({ seed, seconds: 6, witness: true }));
@@ -15,7 +15,7 @@ test("two and four members with a witness keep their promises, and survive the l
   }
 });
 
-test("a bystander keeps its lease, lock and events when a half or the witness fails", async () => {
+test("a bystander keeps its lease, lock and events when half of the members or the witness fails", async () => {
   const disturbances = ["halfLoss", "witnessLoss", "restart", "hungDisk"] as const;
   for (const seed of [2, 3]) assert.equal(await simulateBystanders({ seed, witness: true, disturbances }), undefined);
 });
@@ -31,7 +31,7 @@ test("a bystander is served in every partition that leaves a quorum, and notices
   assert.match(String(await simulateBystanders({ ...plan, seed: 4, mutation })), /no renewal was answered/);
 });
 
-test("the checks notice two leaders that commit when the store enforces no condition", async () => {
+test("the checks detect two committing leaders when the witness store ignores write conditions", async () => {
   const mutation: Mutation = {
     member: ({ cluster }) => cluster.witness!.connect(async (_, step) => step(new Uint8Array(0)) ?? new Uint8Array(0)),
   };

@@ -20,7 +20,7 @@ export interface WitnessSimulationParts {
   complain(text: string): void;
 }
 
-/** The records of one schedule, and the way to them. */
+/** The witness records of one schedule, and the simulated network to them. */
 export class WitnessSimulation {
   readonly #parts: WitnessSimulationParts;
   readonly #random: SeededRandom;
@@ -35,7 +35,7 @@ export class WitnessSimulation {
     this.#random = new SeededRandom(parts.seed + 11_000_000);
   }
 
-  /** Whether a leader reports that the loss of any half is survived. */
+  /** Whether a leader reports the witness as released, so that the cluster survives the loss of any half of its members. */
   get isReleased(): boolean {
     return this.#parts.hosts().some(({ life }) => life?.member?.cluster.witness?.role === "released");
   }
@@ -65,7 +65,7 @@ export class WitnessSimulation {
     else life?.clock.enter(() => void (spec.kind === "witnessSet" ? link?.set(this.#create()) : link?.remove()));
   }
 
-  /** Ends all faults on the way to the witness. */
+  /** Clears all network faults between members and the witness. */
   heal(): void {
     this.#cutUntilMs.length = 0;
     this.#weather.untilMs = 0;

@@ -1,15 +1,15 @@
 /**
- * Time in the simulation: jumps from timer to timer, and lets every promise that a timer settled run on before the next.
- * Nothing in a simulation waits for anything real, so an immediate is reached exactly when all of that is done.
+ * Simulated time. The clock jumps from timer to timer, and all promise callbacks run before the next timer. A
+ * simulation does no real I/O, so an immediate fires exactly when those callbacks have finished.
  */
 
 import { FakeClock } from "@etcd-ts/server/testing";
 import { Excuses } from "./excuses.ts";
 import type { Pulse } from "./pulse.ts";
 
-/** More turns than this without time passing is a loop. */
+/** More turns than this without advancing time indicate an infinite loop. */
 const turnsMax = 10_000;
-/** More events than this in one simulated second is a loop too: a busy cluster of seven has some thousand. */
+/** More events than this per simulated second indicate an infinite loop. A busy cluster of seven has a few thousand. */
 const eventsPerSecondMax = 200_000;
 
 const immediatesAtOnce = 64;
@@ -17,13 +17,13 @@ let immediates = 0;
 /** Calls that wait for an immediate, in order; in a schedule on its own there is never more than one. */
 const waiting: (() => void)[] = [];
 
-/** The one clock, and how it moves. */
+/** Owns the simulation's global clock, and advances it. */
 export class World {
   readonly clock = new FakeClock();
   readonly excuses = new Excuses();
   readonly #pulse: Pulse | undefined;
   #sequence = 0;
-  /** Timers that ran: the measure of a schedule's length. */
+  /** The number of timers that have fired, which measures a schedule's length. */
   eventCount = 0;
   /** The start of the simulated second in which events are counted, and the event count at that time. */
   #second = { fromMs: 0, before: 0 };
@@ -38,7 +38,7 @@ export class World {
     return ++this.#sequence;
   }
 
-  /** Runs everything due until then. */
+  /** Runs all events that are due up to `untilMs`. */
   async runUntil(untilMs: number): Promise<void> {
     await this.settle();
     for (;;) {
@@ -51,7 +51,7 @@ export class World {
     this.clock.advance(untilMs - this.clock.nowMs());
   }
 
-  /** Counts an event before it runs, and gives up where they are too many. */
+  /** Counts an event before it runs, and fails if there are too many per simulated second. */
   #count(dueMs: number): void {
     this.#pulse?.beat(dueMs);
     this.eventCount++;
@@ -60,7 +60,7 @@ export class World {
       throw new Error(`more than ${eventsPerSecondMax} events in the second before ${dueMs.toFixed(1)} ms`);
   }
 
-  /** Lets promises and ends of turns run until there are no more. */
+  /** Runs promise callbacks and end-of-turn callbacks until none are left. */
   async settle(): Promise<void> {
     await drained();
     for (let turns = 0; this.clock.turnPending; turns++) {

@@ -159,7 +159,10 @@ function reportTrend({ name, noise, samples }: Gauge): boolean {
   return isLevel;
 }
 
-/** Checks that backup and audit log were at work, and that the WAL, which grows in steps too large for a trend, is within its bound. */
+/**
+ * Checks that backup and audit log were active, and that the WAL, which grows in steps too large for a trend, is within
+ * its bound.
+ */
 async function checkFinalState(cluster: ProcessCluster, dir: string): Promise<void> {
   for (const { name, dataDir, process } of cluster.members) {
     assert.ok(process?.alive, `${name} has exited`);

@@ -61,7 +61,7 @@ describe(".ci/run", { skip: process.platform !== "linux" && "needs Linux" }, () 
     assert.match(stdout, /FAILED in aborted: it ended early/);
   });
 
-  test("an optional stage says that it did not run, and a successful run keeps nothing", async (t) => {
+  test("an optional stage reports that it did not run, and a successful run keeps nothing", async (t) => {
     const { code, stdout, artifacts } = await runCi(t, ["optional"]);
 
     assert.equal(code, 0);

@@ -1,4 +1,4 @@
-/** The check of exports notices each kind of loss. */
+/** Tests that the export check detects each kind of removed export. */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -15,7 +15,7 @@ const sharedWithRaft = [
   "fill the leader's disk",
   "restart all in turn",
 ];
-/** The manual's limit for a server that stops in the middle of an append. */
+/** The documented maximum outage when a server stops in the middle of an append. */
 const blockedMs = 4_000;
 /** The time allowed for reconnecting, from when the database accepts commits again. */
 const reconnectMs = 3_000;
@@ -48,7 +48,7 @@ async function freezeLeader(stage: Stage): Promise<void> {
   await withoutLeader(stage, "leader frozen", followers).finally(() => process.kill(leader.process!.pid, "SIGCONT"));
 }
 
-/** The leader's requests arrive after the cut, and its responses are late or lost. */
+/** Cuts the leader off from the database in both directions, and checks that a follower takes over. */
 async function cutOffLeader(stage: Stage): Promise<void> {
   const { leader, followers } = await stage.roles();
   stage.arena.cut(leader.name, database);
@@ -67,7 +67,7 @@ async function wipeAll(stage: Stage): Promise<void> {
   await stage.measure("all wiped", stage.cluster.members, reconnectMs);
 }
 
-/** Commits succeed, but their servers never learn it. */
+/** Drops the database's responses, so that commits succeed without their servers being notified. */
 async function loseResponses(stage: Stage, arena: DatabaseArena): Promise<void> {
   for (let count = 0; count < 10; count++) {
     for (const { name } of stage.cluster.members) arena.cut(database, name);
@@ -94,7 +94,7 @@ async function promoteStandby(stage: Stage, arena: DatabaseArena): Promise<void>
   await stage.measure("standby promoted", stage.cluster.members, reconnectMs);
 }
 
-/** Returns a cast of this project's servers that goes through `faults` in random order, each `times` times. */
+/** Returns a `Cast` of etcd-ts servers that injects each of `faults` `times` times, in random order. */
 export function castWith(faults: ReadonlyMap<string, Episode>, times = 1): Cast {
   const names = Array.from({ length: times }, () => [...faults.keys()]).flat();
   return {

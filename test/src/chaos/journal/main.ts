@@ -15,7 +15,7 @@ async function inArena(replication: Replication, run: (arena: DatabaseArena) => 
   await run(arena).finally(() => arena.stop());
 }
 
-/** Runs one round of faults with a synchronous standby. Rejects if the checkers complain. */
+/** Runs one round of faults with a synchronous standby. Rejects if the checkers report a violation. */
 export function survivesFaults({ times, ...options }: JournalChaosOptions): Promise<void> {
   return inArena("synchronous", async (arena) => {
     const cast = castWith(journalEpisodes(arena), times);
@@ -30,7 +30,7 @@ export function survivesFaults({ times, ...options }: JournalChaosOptions): Prom
   });
 }
 
-/** Rejects unless the servers detect a tail that an asynchronous standby has lost. */
+/** Rejects unless the servers detect that an asynchronous standby has lost the last journal entries. */
 export function detectsLoss(options: JournalChaosOptions): Promise<void> {
   return inArena("asynchronous", (arena) => checkLossIsDetected({ ...options, arena }));
 }

@@ -1,4 +1,7 @@
-/** The right answers to single mistakes of operators. The operator model checks that green is true; these check that it is green. */
+/**
+ * Tests the responses to single operator mistakes. The operator model checks that a healthy status is accurate; these
+ * tests check that the status is healthy when it should be.
+ */
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
 import { nobody, obsoleteTimelines, standingOf } from "@etcd-ts/server/testing";
@@ -116,7 +119,7 @@ test("a leader without the key uploads nothing, and another member takes over", 
   assert.deepEqual(readingOf((await world.archive.restore()).state), readingOf(production.members[0]!));
 });
 
-test("a rotation keeps the timeline and its earlier points, and a replica without the new key says so", async () => {
+test("a rotation keeps the timeline and its earlier points, and a replica without the new key reports that it is missing", async () => {
   const { world, production, idle, write, act, standings } = await fixture();
   const replica = await act("add a replica");
   const { replica: role } = replica.members[0]!;
@@ -170,7 +173,7 @@ for (const wallOffsetMs of [yearMs, -yearMs]) {
   });
 }
 
-test("a replica's lag follows an idle primary's heartbeats, and a promotion knows whether the primary may still run", async () => {
+test("a replica's lag follows an idle primary's heartbeats, and a promotion reports whether the primary may still run", async () => {
   const { world, production, idle, act } = await fixture();
   const { replica } = (await act("add a replica")).members[0]!;
   await idle(130);

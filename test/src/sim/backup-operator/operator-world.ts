@@ -1,4 +1,4 @@
-/** The sites of one run of the operator model, the passing of time, and the invariants behind every green status. */
+/** The sites and simulated time of one run of the operator model, and the invariants that every healthy status must satisfy. */
 
 import type { Member } from "@etcd-ts/server";
 import { FakeClock, isHeartbeatName, keyIdOfObject, MemoryArchive, SeededRandom } from "@etcd-ts/server/testing";
@@ -22,7 +22,7 @@ export class OperatorWorld implements Surroundings {
   readonly excuses = new Excuses();
   mutation: ProcessMutation | undefined;
   readonly sites: Site[] = [];
-  /** How many green statuses were checked. */
+  /** The number of healthy statuses that were checked. */
   readonly checked = { backups: 0, replicas: 0 };
   /** All keys that the operator has ever made, newest first. None in a world without encryption. */
   keys: readonly string[];
@@ -73,7 +73,7 @@ export class OperatorWorld implements Surroundings {
     return await work;
   }
 
-  /** Adds a complaint for each green status that is not true now. */
+  /** Records a violation for each status that is reported as healthy but is not. */
   async check(): Promise<void> {
     const green = this.sites.flatMap((site) => site.hosts.filter(isGreen).map((host) => ({ site, host })));
     for (const { site, host } of green) await this.#checkBackup(site, host);

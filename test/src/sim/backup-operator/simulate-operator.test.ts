@@ -1,10 +1,10 @@
-/** A sample of the operator model, and the proof that the model notices a restore that goes by recency. */
+/** Runs a sample of the operator model, and checks that it detects a restore that simply picks the newest timeline. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryArchive } from "@etcd-ts/server/testing";
 import { simulateOperator } from "./simulate-operator.ts";
 
-test("every green status of the first seeds is true", async () => {
+test("every healthy status in the first seeds is accurate", async () => {
   const checked = { backups: 0, replicas: 0 };
   for (let seed = 1; seed <= 4; seed++) {
     const verdict = await simulateOperator(seed);

@@ -1,6 +1,6 @@
 /**
  * The operator model: a seeded sequence of `operatorActions` on real members with fake clocks, disks, networks and archive. After
- * every action, each green status must be true. At the end the operator tidies up, and production's status must turn green.
+ * every action, each healthy status must be accurate. At the end the operator cleans up, and production's status must become healthy.
  */
 
 import type { MemoryArchive } from "@etcd-ts/server/testing";
@@ -10,7 +10,7 @@ import type { ProcessMutation } from "../process-mutation.ts";
 import { chooseProduction, operatorActions } from "./operator-actions.ts";
 import { isGreen, OperatorWorld } from "./operator-world.ts";
 
-/** The violations of one seed, the actions up to the first, and the number of green statuses that were checked. */
+/** The violations of one seed, the actions up to the first, and the number of healthy statuses that were checked. */
 export interface OperatorVerdict {
   readonly complaints: readonly string[];
   readonly actions: readonly string[];

@@ -132,7 +132,7 @@ test("--keep-data makes a refused copy the member, and its original is refused f
   await site.waits(original, "reverted");
 });
 
-test("the clones of a whole cluster stay away from it, including one whose original is down", async () => {
+test("the clones of a whole cluster do not start, including one whose original is down", async () => {
   const site = await Site.start();
   const clones = site.machines.map((machine) => site.clone(machine));
   site.machines[0]!.stop();

@@ -234,7 +234,7 @@ test("quorum recovery is canceled while the cluster has a leader", async () => {
   assert.deepEqual(world.actions, { bootstrap: 3, "cancel-quorum-recovery": 1 });
 });
 
-test("quorum recovery on a member that knows of its removal is canceled, so that it can join again", async () => {
+test("quorum recovery on a member that has recorded its removal is canceled, so that it can join again", async () => {
   const { world, hosts, waitFor, logged, converge } = await clusterOf(3);
   await world.pass(5_000);
   const removed = hosts.find(({ member }) => member!.isLeader)!;
@@ -278,7 +278,7 @@ test("a recovery that is requested while the member starts does not wait for a l
   assert.deepEqual(world.actions, { bootstrap: 3, "cancel-quorum-recovery": 1 });
 });
 
-test("a recovery token that met an empty volume is used up", async () => {
+test("a recovery token that was used on an empty volume cannot be used again", async () => {
   const { hosts, converge } = hostsOf(1);
   await hosts[0].disk.mkdir(dataDir);
   assert.equal(await hosts[0].recover({ once: "t" }), "noData");

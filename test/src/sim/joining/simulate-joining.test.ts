@@ -21,7 +21,7 @@ test("the model passes on correct members", async () => {
   for (let seed = 1; seed <= 4; seed++) assert.deepEqual((await simulateJoining(seed)).complaints, [], `seed ${seed}`);
 });
 
-test("it notices members that bootstrap without the peers that are down", (t) =>
+test("it detects members that bootstrap without the peers that are down", (t) =>
   isNoticed(t, { seed: 7, complaint: /two clusters/ }, (world) => {
     world.optionsOf = () => {
       const urls = world.hosts.filter(({ url }) => world.network.ends.has(url)).map(({ url }) => url);
@@ -29,7 +29,7 @@ test("it notices members that bootstrap without the peers that are down", (t) =>
     };
   }));
 
-test("it notices a leader that replaces a live member", (t) =>
+test("it detects a leader that replaces a live member", (t) =>
   isNoticed(t, { seed: 1, complaint: /hits a live member|loses the quorum/ }, (world) => {
     const started = world.started.bind(world);
     world.started = (host, member) => {
@@ -41,7 +41,7 @@ test("it notices a leader that replaces a live member", (t) =>
     };
   }));
 
-test("it notices a write that is acknowledged without being proposed", (t) =>
+test("it detects a write that is acknowledged without being proposed", (t) =>
   isNoticed(t, { seed: 3, complaint: /has lost the acknowledged write/ }, (world) => {
     const started = world.started.bind(world);
     world.started = (host, member) => {

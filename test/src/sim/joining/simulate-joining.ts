@@ -172,7 +172,10 @@ function hasLostQuorum(world: JoiningWorld): boolean {
   return voters.filter(({ id }) => isIntact(id)).length <= voters.length / 2;
 }
 
-/** Does what the manual says after quorum loss: recovers on the newest survivor, or starts afresh if no member has a log. */
+/**
+ * Follows the manual's procedure for quorum loss: recovers on the newest survivor, or bootstraps again if no member has
+ * a log.
+ */
 async function recover(world: JoiningWorld): Promise<void> {
   const survivor = newest(world);
   const host = world.hosts.find(({ member }) => member === survivor)!;

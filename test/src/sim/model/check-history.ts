@@ -1,4 +1,4 @@
-/** All checks of a history, in the order in which one builds on the other. */
+/** Runs all checks of a history, in dependency order. */
 import type { Outcome } from "../simulate.ts";
 import { shortTtlSeconds } from "../simulate.ts";
 import { buildModel } from "./build-model.ts";

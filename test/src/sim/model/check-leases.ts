@@ -24,7 +24,7 @@ const extensionSeconds = 2;
 /** An event may precede a response that was observed up to this many observations earlier. */
 const slackSightings = 50;
 
-/** Checks the life of every lease, and lists complaints. */
+/** Checks the lifecycle of every lease, and returns the violations. */
 export function checkLeases(history: History, facts: LeaseFacts): string[] {
   return new LeaseCheck(history, facts).run();
 }
@@ -81,7 +81,7 @@ class LeaseCheck {
         `says ${response.ttl} of ${response.grantedTtl} s are left, expected at least ${leastSeconds}`,
       );
     }
-    // In any order: etcd promises none.
+    // etcd does not guarantee any order.
     const keys = response.keys.map(textOf).sort().join();
     if (!this.#mayHold(call, keys)) this.#complain(call, `names keys ${keys}, which it did not hold at the time`);
   }

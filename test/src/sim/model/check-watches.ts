@@ -105,7 +105,7 @@ class WatchCheck {
     const wanted: SeenEvent[] = [];
     const events = model.events(revision);
     for (const [place, event] of events.entries()) {
-      // A key that is made anew has no past, even if the same revision deleted it before.
+      // A newly created key has no previous version, even if the same revision deleted it earlier.
       const isNew = event.kv?.createRevision === revision;
       const prevKv = this.#log.prevKv && !isNew ? before.get(event.key) : undefined;
       if (isWithin(event.key, this.#log) && !this.#log.filters.includes(event.kv === undefined ? 1 : 0)) {

@@ -13,10 +13,13 @@ import type { KeyModel } from "./key-model.ts";
 import { endOf } from "./outcome.ts";
 import type { Timeline } from "./timeline.ts";
 
-/** Author of a revision: a call, or the expiry of a lease. It is certain when no call without an answer can have done the same. */
+/**
+ * The cause of a revision: a call, or a lease expiry. An expiry is certain if no call with an unknown outcome could
+ * have the same effect.
+ */
 export type Author = WriteCall | { readonly kind: "expiry"; readonly lease: bigint; readonly isCertain: boolean };
 
-/** Authors of all revisions, and complaints about those without. */
+/** The author of each revision, and violations for revisions that have none. */
 export interface Authors {
   readonly authors: ReadonlyMap<number, Author>;
   readonly complaints: readonly string[];
@@ -86,7 +89,7 @@ class AuthorFinder implements Authors {
     else this.#placeUnchanging(call, where);
   }
 
-  /** A call that changed nothing was done after the revision it names, and before the next. */
+  /** Checks the response of a call that changed nothing against the state at the revision that it reports. */
   #placeUnchanging(call: WriteCall, where: string): void {
     const effect = effectOf(this.#model, call, call.response!.header!.revision);
     if (effect === undefined || effect.changes.length > 0) {

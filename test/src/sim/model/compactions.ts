@@ -20,7 +20,7 @@ export class Compactions {
     return this.#highest((call) => endOf(call as never) !== "refused" && call.calledAt < at);
   }
 
-  /** Whether somebody asked for a compaction at exactly this revision. */
+  /** Returns whether any client requested a compaction at exactly this revision. */
   asked(revision: number): boolean {
     return this.#calls.some((call) => call.request.revision === revision);
   }

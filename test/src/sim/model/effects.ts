@@ -38,7 +38,7 @@ function run(draft: Draft, call: WriteCall): unknown {
   }
 }
 
-/** Returns the server's answer in the same form. */
+/** Returns the server's response in the model's format. */
 export function answered(call: WriteCall): unknown {
   switch (call.kind) {
     case "put":

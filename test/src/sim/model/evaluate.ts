@@ -17,7 +17,7 @@ import { textOf } from "../build-request.ts";
 import type { Kv } from "../history.ts";
 import { isWithin, type State } from "./key-model.ts";
 
-/** A change of one key; no key-value: deleted. */
+/** A change of one key. A missing key-value pair means a deletion. */
 export interface Change {
   readonly key: string;
   readonly kv: Kv | undefined;
@@ -102,7 +102,7 @@ export class Draft {
     for (const kv of [...this.#ordered().values()]) if (kv.lease === lease) this.#set(kv.key, undefined);
   }
 
-  /** Undefined when it cannot be done in this state. */
+  /** Applies a transaction. Returns undefined if it cannot be applied in this state. */
   txn(request: TxnRequest, decidedIn: State = new Map(this.state)): TxnReply | undefined {
     const succeeded = request.compare.every((compare) => holds(decidedIn, compare));
     const answers: OperationAnswer[] = [];

@@ -8,7 +8,7 @@ import { bytesOf } from "../build-request.ts";
 import type { Kv, SeenEvent } from "../history.ts";
 import type { KeyModel } from "./key-model.ts";
 
-/** The hash of the model. */
+/** Computes the expected HashKV result from the model. */
 export function hashKvOf(model: KeyModel, { revision, compacted }: { revision: number; compacted: number }): number {
   const atRevision = model.at(revision);
   const visible = atRevision.size === 0 ? model.at(compacted) : atRevision;

@@ -13,7 +13,7 @@ export class KeyModel {
   /** Events by revision; revision 1 is the empty store. */
   readonly #revisions = new Map<number, readonly SeenEvent[]>();
   readonly #states: State[] = [new Map(), new Map()];
-  /** Complaints about events that do not add up. */
+  /** Violations for events that are inconsistent with earlier ones. */
   readonly complaints: string[] = [];
 
   /** Highest revision that is known. */

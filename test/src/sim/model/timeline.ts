@@ -9,10 +9,10 @@ interface Sighting {
   readonly revision: number;
 }
 
-/** All sightings of revisions, in order of time. */
+/** All observations of revisions, in chronological order. */
 export class Timeline {
   readonly #observations: Sighting[];
-  /** Highest revision seen up to and with the sighting at the same place. */
+  /** The highest revision seen up to and including the observation at the same index. */
   readonly #highest: number[] = [];
 
   constructor(history: History) {

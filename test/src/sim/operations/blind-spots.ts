@@ -1,5 +1,5 @@
 /**
- * The situations that no protocol can tell from ordinary ones (ADRs 0030 and 0034). Each excuses a fork only at the writes that it
+ * The situations that no protocol can distinguish from ordinary ones (ADRs 0030 and 0034). Each excuses a fork only at the writes that it
  * concerns, and only if no party with the evidence could be reached.
  */
 import type { Machine } from "./machine.ts";
@@ -8,7 +8,10 @@ import { dataDir, type Volume } from "./volume.ts";
 
 const checkMs = 100;
 
-/** Replaces a machine's volume by an earlier image, and excuses the loss of the writes that it forgets while nobody can tell it. */
+/**
+ * Reverts a machine's volume to an earlier image. Excuses the lost writes if no reachable member or witness has
+ * evidence of them.
+ */
 export async function revert(world: OperationsWorld, { machine, image }: { machine: Machine; image: Volume }) {
   const wasHolding = machine.member?.cluster.witness?.role === "holding";
   machine.stop();

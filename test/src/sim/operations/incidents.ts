@@ -168,7 +168,10 @@ function cloneCluster(world: OperationsWorld): Promise<void> {
   return startClones(world, { originals: world.machines, peers: world.strangers });
 }
 
-/** A clone of a member that is stopped or unreachable cannot be told from a member that has moved, and may take its place. */
+/**
+ * A clone of a member that is stopped or unreachable is indistinguishable from a member that has moved, and may take
+ * its place.
+ */
 async function startClones(
   world: OperationsWorld,
   { originals, peers }: Record<"originals" | "peers", readonly Machine[]>,
@@ -255,7 +258,7 @@ async function loseOthers(world: OperationsWorld, survivor: Machine): Promise<vo
   await consultDoctor(world, survivor);
 }
 
-/** A recovery is requested by mistake. The machine stays down while the cluster goes on, until all machines restart. */
+/** A recovery is requested by mistake. The machine stays down while the cluster keeps writing, until all machines restart. */
 async function forgetRequest(world: OperationsWorld, machine: Machine): Promise<void> {
   await recoverQuorum(world, { machine });
   await world.commits(world.machines, 5_000);

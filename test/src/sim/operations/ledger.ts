@@ -124,7 +124,7 @@ export class Ledger {
     this.#lastByVolume.set(volume, dated);
   }
 
-  /** Complains about a member that has changed sides, unless a person agreed or it left its write to members that have it. */
+  /** Reports a member that has switched to the other branch of a fork, unless an operator agreed or an excuse applies. */
   #checkDiscard({ write, name, volume, history, process }: Acknowledgement, next: Acknowledgement): void {
     if (this.#announcementsOf(history, next.history).some(({ discardsOthers }) => discardsOthers)) return;
 

@@ -1,4 +1,4 @@
-/** Defects that the operations model must find. Each takes away a safeguard that release 1.1.0 lacked. */
+/** Defects that the operations model must find. Each removes a safeguard that release 1.1.0 lacked. */
 import type { Member, MemberPorts } from "@etcd-ts/server";
 import type { ProcessMutation } from "../process-mutation.ts";
 
@@ -62,7 +62,7 @@ export function askingOneMember(): ProcessMutation {
   });
 }
 
-/** Returns a `doctor` that does not try the witness out. */
+/** Returns a `doctor` that does not probe the witness. */
 export function trustingTheWitness(): ProcessMutation {
   return {
     member: ({ witness }) => {

@@ -15,7 +15,7 @@ const roundsMax = 10;
 /** The time that automatic actions get before the operator looks again. */
 const roundMs = 10_000;
 
-/** Repairs production until `doctor` says OK and all machines are voters, and complains if that never happens. */
+/** Repairs production until `doctor` reports OK and all machines are voters. Reports a violation if that never happens. */
 export async function repair(world: OperationsWorld): Promise<void> {
   const terminal = new Terminal(world);
   let findings = "";

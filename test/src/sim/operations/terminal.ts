@@ -43,7 +43,7 @@ export class Terminal {
     return this.etcdctl(["--endpoints", machines.map(({ clientUrl }) => clientUrl).join(), ...words]);
   }
 
-  /** Runs `etcdctl` to its end, while time passes. */
+  /** Runs `etcdctl` until it exits, while simulated time advances. */
   async etcdctl(words: readonly string[]): Promise<CommandResult> {
     const world = this.#world;
     const pieces: Buffer[] = [];

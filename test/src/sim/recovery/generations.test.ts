@@ -138,7 +138,7 @@ test("a request is void for a later log position, for another member, and if it 
   assert.deepEqual(leader.member!.membership.generations, []);
 });
 
-test("a forgotten request is canceled by peers that start with it and have more", async () => {
+test("a leftover recovery request is canceled if peers that start at the same time have newer writes", async () => {
   const { site, leader, follower } = await RecoverySite.start();
   await site.recover(follower);
   await site.put(leader, "new");
@@ -175,7 +175,7 @@ test("a power cut at any step of a recovery leads to exactly one generation", as
   }
 });
 
-test("--force-new-cluster that is left over does not remove the members that have joined since", async () => {
+test("a leftover --force-new-cluster does not remove the members that have joined since", async () => {
   const { site, leader, follower } = await RecoverySite.start({ size: 2, joins: false });
   site.stopAll();
   addForceFlag(leader);
@@ -189,7 +189,7 @@ test("--force-new-cluster that is left over does not remove the members that hav
   assert.equal(leader.member!.membership.generations.length, 1);
 });
 
-test("--force-new-cluster that is left over is ignored after a power cut, although no other member responds", async () => {
+test("a leftover --force-new-cluster is ignored after a power cut, although no other member responds", async () => {
   const { site, leader, follower, second } = await RecoverySite.start({ joins: false });
   site.stopAll();
   addForceFlag(leader);
@@ -207,7 +207,7 @@ test("--force-new-cluster that is left over is ignored after a power cut, althou
   assert.equal(leader.member!.membership.generations.length, 1);
 });
 
-test("a dry run reports whether the backup has more, and requests nothing", async () => {
+test("a dry run reports whether the backup has newer data, and writes no recovery request", async () => {
   const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
   await site.pass(10_000);
   follower.stop();

@@ -32,7 +32,7 @@ async function startSlowPeer(site: RecoverySite, machine: Machine) {
   return peer;
 }
 
-test("a reverted member lets a peer win that has its forgotten write, but does not know that it is committed", async () => {
+test("a peer that still has a reverted member's lost write wins the election, even without its commit index", async () => {
   const { site, leader, follower, second } = await revertedCluster({ isCommitStored: false });
   const peer = await startSlowPeer(site, leader);
   follower.start();
@@ -44,7 +44,7 @@ test("a reverted member lets a peer win that has its forgotten write, but does n
   assert.ok(site.has(second, "new"));
 });
 
-test("members elect nobody while they lack a write that a peer has reported as committed", async () => {
+test("members elect no leader while they lack a write that a peer has reported as committed", async () => {
   const { site, leader, follower, second } = await revertedCluster({ isCommitStored: true });
   await startSlowPeer(site, leader);
   follower.start();
