@@ -2,16 +2,16 @@
 import { BulkWriter, type FileLayout } from "./bulk-writer.ts";
 import { compareKeys } from "./page-format.ts";
 
-/** Keys of a bucket that follow each other, in order; several in a row may be of the same bucket. */
+/** Consecutive keys of a bucket, in order. Consecutive slices may belong to the same bucket. */
 export interface BucketSlice {
   readonly bucket: Uint8Array;
   readonly entries: Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array }>;
 }
 
-/** Everything that a file is to hold: buckets in the order of their names, each whole before the next. */
+/** The content of a file: buckets sorted by name, with all slices of one bucket before the next. */
 export type FileContent = Iterable<BucketSlice> | AsyncIterable<BucketSlice>;
 
-/** A part of a file, and its place in bytes from the start. */
+/** A part of a file, and its byte offset. */
 export interface FilePiece {
   readonly position: number;
   readonly bytes: Uint8Array;

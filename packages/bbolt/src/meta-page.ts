@@ -17,7 +17,7 @@ export interface Meta {
   readonly transaction: number;
 }
 
-/** Bytes of a page that a meta takes. */
+/** The number of bytes that the metadata occupies in its page. */
 export const metaPageBytes = 80;
 
 const magic = 0xed0cdaed;

@@ -20,7 +20,7 @@ export interface PageSource {
   readonly pageCount: number;
 }
 
-/** Neighbours that are read at once. */
+/** The maximum size of adjacent pages that are read in one call. */
 const runBytesMax = 1024 * 1024;
 /** Pages at most this far apart count as adjacent, because the gap is usually the overflow of the first. */
 const gapBytesMax = 64 * 1024;

@@ -1,6 +1,4 @@
-/**
- * `etcdctl` for the API that `ETCDCTL_API` names: 3 where nothing is said.
- */
+/** Runs `etcdctl` for the API version in `ETCDCTL_API`, which defaults to 3. */
 import { ExitError, exitCodes, type Shell } from "./ports/index.ts";
 import { runEtcdctlV2 } from "./v2/index.ts";
 import { runEtcdctl as runV3 } from "./v3/index.ts";

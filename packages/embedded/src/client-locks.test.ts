@@ -46,7 +46,7 @@ test("guards and entries are conditions on their own key in every namespace", as
   for (const transaction of transactions) assert.equal((await transaction.commit()).succeeded, false);
 });
 
-test("a key without a lease in the way of a lock or a campaign is named in an error", async () => {
+test("a key without a lease that blocks a lock or a campaign is named in an error", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
   await client.put("jobs/1", "");
@@ -75,7 +75,7 @@ test("data that a holder writes below its lock fails a waiter only if it is left
   }
 });
 
-test("a leased key in the way of a lock is named in a warning and in the timeout", async () => {
+test("a leased key that blocks a lock is named in a warning and in the timeout", async () => {
   await using server = await EtcdServer.start();
   const warnings: string[] = [];
   const client = server.client({ onWarning: (message) => warnings.push(message) });

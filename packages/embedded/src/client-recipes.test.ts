@@ -66,7 +66,7 @@ test("an invalid value ends neither a JSON watch nor a JSON mirror", async () =>
   for (const type of ["put", "invalid", "put"]) assert.equal((await watcher.next()).value.type, type);
 });
 
-test("a mirror loads several pages, applies transactions whole, and tells binary keys apart", async () => {
+test("a mirror loads several pages, applies transactions whole, and distinguishes binary keys", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
   await Promise.all(Array.from({ length: 501 }, (_, at) => client.put(`m/${at}`, "")));

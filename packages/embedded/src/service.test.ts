@@ -15,7 +15,7 @@ class JobBoard {
     this.#client = client;
   }
 
-  /** Signs a worker in; it is forgotten when it does not renew its lease, and its jobs are free again. */
+  /** Registers a worker. If it does not renew its lease, it is removed and its jobs are released. */
   signIn(ttlSeconds: number): Promise<Lease> {
     return this.#client.lease(ttlSeconds);
   }
@@ -49,7 +49,7 @@ describe("100 tests of a job board at the same time", { concurrency: 100 }, () =
   after(() => prepared.stop());
 
   for (let worker = 0; worker < 100; worker++) {
-    test(`worker ${worker} has the job to itself until it is gone`, async () => {
+    test(`worker ${worker} owns the job exclusively until it is removed`, async () => {
       await using server = await prepared.clone();
       const board = new JobBoard(server.client());
       assert.equal(await board.jobCount(), jobCount);

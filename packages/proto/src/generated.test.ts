@@ -5,7 +5,7 @@ import { messageTypes, services } from "./index.ts";
 
 const packageFolder = new URL("../", import.meta.url);
 
-test("the checked-in code is what the generator makes of the schema", async () => {
+test("the checked-in code matches the generator's output for the schema", async () => {
   const { generate } = (await import(new URL("scripts/generate.mjs", packageFolder).href)) as {
     generate(): Map<string, string>;
   };
@@ -37,7 +37,7 @@ test("every service has the methods of etcd 3.7 or is ours, and every method the
   }
 });
 
-test("streams are what they are in etcd", () => {
+test("the streaming methods and their kinds match etcd's", () => {
   const kinds = Object.values(services).flatMap((methods) =>
     Object.values(methods).filter(({ kind }) => kind !== "unary"),
   );

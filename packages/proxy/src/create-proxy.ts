@@ -37,7 +37,7 @@ export interface GrpcProxy {
   close(): void;
 }
 
-/** Puts every service in place. */
+/** Creates the proxy and registers all of its services. */
 export function createProxy({ server, client, clock, namespace, registration, ordersReads }: ProxyParts): GrpcProxy {
   const identities = new Identities(client);
   const cache = new RangeCache();

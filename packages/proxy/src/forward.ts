@@ -37,7 +37,7 @@ function rawMethod({
   return { path, kind, request: asTheyAre, response: asTheyAre, gatewayPaths: [] };
 }
 
-/** Returns the options that make a call of ours end with the caller's. */
+/** Returns options that cancel the upstream call when the client's call ends. */
 export function optionsOf(
   call: ServerCall,
   clock: WireClock,

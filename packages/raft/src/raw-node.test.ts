@@ -1,4 +1,4 @@
-// The life of one node on its own, and the outcomes its owner has to expect.
+// Tests the lifecycle of a single node, and the results that its caller must handle.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {

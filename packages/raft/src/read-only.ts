@@ -9,7 +9,7 @@ import { noBytes } from "./types.ts";
 /** How many reads may wait for a quorum at once. */
 export const maxUnconfirmedReads = 65_536;
 
-/** A read that waits for its leader to prove that it leads. */
+/** A read that waits for a quorum to confirm the leader. */
 export interface UnconfirmedRead {
   request: Message;
   /** The commit index when the leader took the read. */

@@ -29,7 +29,7 @@ export interface Ready {
   witnessRequest?: WitnessRequest | undefined;
 }
 
-/** True when votes, term or entries must be durable; a moved commit index alone can be found out again. */
+/** True when votes, term or entries must be durable; a changed commit index alone can be recovered. */
 export function needsSync(ready: { entries: readonly Entry[] }, now: HardState, before: HardState): boolean {
   return ready.entries.length > 0 || now.term !== before.term || now.vote !== before.vote;
 }

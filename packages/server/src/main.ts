@@ -1,6 +1,6 @@
 /**
- * The `etcd` process: reads its configuration, starts the server, stops it on SIGTERM or SIGINT. Exit codes: 0 after an orderly
- * stop, 1 when it could not start or go on, 2 for a mistyped command line and after SIGQUIT.
+ * The `etcd` process: reads its configuration, starts the server, stops it on SIGTERM or SIGINT. Exit codes: 0 after a
+ * graceful shutdown, 1 when it could not start or continue, 2 for a mistyped command line and after SIGQUIT.
  */
 import type { EventEmitter } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
@@ -125,7 +125,7 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
   });
   const onFatal = (error: Error) => {
     log.error("fatal error; shutting down", { error: reasonOf(error) });
-    // A disk that hangs must not keep a member alive that serves nobody.
+    // Force an exit, so that a hung disk cannot keep a failed member's process alive.
     clock.setTimer(2 * failGraceMs, () => process.exit(1));
     void stop({ graceMs: failGraceMs, exitCode: 1 });
   };
@@ -218,7 +218,7 @@ function openLog(options: ServerConfig["log"]): PinoLogger | undefined {
   }
 }
 
-/** Every SIGUSR2 switches between the level of `--log-level` and `debug`, so that a member can be looked into while it runs. */
+/** Each SIGUSR2 toggles between the level of `--log-level` and `debug`, for debugging a running member. */
 function switchLevelOnSignal(log: PinoLogger, level: LogLevel): void {
   let isDebugging = false;
   process.on("SIGUSR2", () => {
@@ -277,8 +277,9 @@ async function runGateway(words: readonly string[]): Promise<void> {
 }
 
 /**
- * The first signal stops the server in order, or ends a start that still waits for something; a second one ends the process at once,
- * which loses nothing that was acknowledged. Without this the first process of a container would not hear a signal while it starts.
+ * The first signal starts a graceful shutdown, or aborts a startup that is still waiting. A second signal exits
+ * immediately, which loses no acknowledged write. Without these handlers, PID 1 of a container would ignore signals
+ * during startup.
  */
 function stopOnSignals(log: PinoLogger, onStop: () => void): void {
   let isStopping = false;
@@ -292,7 +293,7 @@ function stopOnSignals(log: PinoLogger, onStop: () => void): void {
   }
 }
 
-/** Returns the message of an error with that of its cause, unless it says so already. */
+/** Returns an error's message followed by that of its cause, unless it already includes it. */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const cause = error.cause === undefined ? "" : reasonOf(error.cause);

@@ -32,7 +32,7 @@ export async function collect(pieces: AsyncIterable<FilePiece>, { isStream = fal
   return file;
 }
 
-/** A bucket as lines `key=value`, those of buckets inside it behind their names. */
+/** Lists a bucket as `key=value` lines. Keys of nested buckets are prefixed with the bucket's name. */
 export async function listOf(bucket: BoltBucket): Promise<string[]> {
   const lines: string[] = [];
   for await (const entries of bucket.slices()) {
@@ -45,7 +45,7 @@ export async function listOf(bucket: BoltBucket): Promise<string[]> {
   return lines;
 }
 
-/** Everything that can be read of a file, read. */
+/** Reads the entire content of a file. */
 export async function readWhole(file: BoltFile): Promise<string[]> {
   await file.check();
   return listOf(file.root);

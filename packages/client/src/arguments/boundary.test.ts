@@ -84,7 +84,7 @@ type Use = (client: EtcdClient, value: never) => unknown;
 const create = (options: object) => new EtcdClient({ endpoints: "one", ...options });
 const counts = ["revision", "limit", "minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"];
 
-/** Every place where an argument goes, by the kind of value that belongs there. */
+/** Every use of an argument, grouped by the expected kind of value. */
 const uses: Record<keyof typeof wrong, Use[]> = {
   bytes: [
     (c, v) => c.put(v, "1"),

@@ -6,7 +6,7 @@ import { FakeMembers } from "../testing/index.ts";
 
 const { LeaseGrant, LeaseKeepAlive } = services.Lease;
 
-test("a lease that was granted after a long outage lives", async () => {
+test("a lease that is granted after a long outage stays alive", async () => {
   const members = new FakeMembers();
   const grant = LeaseGrantResponse.encode(LeaseGrantResponse.create({ id: 7n, ttl: 1 }));
   let passedMs = 0;

@@ -169,7 +169,7 @@ export class Caller {
 
     const { pool, underWay } = this.#context;
     const finish = (): void => {
-      // A last call that timed out may have left a login behind.
+      // A final call that timed out may have left a login request in flight.
       for (const call of [...underWay]) call.cancel(closedError());
       if (this.#ownsPool) pool.close();
     };

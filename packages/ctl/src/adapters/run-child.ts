@@ -1,4 +1,4 @@
-/** Runs the program of `lock`, `watch` or `exec-watch` as a child process, and reports its end in Go's words. */
+/** Runs the program of `lock`, `watch` or `exec-watch` as a child process, and reports its exit with Go's messages. */
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Ending } from "../ports/index.ts";
 import { stopProcessTree } from "./stop-process-tree.ts";
@@ -45,7 +45,7 @@ function endingOf(child: ChildProcess): Promise<Ending> {
   });
 }
 
-/** Go's words for the signals that end a program. */
+/** Go's descriptions of the signals that terminate a process. */
 const signalWords: Readonly<Record<string, string>> = {
   SIGHUP: "hangup",
   SIGINT: "interrupt",

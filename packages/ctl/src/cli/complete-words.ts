@@ -8,7 +8,7 @@ import { findCommand, firstArgument } from "./find-command.ts";
 /** Cobra's completion directives: whether the shell may also offer file names. */
 const directives = { files: 0, noFiles: 4 } as const;
 
-/** Words to offer, each perhaps with a tab and its meaning. */
+/** Completion candidates, each optionally followed by a tab and a description. */
 export interface Offer {
   readonly lines: readonly string[];
   readonly directive: number;

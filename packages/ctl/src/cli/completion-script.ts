@@ -3,7 +3,7 @@
  * script never becomes outdated.
  */
 
-/** Shells that there is a script for. */
+/** The shells that have a completion script. */
 export const shells = ["bash", "zsh", "fish", "powershell"] as const;
 export type Shell = (typeof shells)[number];
 

@@ -43,7 +43,7 @@ export class FlagValues {
     return letter === "" ? undefined : this.flags.find(({ short }) => short === letter);
   }
 
-  /** Reads a value for a flag; returns the words of a refusal. Items of lists add up. */
+  /** Parses a flag's value, and returns an error message if it is invalid. List values accumulate. */
   set(flag: Flag, text: string): string | undefined {
     const read = readers[flag.kind](text);
     if (!read.ok) {
@@ -67,7 +67,7 @@ export class FlagValues {
     return this.#value(name, "string") as string;
   }
 
-  /** Returns whether a switch is on. */
+  /** Returns whether a boolean flag is set. */
   isOn(name: string): boolean {
     return this.#value(name, "bool") as boolean;
   }

@@ -16,7 +16,7 @@ export interface Output {
   err(text: string): void;
 }
 
-/** A command as it was called. */
+/** A parsed invocation of a command. */
 export interface Invocation<Context> {
   readonly path: CommandPath<Context>;
   readonly flags: FlagValues;

@@ -22,7 +22,7 @@ export function formatHelp<Context>(path: CommandPath<Context>): string {
   return `${about === "" ? "" : `${about}\n\n`}${formatUsage(path)}`;
 }
 
-/** Returns how a command is called; this also follows a refusal of its flags. */
+/** Returns a command's usage text, which is also printed after a flag error. */
 export function formatUsage<Context>(path: CommandPath<Context>): string {
   const command = lastOf(path);
   const name = spellPath(path);

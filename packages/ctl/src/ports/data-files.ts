@@ -1,13 +1,11 @@
-/**
- * Files of members that do not run, as the commands of `etcdutl` see them.
- */
+/** The files of stopped members, as the `etcdutl` commands access them. */
 import type { BoltFile } from "@etcd-ts/bbolt";
 import type { KeyRecord } from "@etcd-ts/data";
 
 /** A file that is open for reading. */
 export interface DataFile {
   sizeBytes(): Promise<number>;
-  /** Reads from a position on; returns how many bytes there were. */
+  /** Reads at a position, and returns the number of bytes read. */
   read(into: Uint8Array, position: number): Promise<number>;
   close(): Promise<void>;
 }
@@ -31,7 +29,7 @@ export interface Restoring {
   readonly verify?: () => Promise<void>;
 }
 
-/** A data directory, and the place of its log when that is elsewhere. */
+/** A data directory, and its WAL directory if that is separate. */
 export interface Directory {
   readonly dataDir: string;
   readonly walDir: string | undefined;

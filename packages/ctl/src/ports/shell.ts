@@ -9,7 +9,7 @@ import type { InputFile } from "./data-files.ts";
 /** Text, in which `textOf` may have put bytes, or bytes. */
 export type Piece = string | Uint8Array;
 
-/** The way in which another program ended. */
+/** The exit status of a child process. */
 export interface Ending {
   /** Its exit code; undefined if it was killed by a signal or could not be started. */
   readonly code: number | undefined;
@@ -17,7 +17,7 @@ export interface Ending {
   readonly reason: string | undefined;
 }
 
-/** A line that was typed, without its end; `isWhole` is false when the input ended before the line did. */
+/** A line of input, without its terminator. `isWhole` is false if the input ended in mid-line. */
 export interface Line {
   readonly text: string;
   readonly isWhole: boolean;
@@ -31,7 +31,7 @@ export function passwordOf(line: Line | undefined): string {
 /** A file that is being written. */
 export interface FileWriter {
   write(bytes: Uint8Array): Promise<void>;
-  /** Makes sure that everything is on disk, and closes. */
+  /** Syncs the file to disk, and closes it. */
   finish(): Promise<void>;
   close(): Promise<void>;
 }
@@ -66,11 +66,11 @@ export interface Shell {
   readonly ownVersion?: string | undefined;
   /** Returns the path of another etcd-ts program in the same directory. */
   besides(program: string): string;
-  /** Ends the program at once, when everything is written. */
+  /** Flushes the output, then exits the process immediately. */
   end(exitCode: number): void;
-  /** Milliseconds of a clock that never goes back. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   elapsedMs(): number;
-  /** Milliseconds since the beginning of 1970. */
+  /** Returns the milliseconds since the Unix epoch. */
   nowMs(): number;
   /** Resolves after a time, at once when `signal` aborts. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
@@ -83,7 +83,7 @@ export interface Shell {
   createFile(path: string): Promise<FileWriter>;
   rename(from: string, to: string): Promise<void>;
   removeFile(path: string): Promise<void>;
-  /** Finds the endpoints that a domain names in its SRV records; rejects with Go's words. */
+  /** Looks up the endpoints in a domain's SRV records; rejects with Go's error messages. */
   discover(domain: string, serviceName: string): Promise<string[]>;
   /** Restores a revision of a backup archive into a temporary store, which `use` may read until it has finished. */
   readArchive<Result>(reading: ArchiveReading, use: UseArchive<Result>): Promise<Result>;

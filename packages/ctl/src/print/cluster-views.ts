@@ -53,7 +53,7 @@ export function memberAddView(response: MemberAddResponse): View {
   return memberChangeView(etcdserverpb.MemberAddResponse, response, words);
 }
 
-/** Ids as hexadecimal texts, as they are typed. */
+/** Formats IDs in hexadecimal, as the command line accepts them. */
 function hexMembers(response: Change & { readonly member?: Member | undefined }): string {
   const { clusterId = 0n, memberId = 0n, revision = 0, raftTerm = 0 } = response.header ?? {};
   const header = {
@@ -98,7 +98,7 @@ export function memberListView(response: MemberListResponse): View {
   };
 }
 
-/** Whether one endpoint works, and how long it took to find out. */
+/** The health of one endpoint, and the duration of the check. */
 export interface EndpointHealth {
   readonly endpoint: string;
   readonly health: boolean;

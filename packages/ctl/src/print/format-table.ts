@@ -1,6 +1,4 @@
-/**
- * Tables with drawn lines: titles in capitals and centred, cells at the right.
- */
+/** Tables with borders, centred upper-case headings and right-aligned cells. */
 
 /** Rows of a table, below their titles. */
 export interface Rows {

@@ -52,7 +52,7 @@ export function putView(response: PutResponse): View {
   };
 }
 
-/** Shows how many keys were deleted, and perhaps which. */
+/** Shows the number of deleted keys and, optionally, the keys. */
 export function deleteView(response: DeleteRangeResponse): View {
   const { header, deleted, prevKvs } = response;
   return {

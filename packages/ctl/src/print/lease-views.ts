@@ -53,7 +53,7 @@ export function keepAliveView({ header, id, ttl }: LeaseKeepAliveResponse): View
   };
 }
 
-/** Shows how long a lease has left, and perhaps its keys. */
+/** Shows a lease's remaining TTL and, optionally, its keys. */
 export function timeToLiveView(response: LeaseTimeToLiveResponse, withKeys: boolean): View {
   const { header, id, ttl, grantedTtl, keys } = response;
   const list = keys.length === 0 ? "null" : `[${keys.map((key) => `"${toBase64(key)}"`).join(",")}]`;

@@ -1,6 +1,4 @@
-/**
- * Whole numbers as Go's `strconv` reads them from a command line, with its words for those it refuses.
- */
+/** Parses integers as Go's `strconv` does, with the same error messages. */
 import { goQuote } from "./go-quote.ts";
 
 /** A parsed value, or Go's error message for its text. */

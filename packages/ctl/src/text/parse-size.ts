@@ -1,4 +1,4 @@
-/** Sizes as people type them. */
+/** Parses human-readable sizes, such as `10MB`. */
 
 const sizeForm = /^(\d+(?:\.\d+)?|\.\d+) *(?:([kmgtp])(i?))?b?$/i;
 

@@ -4,7 +4,7 @@ import { formatGoDuration, readGoDuration } from "@etcd-ts/proto";
 import fc from "fast-check";
 import { bytesOf, goQuote, parseInteger, prefixEnd, readQuoted, textOf } from "./index.ts";
 
-test("textOf() and bytesOf() keep any bytes", () => {
+test("textOf() and bytesOf() round-trip arbitrary bytes", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       assert.deepEqual(bytesOf(textOf(bytes)), bytes);
@@ -57,7 +57,7 @@ for (const [text, reason] of [
   ["0x", "invalid syntax"],
   ["08", "invalid syntax"],
 ] as const) {
-  test(`parseInteger() refuses ${JSON.stringify(text)} in Go's words`, () => {
+  test(`parseInteger() refuses ${JSON.stringify(text)} with Go's error message`, () => {
     const error = `strconv.ParseInt: parsing ${JSON.stringify(text)}: ${reason}`;
     assert.deepEqual(parseInteger(text, { base: 0, signed: true }), { ok: false, error });
   });
@@ -80,7 +80,7 @@ for (const [text, error] of [
   ["soon", 'time: invalid duration "soon"'],
   ["", 'time: invalid duration ""'],
 ] as const) {
-  test(`readGoDuration() refuses ${JSON.stringify(text)} in Go's words`, () => {
+  test(`readGoDuration() refuses ${JSON.stringify(text)} with Go's error message`, () => {
     assert.deepEqual(readGoDuration(text, goQuote), { ok: false, error });
   });
 }

@@ -166,7 +166,7 @@ export const hashKvCommand: Command<UtlSession> = {
   },
 };
 
-/** Ends the program unless a directory is one of ours. */
+/** Exits with an error unless the directory contains a store of this implementation. */
 async function checkDirectory({ files }: UtlSession, dataDir: string): Promise<void> {
   if (await files.hasStore(dataDir)) return;
   throw new ExitError(exitCodes.error, `stat ${dataDir}/member/store: no such file or directory`);
@@ -258,7 +258,7 @@ create a new journal when the database is lost.`,
   },
 };
 
-/** Describes `etcdutl backup`, by which `ETCDCTL_API=2 etcdctl backup` reaches the files. */
+/** The `etcdutl backup` command, which also implements `ETCDCTL_API=2 etcdctl backup`. */
 export const backupCommand: Command<UtlSession> = {
   use: "backup",
   short: "Backs up the v2 data of a member",

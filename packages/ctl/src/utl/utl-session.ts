@@ -32,7 +32,7 @@ export class UtlSession {
     this.program = world.program;
   }
 
-  /** Ends the program when `--write-out` names no form of output. */
+  /** Exits with an error if `--write-out` is not a known output format. */
   checkFormat(): Format {
     const format = this.flags.text("write-out") as Format;
     if (!formats.includes(format)) throw new ExitError(exitCodes.badFeature, "unsupported output format");

@@ -1,5 +1,5 @@
 /**
- * `etcdctl` in the way of API 2 (`ETCDCTL_API=2`), for the keys, members, users and roles of etcd 0.4 to 3.4.
+ * `etcdctl` for the v2 API (`ETCDCTL_API=2`), for the keys, members, users and roles of etcd 0.4 to 3.4.
  */
 import type { Flag } from "../cli/index.ts";
 import type { Shell } from "../ports/index.ts";

@@ -26,7 +26,7 @@ export interface V2Request {
   readonly json?: unknown;
   /** Tries one member only, because a retry might apply the request twice. */
   readonly isOnce?: boolean;
-  /** Waits as long as it takes. */
+  /** Whether the request is a long poll, which has no timeout. */
   readonly isLongPoll?: boolean;
 }
 

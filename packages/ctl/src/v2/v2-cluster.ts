@@ -1,4 +1,4 @@
-/** `member` and `cluster-health` of etcdctl in the way of API 2. */
+/** The `member` and `cluster-health` commands of etcdctl for the v2 API. */
 import { ExitError } from "../ports/index.ts";
 import { goQuote } from "../text/index.ts";
 import { percentEncode, type V2Client } from "./v2-client.ts";

@@ -1,6 +1,6 @@
 /**
- * Command lines of etcdctl in the way of API 2: other flags than those of API 3, with one dash or two, and the global ones before the
- * command's name. Words and behaviour are those of Go's `flag` package.
+ * Parses etcdctl command lines for the v2 API. The flags differ from those of v3 and take one dash or two; global flags
+ * precede the command name. Messages and behaviour match Go's `flag` package.
  */
 import { type Flag, FlagValues } from "../cli/index.ts";
 import type { V2Session } from "./v2-session.ts";
@@ -27,12 +27,12 @@ export type V2Arguments =
     }
   | { readonly ok: false; readonly error: string };
 
-/** Makes a switch; `letter` is its short name. */
+/** Creates a boolean flag; `letter` is its short name. */
 export function v2Switch(name: string, usage: string, letter?: string): Flag {
   return { name, kind: "bool", preset: "false", usage, ...(letter && { short: letter }) };
 }
 
-/** Makes a flag that takes a text. */
+/** Creates a flag that takes a string value. */
 export function v2Text(name: string, usage: string, letter?: string): Flag {
   return { name, kind: "string", preset: "", usage, ...(letter && { short: letter }) };
 }

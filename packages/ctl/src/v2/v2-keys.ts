@@ -79,7 +79,7 @@ function nodeForm(node: V2Node): object {
   };
 }
 
-/** Sends a request for keys, and ends the program when that fails. */
+/** Sends a request for keys, and exits with an error if it fails. */
 async function requestKeys(session: V2Session, client: V2Client, request: V2Request): Promise<V2Response> {
   return sendKeysRequest(client, request).catch((error: Error) => session.fail(v2ExitCodes.serverError, error));
 }
@@ -284,7 +284,7 @@ class V2Watcher {
     for (;;) {
       const query = { recursive: String(isRecursive), wait: "true", waitIndex: String(this.#index) };
       const { status, headers, text } = await this.#client.ask({ path, query, isLongPoll: true });
-      // A member that stops ends a wait with nothing.
+      // A member that shuts down ends a long poll with an empty response.
       if (text === "" && status === 200) continue;
 
       const parsed = parseJson(text);

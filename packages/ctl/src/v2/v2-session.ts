@@ -1,6 +1,4 @@
-/**
- * Everything that a command of API 2 works with.
- */
+/** The context of a command for the v2 API. */
 import type { FlagValues } from "../cli/index.ts";
 import { ExitError, type Shell } from "../ports/index.ts";
 import { ClusterError, parseJson, V2Client, type V2Request } from "./v2-client.ts";
@@ -46,7 +44,7 @@ export class V2Session {
     return this.globals.text("output");
   }
 
-  /** Ends the program as etcdctl does for keys. */
+  /** Exits with an error, as etcdctl's key commands do. */
   fail(exitCode: number, error: Error): never {
     this.shell.err(`Error:  ${error.message}\n`);
     if (error instanceof ClusterError) {

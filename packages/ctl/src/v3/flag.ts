@@ -1,12 +1,12 @@
-/** Short ways to write a command's own flags. */
+/** Helpers for declaring a command's own flags. */
 import type { Flag } from "../cli/index.ts";
 
-/** Makes a switch that is off at first. */
+/** Creates a boolean flag that defaults to false. */
 export function switchFlag(name: string, usage: string): Flag {
   return { name, kind: "bool", preset: "false", usage };
 }
 
-/** Makes a flag with a text; `choices` are offered by the shell. */
+/** Creates a string flag; `choices` are offered by shell completion. */
 export function textFlag(
   name: string,
   usage: string,
@@ -15,7 +15,7 @@ export function textFlag(
   return { name, kind: "string", preset, usage, ...(choices && { choices }) };
 }
 
-/** Makes a flag with a whole number, 0 at first. */
+/** Creates an integer flag that defaults to 0. */
 export function numberFlag(name: string, usage: string): Flag {
   return { name, kind: "int64", preset: "0", usage };
 }

@@ -110,7 +110,7 @@ const prefix = "ETCDCTL_";
 /** Environment variables that are recognized although they are not flags. */
 const others = new Set(["ETCDCTL_API", "ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RANGE_END"]);
 
-/** Returns the variable that stands for a flag. */
+/** Returns the name of the environment variable for a flag. */
 export function variableOf(flagName: string): string {
   return prefix + flagName.toUpperCase().replaceAll("-", "_");
 }

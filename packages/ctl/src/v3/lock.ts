@@ -60,7 +60,7 @@ async function takeTurn(session: Session, { hold, errorPrefix, ...options }: Tur
   if (failures.length > 0) throw failures[0];
 }
 
-/** Prints the key that holds the turn, and waits until the turn is lost or the user interrupts. */
+/** Prints the holder's key, and waits until the lock or leadership is lost, or the user interrupts. */
 async function showAndWait(session: Session, { key, lost, interrupt }: Turn): Promise<void> {
   const owner = await session.call(services.KV.Range, { key });
   if (owner.kvs.length === 0) throw new ExitError(exitCodes.error, "lock lost on init");

@@ -100,7 +100,7 @@ export const makeMirrorCommand: Command<Session> = {
 interface MirrorOptions {
   readonly source: EtcdClient;
   readonly target: EtcdClient;
-  /** Keys with this prefix get the other in its place. */
+  /** The source prefix, which is replaced by `to` in mirrored keys. */
   readonly from: Uint8Array;
   readonly to: Uint8Array;
   readonly operationsMax: number;

@@ -1,6 +1,6 @@
 /**
- * Everything that a command of API 3 works with: its flags and arguments, a client made of the global flags, and a way to show responses in the
- * form that the user chose.
+ * The context of a command for the v3 API: its flags and arguments, a client built from the global flags, and output in
+ * the chosen format.
  */
 import { type CallOptions, type EtcdClient, EtcdError } from "@etcd-ts/client";
 import type { MethodInfo } from "@etcd-ts/proto";
@@ -15,7 +15,7 @@ import { globalFlags, readEnvironment, variableOf } from "./global-flags.ts";
 /** Flags whose values are never shown. */
 const secrets = new Set(["password", "user", "auth-jwt-token"]);
 
-/** Options of a call, and how the program ends when it fails. */
+/** Options of a call, and how the program exits if it fails. */
 export interface SessionCall extends CallOptions {
   /** The exit code; default: 1. */
   readonly exitCode?: number;

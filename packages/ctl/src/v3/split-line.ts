@@ -1,6 +1,6 @@
 /**
- * Cuts a typed line into words, as `txn` and `watch -i` read them: words may stand in single quotes, where everything is as it looks,
- * or in double quotes with Go's escapes.
+ * Splits an input line into words for `txn` and `watch -i`. Single-quoted words are literal, and double-quoted words
+ * use Go's escapes.
  */
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { readQuoted } from "../text/index.ts";
@@ -8,7 +8,7 @@ import { readQuoted } from "../text/index.ts";
 /** Only ASCII white space separates words, as in Go's regular expressions: a no-break space is part of a key. */
 const word = /"[^"\\]*(?:\\[^\n][^"\\]*)*"|'[^']*'|[^'" \t\n\f\r][^ \t\n\f\r]*/g;
 
-/** Returns the words of a line; a wrong escape ends the program. */
+/** Returns the words of a line. An invalid escape is a fatal error. */
 export function splitLine(line: string): string[] {
   return Array.from(line.matchAll(word), ([text]) => {
     if (text.startsWith("'")) return text.slice(1, -1);

@@ -217,7 +217,7 @@ class KeySpace {
   /** Returns the leading path segments of a key with their trailing slash, or the whole key if it has no more segments. */
   #partOf(key: Uint8Array): Uint8Array {
     let at = this.#prefix.length;
-    // A key that begins with a slash has no part before it.
+    // Skip a leading slash, so that it does not count as an empty first segment.
     if (key[at] === slash) at++;
 
     for (let parts = 0; parts < this.#depth; parts++) {

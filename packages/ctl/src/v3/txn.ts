@@ -57,7 +57,7 @@ For example:
   },
 };
 
-/** Reads lines up to an empty one, which must be there: half a transaction would do something else than the whole. */
+/** Reads lines up to an empty one, which is required: a truncated transaction would have a different effect. */
 async function readPart<Item>({ shell }: Session, parse: (line: string) => Item | Promise<Item>): Promise<Item[]> {
   const items: Item[] = [];
   for (;;) {

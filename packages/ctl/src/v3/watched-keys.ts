@@ -35,7 +35,7 @@ function overlap(one: KeyRange, other: KeyRange): boolean {
   return reaches(one, other.start) && reaches(other, one.start);
 }
 
-/** Whether the range ends behind the key. */
+/** Whether the range ends after the key. */
 function reaches({ start, end }: KeyRange, key: Uint8Array): boolean {
   if (end.length === 0) return compare(key, start) <= 0;
   return (end.length === 1 && end[0] === 0) || compare(key, end) < 0;

@@ -5,7 +5,7 @@ export function nowMs(): number {
   return Date.now();
 }
 
-/** Runs something after a while, unless the returned function is called before. */
+/** Runs a callback after a delay, unless the returned function is called first. */
 function after(delayMs: number, run: () => void): () => void {
   const timer = setTimeout(run, delayMs);
   return () => clearTimeout(timer);

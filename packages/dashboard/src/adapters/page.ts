@@ -10,12 +10,12 @@ export function setTitle(title: string): void {
   if (document.title !== title) document.title = title;
 }
 
-/** Returns the part of the address behind `#`. */
+/** Returns the fragment of the URL, without the `#`. */
 export function currentPlace(): string {
   return location.hash.slice(1);
 }
 
-/** Puts a place into the address; `replace` leaves no step in the browser's history. */
+/** Sets the URL fragment; `replace` avoids adding an entry to the browser's history. */
 export function moveTo(place: string, { replace = false } = {}): void {
   if (place === currentPlace()) return;
   if (!replace) location.hash = place;
@@ -25,7 +25,7 @@ export function moveTo(place: string, { replace = false } = {}): void {
   }
 }
 
-/** Calls back whenever the part behind `#` changes, until the returned function is called. */
+/** Calls back whenever the URL fragment changes, until the returned function is called. */
 export function onMove(run: () => void): () => void {
   addEventListener("hashchange", run);
   return () => removeEventListener("hashchange", run);
@@ -54,7 +54,7 @@ export function onThemeChange(run: () => void): () => void {
   };
 }
 
-/** Puts a text into the clipboard; false where the browser does not let pages without TLS do that. */
+/** Copies text to the clipboard. Returns false if the browser forbids that for pages without TLS. */
 export async function copyText(text: string): Promise<boolean> {
   try {
     await navigator.clipboard.writeText(text);

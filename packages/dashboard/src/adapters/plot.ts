@@ -4,7 +4,7 @@ import { formatTime } from "../lib/format.ts";
 
 /** One line of a graph. */
 export interface PlotLine {
-  /** Name of a variable of the style sheet that holds a colour. */
+  /** The name of a CSS custom property that holds a colour. */
   readonly color: string;
   readonly isDashed?: boolean;
 }
@@ -22,9 +22,9 @@ export interface PlotOptions {
   readonly onPoint: (step: number | undefined) => void;
 }
 
-/** Values to draw: of each line one for each moment. */
+/** The values to plot: one per line and timestamp. */
 export interface PlotData {
-  /** Moments of the values, in milliseconds since 1970. */
+  /** The timestamps of the values, in milliseconds since the Unix epoch. */
   readonly timesMs: readonly number[];
   readonly values: readonly (readonly (number | null)[])[];
   /** Moments to mark across the graph. */

@@ -18,7 +18,7 @@ export interface Changes {
   readonly isCut: boolean;
 }
 
-/** Which keys to follow, and from which revision on; without one from now on. */
+/** The keys to watch and the start revision, which defaults to now. */
 export interface FollowOptions {
   readonly prefix: ByteString;
   readonly fromRevision?: number | undefined;

@@ -8,7 +8,7 @@ export interface KeyValue {
   readonly value: ByteString;
   readonly createRevision: number;
   readonly modRevision: number;
-  /** How often it was written since it was created. */
+  /** The number of writes to the key since its creation. */
   readonly version: number;
   /** Undefined for a key without a lease. */
   readonly lease: string | undefined;

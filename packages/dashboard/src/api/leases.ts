@@ -26,7 +26,7 @@ export class Leases {
     return hexId(ID);
   }
 
-  /** Ends a lease now; its keys go with it. */
+  /** Revokes a lease, which deletes its keys. */
   async revoke(id: string): Promise<void> {
     await this.#connection.ask("api/v3/lease/revoke", { body: { ID: decimalId(id) } });
   }

@@ -74,7 +74,7 @@ const rules: readonly Rule[] = [
   ofWitness,
   ofQuota,
   ofBackup,
-  // Last, because one tenant may stay at its quota for good.
+  // Last, because one tenant may stay at its quota permanently.
   ofPrefixQuota,
 ];
 

@@ -9,7 +9,7 @@ export const spans = {
   live: { stepMs: 1_000, steps: 120 },
   hour: { stepMs: 5_000, steps: 720 },
 } as const;
-/** The name of a stretch of time. */
+/** The name of a time span. */
 export type SpanName = keyof typeof spans;
 
 /** The member reports one-second samples for the last two minutes, and coarser ones before that. */

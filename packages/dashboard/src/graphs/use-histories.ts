@@ -4,7 +4,7 @@ import { MemberPages } from "../api/index.ts";
 import { useApp, useRequest } from "../ui/index.ts";
 import { FigureWindow, type SpanName, spans } from "./figure-window.ts";
 
-/** Which members, how far back, and the present moment on the member's clock. */
+/** The members and time span to load, and the current time on the member's clock. */
 export interface HistoriesOptions {
   readonly members: readonly string[];
   /** Members that are known to be unreachable. */

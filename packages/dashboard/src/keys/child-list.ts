@@ -50,7 +50,7 @@ export const sliceLength = 200;
 /** Extra rows to load above the requested one, so that a little scrolling needs no request. */
 const leadRows = 60;
 
-/** See the top of this file. */
+/** The names below one prefix, as loaded slices and unloaded gaps. */
 export class ChildList {
   #parts: readonly (Slice | Gap)[];
 

@@ -19,7 +19,7 @@ export interface FinderOptions {
   readonly prefix: ByteString;
   readonly chosen: ByteString;
   readonly asked: RequestState<Extent>;
-  /** The last tree, which stays until there is one for the letters that were typed since. */
+  /** The most recent tree, which is shown until the tree for the current input has loaded. */
   readonly tree: KeyTree | undefined;
   readonly onGo: GoToKeys;
   readonly onSeparator: (separator: string) => void;

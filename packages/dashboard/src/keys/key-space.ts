@@ -8,7 +8,7 @@ export interface Entry {
   readonly value: ByteString;
   readonly revision: number;
   readonly createdRevision: number;
-  /** How often it was written since it was created; v2 does not count that. */
+  /** The number of writes to the key since its creation; undefined in v2. */
   readonly version: number | undefined;
   /** A lease of v3, in hexadecimal. */
   readonly lease: string | undefined;

@@ -1,11 +1,11 @@
 /**
- * Keys as a tree of folders, drawn row by row: what a row shows is found without walking through the rows before it, so a folder of a million keys
- * costs as much as one of ten. Folders load their names when rows of theirs become visible.
+ * Keys as a tree of folders, rendered row by row. A row is located without traversing the rows before it, so a folder
+ * of a million keys costs as much as one of ten. A folder loads its names when its rows become visible.
  */
 import type { ByteString } from "../lib/byte-string.ts";
 import { type Child, ChildList, type Gap, type Slice, sliceLength } from "./child-list.ts";
 
-/** Rows to look at in one go for the folder that a row is in. */
+/** The number of rows scanned per step when searching for a row's parent folder. */
 const parentStep = 1_000;
 /** Names that a member returns at once. */
 const limitMax = 1_000;
@@ -58,7 +58,7 @@ interface RowHandlers {
   readonly onName?: (folder: Folder, child: Child) => void;
 }
 
-/** Rows that are collected, and the place reached so far. */
+/** The rows collected by a traversal, and its current position. */
 interface Walk {
   readonly from: number;
   readonly to: number;
@@ -82,7 +82,7 @@ export interface TreeParts {
   readonly onChange: () => void;
 }
 
-/** The tree below a prefix; see the top of this file. */
+/** The folder tree of the keys below a prefix, loaded as rows become visible. */
 export class KeyTree {
   readonly #load: LoadChildren;
   readonly #onChange: () => void;
@@ -90,7 +90,7 @@ export class KeyTree {
   readonly #separator: string;
   /** Folders that were open before, and have not become visible since. */
   readonly #wanted: Set<ByteString>;
-  /** Rows that were looked at last. */
+  /** The range of rows that was most recently visible. */
   #visible = { from: 0, to: 0 };
 
   constructor({ prefix, keys, separator, open = [] }: TreeOptions, parts: TreeParts) {

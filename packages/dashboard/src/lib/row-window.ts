@@ -27,7 +27,7 @@ const heightMaxPx = 15_000_000;
 /** Extra rows above and below the visible ones, so that scrolling shows no gaps. */
 const spareRows = 4;
 
-/** Returns the rows in sight, with some more on both sides. */
+/** Returns the visible rows, plus a margin on both sides. */
 export function rowWindow(options: RowWindowOptions): RowWindow {
   const { rows, rowPx, viewPx, scrollPx } = options;
   const heightPx = Math.min(rows * rowPx, heightMaxPx);
@@ -37,7 +37,7 @@ export function rowWindow(options: RowWindowOptions): RowWindow {
   return { heightPx, from, to, topPx: scrollPx - placePx + from * rowPx };
 }
 
-/** Returns how far to scroll so that a row is in sight; as little as possible. */
+/** Returns the nearest scroll position at which a row is visible. */
 export function scrollTo(row: number, options: RowWindowOptions): number {
   const { rowPx, viewPx, scrollPx } = options;
   const stretch = stretchOf(options);

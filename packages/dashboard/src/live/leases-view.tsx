@@ -10,7 +10,7 @@ const everyMs = 5_000;
 const leasesShown = 50;
 const keysShown = 8;
 
-/** Shows leases; with one in the address, that one alone. */
+/** Shows all leases, or only the one named in the URL. */
 export function LeasesView({ place }: { readonly place: Place }) {
   const { connection, isReadOnly } = useApp();
   const [wantedMax, setWantedMax] = useState(leasesShown);

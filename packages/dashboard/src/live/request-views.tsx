@@ -96,7 +96,7 @@ function rowsOf<T>(reports: readonly Reported<readonly T[]>[]): OfMember<T>[] {
   return reports.flatMap(({ member, report }) => report.map((row) => ({ ...row, member })));
 }
 
-/** Names a range as people would: a prefix by its beginning. */
+/** Shows a key range in readable form, abbreviating a prefix range to its prefix. */
 function Keys({ from, to }: { readonly from: string | null; readonly to: string | null }) {
   if (from === null) return <span class="hint">–</span>;
   const first = atob(from);

@@ -16,7 +16,7 @@ const parts = [
   ["doctor", "Doctor"],
 ] as const;
 
-/** Shows the part that the address names. */
+/** Shows the section that the URL selects. */
 export function OperationsView({ cluster, place }: { readonly cluster: ClusterReport; readonly place: Place }) {
   const part = parts.find(([name]) => name === place.part)?.[0] ?? "usage";
   return (

@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { explain } from "../api/index.ts";
 import { Notice } from "./state-mark.tsx";
 
-/** A dialog as its opener describes it. */
+/** The options for opening a dialog. */
 export interface DialogOptions {
   readonly title: string;
   /** The label of the submit button. */

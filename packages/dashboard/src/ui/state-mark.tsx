@@ -1,4 +1,7 @@
-/** States by shape besides colour: a disc for good, a triangle for a warning, a square for something bad, a ring for neither. */
+/**
+ * Status icons that differ in shape as well as colour: a disc for good, a triangle for a warning, a square for bad, and
+ * a ring otherwise.
+ */
 import type { ComponentChildren } from "preact";
 
 /** States that have a shape of their own. */

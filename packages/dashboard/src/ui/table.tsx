@@ -1,4 +1,4 @@
-/** Tables that become a list of cards where the page is narrow: each cell then says its column's name. */
+/** Tables that become a list of cards on narrow pages, where each cell is labelled with its column name. */
 import type { ComponentChildren } from "preact";
 
 /** One table column: its heading, and how it renders a row. */
@@ -11,7 +11,7 @@ export interface Column<T> {
   readonly show: (row: T) => ComponentChildren;
 }
 
-/** The rows of a table, and how to tell them apart. */
+/** The rows of a table, and a function that identifies each row. */
 export interface TableOptions<T> {
   readonly name: string;
   readonly columns: readonly Column<T>[];

@@ -65,7 +65,7 @@ function commonLengths(old: readonly string[], fresh: readonly string[]): Uint32
 /** A line, or a number of lines that are left out because nothing changed near them. */
 export type ShownLine = ComparedLine | { readonly kind: "skipped"; readonly count: number };
 
-/** Leaves out long stretches without changes, but for some lines around each change. */
+/** Omits long runs of unchanged lines, except for some context around each change. */
 export function aroundChanges(lines: readonly ComparedLine[], around = 3): ShownLine[] {
   const near = new Set<number>();
   for (const [at, { kind }] of lines.entries())

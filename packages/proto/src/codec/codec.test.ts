@@ -164,7 +164,7 @@ test("unknown fields survive in messages that are stored, also in pieces", () =>
   assert.deepEqual(authpb.User.encode(user), hex("0a01611204deadbeef1a0172f80f05fa0f026869"));
 });
 
-test("nesting ends at a bound, below the stack's", () => {
+test("nesting depth is limited before the stack overflows", () => {
   const nested = (levels: number) => {
     let bytes: number[] = [];
     // A level each: an operation, and the transaction in it.
@@ -193,7 +193,7 @@ test("decoded bytes are views into the input, absent ones the shared empty array
   assert.equal(value, emptyBytes);
 });
 
-test("encodeInto() refuses a buffer without room, and leaves it alone", () => {
+test("encodeInto() rejects a buffer that is too small, and does not modify it", () => {
   const buffer = new Uint8Array(10);
   const message = PutRequest.create({ key: hex("616263") });
   assert.throws(() => PutRequest.encodeInto(message, buffer, 6), RangeError);

@@ -1,4 +1,4 @@
-// A v2 `Request` as it stands in a log entry, without a wrapper: | 0x08, id | 0x12, length, method | … |
+// A v2 `Request` as it is stored in a log entry, without a wrapper: | 0x08, id | 0x12, length, method | … |
 
 import { Reader, readUid64 } from "../codec/index.ts";
 

@@ -1,5 +1,6 @@
 /**
- * The process `etcd grpc-proxy start`: reads its flags, serves, and ends in order at a signal. Exit code 1 when it cannot start.
+ * The process `etcd grpc-proxy start`: reads its flags, serves, and shuts down gracefully on a signal. Exit code 1 when
+ * it cannot start.
  */
 import type { X509Certificate } from "node:crypto";
 import type { EventEmitter } from "node:events";
@@ -29,10 +30,10 @@ import { proxyPages } from "./http-pages.ts";
 import { declareProxyMetrics } from "./proxy-metrics.ts";
 
 const stopGraceMs = 2_000;
-/** Stands for a limit of 0, which means none. */
+/** The value used for a limit of 0, which means unlimited. */
 const int32Max = 2 ** 31 - 1;
 
-/** Runs the command with the words behind `etcd grpc-proxy`. */
+/** Runs the command with the arguments after `etcd grpc-proxy`. */
 async function main(words: readonly string[]): Promise<void> {
   const warnings: string[] = [];
   const parsed = parseProxyFlags(words, (line) => warnings.push(line));
@@ -112,7 +113,7 @@ function placeOf(address: string): Pick<Place, "host" | "port"> {
   return { host: host.replace(/^\[|\]$/g, "") || "::", port: Number(port) };
 }
 
-/** Returns where pages are served besides: over TLS when the URL says so. */
+/** Returns the address of the additional HTTP listener, with TLS if the URL's scheme requires it. */
 function placeOfPages(url: string, flags: ProxyFlags): Place {
   // `URL` would reject an empty host, and drop a default port.
   const [, scheme = "http", rest = ""] = /^(?:(\w+):\/\/)?(.*)$/.exec(url) ?? [];
@@ -123,7 +124,7 @@ function placeOfPages(url: string, flags: ProxyFlags): Place {
   return { ...placeOf(rest.replace(/[/?#].*/, "")), tls };
 }
 
-/** Returns the members to begin with: those that are named, or those that a domain has records of. */
+/** Returns the initial endpoints: those given explicitly, or those in a domain's DNS records. */
 async function endpointsOf(flags: ProxyFlags, log: Logger): Promise<readonly string[]> {
   // As in etcd, the path of a URL is ignored.
   if (flags["discovery-srv"] === "") return flags.endpoints.map((url) => url.replace(/^(https?:\/\/[^/]+)\/.*/i, "$1"));

@@ -8,7 +8,7 @@ import { type Entry, EntryType, noBytes } from "../types.ts";
 import { send } from "./outbox.ts";
 import type { Raft } from "./raft.ts";
 
-/** Builds an entry that has no place in the log yet. */
+/** Builds an entry that has no index or term yet. */
 export function newEntry(type: EntryType = EntryType.normal, data: Uint8Array = noBytes): Entry {
   return { type, term: 0, index: 0, data };
 }

@@ -97,8 +97,8 @@ function acknowledge(raft: Raft, to: bigint, index: number): void {
 }
 
 /**
- * Says where the logs may still agree: the last of our positions whose term the leader could have at that place. Positions
- * of higher terms are uncommitted leftovers; skipping them saves the leader a probe for each.
+ * Rejects an append with a hint of where the logs may still match: the last local index whose term the leader could
+ * have at that index. Entries of higher terms are uncommitted; skipping them saves the leader one probe each.
  */
 function rejectAppend(raft: Raft, message: Message): void {
   const from = Math.min(message.index, raft.log.lastIndex());
@@ -117,7 +117,7 @@ function takeSnapshot(raft: Raft, message: Message): void {
   acknowledge(raft, message.from, restored ? raft.log.lastIndex() : raft.log.committed);
 }
 
-/** Starts over from a snapshot; false when it brings nothing new or is not meant for this node. */
+/** Restores from a snapshot. Returns false if it contains nothing new or is not meant for this node. */
 function restore(raft: Raft, snapshot: Snapshot): boolean {
   const { index, term, confState } = snapshot.metadata;
   raft.log.requireAgreement({ index, term });

@@ -1,4 +1,4 @@
-// Taking a membership into force: when a change is applied, when a snapshot is restored, and at the start
+// Activating a membership: when a change is applied, when a snapshot is restored, and at the start
 // (Raft thesis, chapter 4; unlike there, a membership is in force when it is applied, not when it is appended).
 
 import {

@@ -24,7 +24,7 @@ export class Raft {
   role: Role = Role.follower;
   isLearner = false;
 
-  /** Messages that may leave at once. */
+  /** Messages that may be sent immediately. */
   messages: Message[] = [];
   /** Messages that promise durability, and so must wait until everything before them is durable. */
   messagesAfterAppend: Message[] = [];

@@ -76,7 +76,7 @@ function isProvenByRequest(raft: Raft, { from, logTerm }: Message): boolean {
   return quorumAgreedOn(raft, new Map<bigint, number>().set(raft.id, 1).set(from, 1)) === 1;
 }
 
-/** A leader that was removed may be alone with one voter and still not be that voter. */
+/** A removed leader may see a single voter that is not itself. */
 function isOnlyVoter({ tracker, id }: Raft): boolean {
   return tracker.isSingleton && tracker.isVoter(id);
 }

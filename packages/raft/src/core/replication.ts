@@ -50,7 +50,7 @@ function nextEntries(raft: Raft, to: Progress): Entry[] | undefined {
 }
 
 function sendSnapshot(raft: Raft, to: Progress): boolean {
-  // A snapshot is too much work for a node that may be down.
+  // Do not send a snapshot to a node that may be down, because snapshots are expensive.
   if (!to.recentActive) return false;
   const snapshot = raft.log.snapshot();
   if (snapshot === "snapshot-temporarily-unavailable") return false;

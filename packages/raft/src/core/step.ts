@@ -1,4 +1,4 @@
-// The entrance for messages: settles whose term is right (Raft paper, 5.1), then hands over to the role.
+// The entry point for messages: compares terms (Raft paper, 5.1), then dispatches by role.
 
 import { LogMismatchError } from "../invariant.ts";
 import { type Message, MessageType, newMessage } from "../message.ts";
@@ -107,7 +107,7 @@ function takeLowerTerm(raft: Raft, message: Message): void {
     // the only way back; the leader will step down for it.
     send(raft, newMessage(MessageType.appResp, from));
   } else if (type === MessageType.preVote) {
-    // Silence could leave a candidate with a higher term but a shorter log waiting for ever, and others for it.
+    // Ignoring the pre-vote could deadlock the election if a candidate has a higher term but a shorter log.
     const refusal = newMessage(MessageType.preVoteResp, from);
     refusal.term = raft.term;
     refusal.reject = true;

@@ -38,7 +38,7 @@ function reads(group: Group, id: number): boolean {
   return group.readStates[id - 1]!.length > before;
 }
 
-/** Lets time pass for some nodes only; the others are paused. */
+/** Ticks only the given nodes; the others are paused. */
 function tickOnly(group: Group, ...ids: number[]): void {
   for (let i = 0; i < 50; i++) {
     for (const id of ids) group.node(id).tick();

@@ -8,7 +8,7 @@ export class ApplyCursor {
   #outstandingBytes = 0;
   applying: number;
   applied: number;
-  /** True when nothing more is handed out until something is confirmed. */
+  /** True when no more entries are returned until earlier ones are reported as applied. */
   paused = false;
 
   constructor(applied: number, limitBytes: number) {

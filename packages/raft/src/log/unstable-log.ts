@@ -7,7 +7,7 @@
 import { fail } from "../invariant.ts";
 import type { Entry, Snapshot } from "../types.ts";
 
-/** Entries and a snapshot on their way to the storage. */
+/** Entries and a snapshot that are not yet durable in the storage. */
 export class UnstableLog {
   entries: Entry[] = [];
   offset: number;

@@ -64,7 +64,7 @@ export class Group {
     return Array.from({ length: storage.lastIndex() - 1 }, (_, i) => Number(storage.term(i + 2)));
   }
 
-  /** Cuts these nodes off from all others; none given, everybody is connected again. */
+  /** Partitions these nodes from all others. Without arguments, heals the partition. */
   cut(...ids: number[]): void {
     this.#cut = new Set(ids.map(BigInt));
   }
@@ -80,7 +80,7 @@ export class Group {
     this.settle();
   }
 
-  /** Delivers and does everything until nothing moves. */
+  /** Delivers messages and processes pending work until the group is idle. */
   settle(): void {
     for (let round = 0; round < 1000; round++) {
       const busy = this.nodes.filter((node) => node.hasReady());

@@ -34,6 +34,6 @@ test("below() is close to uniform", () => {
   for (const hit of hits) assert.ok(Math.abs(hit - 10_000) < 500, `${hit}`);
 });
 
-test("below() refuses a bound it cannot serve", () => {
+test("below() rejects an unsupported bound", () => {
   for (const bound of [0, -1, 1.5, 2 ** 32 + 1]) assert.throws(() => new SeededRandom(1).below(bound));
 });

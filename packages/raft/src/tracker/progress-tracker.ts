@@ -13,7 +13,7 @@ export interface InflightLimits {
   maxInflightBytes: number;
 }
 
-/** A membership to take over. */
+/** A membership configuration to install. */
 export interface Installation {
   confState: ConfState;
   /** Nodes whose progress is reset even if they are already tracked. */

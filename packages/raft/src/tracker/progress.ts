@@ -54,7 +54,7 @@ export class Progress {
     return this.state === ProgressState.snapshot || this.appendsPaused;
   }
 
-  /** Starts over for a new term: nothing is known but where our own log ends. */
+  /** Resets the progress for a new term, in which only the leader's own last index is known. */
   reset(lastIndex: number): void {
     this.match = 0;
     this.next = lastIndex + 1;

@@ -46,7 +46,7 @@ interface BuildOptions {
 
 const refuse = (error: string) => ({ ok: false, error }) as const;
 
-/** The configuration, or the refusal of values that only make sense here (compaction, dialects). */
+/** Returns the configuration, or an error for values that only this step can validate (compaction, dialects). */
 export function buildConfig(settings: Settings, options: BuildOptions): Parsed<ServerConfig> {
   const autoCompaction = readAutoCompaction(settings, options.warn);
   if (!autoCompaction.ok) return autoCompaction;
@@ -156,7 +156,7 @@ function dataDirOf(settings: Settings): string {
 
 function readCluster(settings: Settings, options: BuildOptions) {
   const peers = advertised(settings, { kind: "peer", ...options });
-  // As in etcd, a name of one's own brings its entry along; other changes of the defaults by hand need --initial-cluster.
+  // As in etcd, a custom name gets its own entry; other changes to the defaults require --initial-cluster.
   const isOwn =
     settings.text("name") !== "default" || peers[0] !== settings.urls(advertiseFlags.peer.advertise)[0]?.text;
   const fromName = !settings.isSet("initial-cluster") && (isOwn || isLegacy(settings.compat));
@@ -186,7 +186,7 @@ const advertiseFlags = {
   client: { advertise: "advertise-client-urls", listen: "listen-client-urls", fallback: "http://localhost:2379" },
 } as const;
 
-/** Advertised addresses; the default one gives way to this machine's address when the member listens on 0.0.0.0. */
+/** Returns the advertised URLs. The default is replaced by this machine's address if the member listens on 0.0.0.0. */
 function advertised(settings: Settings, { kind, defaultHost }: BuildOptions & { kind: "peer" | "client" }): string[] {
   const flags = advertiseFlags[kind];
   const urls = settings.urls(flags.advertise).map((url) => url.text);

@@ -1,7 +1,7 @@
 /**
- * The checks that etcd makes after all flags are read, in its order and its words. Each check returns the line of refusal or
- * `undefined`; the first line wins. `initial-cluster` is not looked at here: only a member that starts for the first
- * time reads it (see `state/membership/`).
+ * The checks that etcd runs after reading all flags, in the same order and with the same messages. Each returns an
+ * error message or `undefined`; the first error wins. `initial-cluster` is not checked here: a member reads it only at
+ * its first start (see `state/membership/`).
  */
 
 import { formatGoDuration } from "../lib/go-duration.ts";
@@ -151,7 +151,7 @@ function checkKeyPair(settings: Settings, [key, cert]: readonly [string, string]
   return `KeyFile and CertFile must both be present[key: ${keyFile}, cert: ${certFile}]`;
 }
 
-/** Without client certificates these flags would check nothing; etcd lets that pass in silence. */
+/** Without client certificates these flags would have no effect, which etcd silently accepts. */
 function checkClientIdentity(
   settings: Settings,
   { prefix, side }: { prefix: "" | "peer-"; side: "client" | "peer" },

@@ -53,7 +53,7 @@ test("durations are nanoseconds or Go's text", () => {
   assert.equal(accepted("watch-progress-notify-interval: 90s").config.watchProgressNotifyIntervalMs, 90_000);
 });
 
-test("clients may be told apart by common name, as in etcd's file", () => {
+test("clients may be distinguished by common name, as in etcd's file", () => {
   const text = "client-transport-security:\n  trusted-ca-file: ca\n  allowed-cn: [a, b]\n";
   assert.deepEqual(accepted(text).config.clientTls.allowedCommonNames, ["a", "b"]);
 });

@@ -22,7 +22,10 @@ interface Reading {
   readonly warn: (line: string) => void;
 }
 
-/** The flags the environment sets, beside those `typed` on the command line; empty variables count as unset. */
+/**
+ * Returns the flags set by environment variables, other than those `typed` on the command line. Empty variables count
+ * as unset.
+ */
 export function readEnvironment(env: Environment, { typed, compat, warn }: Reading): Parsed<TypedFlag[]> {
   const shadowing = new Set(typed.map((flag) => environmentName(flag.name)));
   const rows = new Map([...flagRows.values()].map((row) => [environmentName(row.name), row]));

@@ -1,6 +1,6 @@
 /**
  * Reads one flag's value from text, by the rules of Go's `flag` and `strconv` packages: `0x10` is sixteen, `T` is true,
- * `1h30m` is a duration. Refusals carry the words Go uses, because that is what an operator searches for.
+ * `1h30m` is a duration. Error messages match Go's, because that is what an operator searches for.
  * Integers beyond what a `number` holds exactly stop at its bound, as everywhere in this server.
  */
 
@@ -73,7 +73,7 @@ function parseThreadCount(text: string): Parsed<number | "auto"> {
     : refuse(`expected auto, or 0 to ${threadsMax}`);
 }
 
-/** Go's words for true and false. */
+/** Parses a boolean, accepting the same spellings as Go. */
 export function parseSwitch(text: string): Parsed<boolean> {
   if (["1", "t", "T", "TRUE", "true", "True"].includes(text)) return accept(true);
   if (["0", "f", "F", "FALSE", "false", "False"].includes(text)) return accept(false);

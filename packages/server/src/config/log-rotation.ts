@@ -18,7 +18,9 @@ const fields = {
 
 const refuse = (error: string) => ({ ok: false, error }) as const;
 
-/** Returns how to rotate the log file, `undefined` when that is off; refuses settings that do not fit, and outputs that are no file. */
+/**
+ * Returns the log rotation settings, or `undefined` if rotation is off. Rejects invalid settings and non-file outputs.
+ */
 export function readLogRotation(settings: Settings, outputs: readonly string[]): Parsed<LogRotation | undefined> {
   if (!settings.switch("enable-log-rotation")) return { ok: true, value: undefined };
   if (outputs.filter((output) => !terminals.has(output)).length !== 1)

@@ -306,7 +306,7 @@ test("corruption checks follow the feature gates of 3.7 or the flags of 3.5", ()
     assert.deepEqual(checksOf(`${compat}${old} ${oldHash}`), [true, 1_000, 5_000]);
 });
 
-test("variables set flags, and a flag that contradicts one is refused as etcd refuses it", () => {
+test("environment variables set flags, and a conflicting flag is rejected as in etcd", () => {
   assert.equal(accepted("", { env: { ETCD_NAME: "m1", ETCD_DATA_DIR: "" } }).name, "m1");
   assert.equal(accepted("", { env: { ETCD_PRE_VOTE: "false" } }).preVote, false);
   assert.equal(accepted("", { env: { ETCD_COMPAT: "3.4" } }).compat, "3.4");
@@ -337,7 +337,7 @@ test("unrecognized environment variables are reported without their values", () 
   assert.equal(accepted("--compat 3.4", { env: { ETCD_DEBUG: "true" } }).log.level, "debug");
 });
 
-test("doubtful choices are mentioned", () => {
+test("questionable settings produce warnings", () => {
   const mentions = (argv: string, text: string) =>
     assert.ok(
       warningsOf(argv).some((line) => line.includes(text)),

@@ -1,7 +1,7 @@
 /** Reads the environment variables through which the Helm chart and Kubernetes describe a pod to `etcd statefulset`. */
 import type { Parsed } from "../state/membership/index.ts";
 
-/** A pod of a StatefulSet, and the way to the Kubernetes API. */
+/** A pod of a StatefulSet, and the settings for reaching the Kubernetes API. */
 export interface PodConfig {
   readonly ordinal: number;
   /** The flags that give the member its name and URLs. */

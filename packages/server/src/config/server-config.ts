@@ -76,7 +76,7 @@ export interface ServerConfig {
   readonly advertiseClientUrls: readonly string[];
   /** As written; read and checked only by a member that starts for the first time. */
   readonly initialCluster: string;
-  /** Undefined: `initialCluster` names the founders. */
+  /** If undefined, `initialCluster` lists the initial members. */
   readonly discovery: DiscoveryConfig | undefined;
   /** The peers to join; undefined without `--join`. */
   readonly join: JoinConfig | undefined;
@@ -155,7 +155,7 @@ export interface ServerConfig {
   readonly enablePprof: boolean;
   /** Serve the dashboard on every client listener. */
   readonly enableDashboard: boolean;
-  /** Refuse changes that come from its page. */
+  /** Whether to reject changes requested through the dashboard. */
   readonly dashboardReadOnly: boolean;
   readonly warningApplyMs: number;
   readonly warningUnaryRequestMs: number;

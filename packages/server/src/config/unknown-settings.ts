@@ -18,7 +18,7 @@ const knownKeys = new Set([...flagRows.values()].flatMap((row) => (row.file ?? r
 /** Names of settings that protect access or data when they are set. */
 const protecting =
   /secur|cert|key|\bca\b|crl|auth|tls|cipher|allowed|whitelist|cors|bcrypt|read-only|audit|backup|journal|witness|replica|initial-root|spiffe/;
-/** Names of settings that protect when they are off. */
+/** Names of settings that are safer when disabled. */
 const exposing = /insecure|enable-v2|enable-grpc-gateway|dashboard$/;
 const off = /^(false|n|no|off)$/i;
 

@@ -6,7 +6,7 @@ export interface Linked<Entry> {
   newer?: Entry | undefined;
 }
 
-/** See the top of this file. */
+/** A doubly linked list in which the entries store their own links. */
 export class Chain<Entry extends Linked<Entry>> {
   #oldest: Entry | undefined;
   #newest: Entry | undefined;
@@ -19,7 +19,7 @@ export class Chain<Entry extends Linked<Entry>> {
     return this.#newest;
   }
 
-  /** Adds an entry as the newest, or right behind another. */
+  /** Adds an entry as the newest, or directly after `older`. */
   add(entry: Entry, older: Entry | undefined = this.#newest): void {
     const newer = older?.newer;
     entry.older = older;

@@ -35,7 +35,7 @@ function startOf(step: number): number {
   return step < 4 ? step : (4 + (step & 3)) * 2 ** ((step >> 2) - 1);
 }
 
-/** Returns the milliseconds below which this share of the counted durations lies; `NaN` where none was counted. */
+/** Returns a quantile of the recorded durations in milliseconds, or `NaN` if there are none. */
 export function quantileMs(counts: Float64Array, share: number): number {
   let total = 0;
   for (let step = 0; step < durationSteps; step++) total += counts[step]!;

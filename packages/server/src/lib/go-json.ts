@@ -1,4 +1,4 @@
-/** Texts in JSON as Go writes them. */
+/** Encodes JSON strings exactly as Go does. */
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are the characters JSON must escape.
 const needsEscape = /["\\\u0000-\u001f<>&\u2028\u2029\ud800-\udfff]/;

@@ -7,7 +7,7 @@ import { assert } from "./assert.ts";
 
 /** The field that a heap maintains in its items. No other code may write it. */
 export interface HeapItem {
-  /** Place in the heap, -1 while the item is in none. */
+  /** The item's index in the heap, or -1 if it is in none. */
   heapPlace: number;
 }
 
@@ -29,7 +29,7 @@ export class PlacedHeap<T extends HeapItem> {
     return this.#items[0];
   }
 
-  /** Adds an item, or moves one that is here to its place after its order has changed. */
+  /** Adds an item, or repositions an existing one after its sort key has changed. */
   update(item: T): void {
     if (item.heapPlace === -1) {
       item.heapPlace = this.#items.length;
@@ -39,7 +39,7 @@ export class PlacedHeap<T extends HeapItem> {
     this.#settle(item);
   }
 
-  /** Takes an item out; does nothing for one that is in no heap. */
+  /** Removes an item; does nothing if it is not in a heap. */
   remove(item: T): void {
     const place = item.heapPlace;
     if (place === -1) return;

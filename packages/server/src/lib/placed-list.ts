@@ -8,7 +8,7 @@ import { assert } from "./assert.ts";
 
 /** The field that a list maintains in its items. No other code may write it. */
 export interface ListItem {
-  /** Place in the list, -1 while the item is in none. */
+  /** The item's index in the list, or -1 if it is in none. */
   listPlace: number;
 }
 
@@ -25,7 +25,7 @@ export class PlacedList<T extends ListItem> {
     this.#items.push(item);
   }
 
-  /** Takes out an item that is in the list; the last one moves to its place. */
+  /** Removes an item of the list by moving the last item into its slot. */
   remove(item: T): void {
     assert(this.#items[item.listPlace] === item, "the item is not in this list");
     const last = this.#items.pop()!;

@@ -28,7 +28,7 @@ export class QueueMap<Entry extends Queued<Entry>> {
     return this.#size;
   }
 
-  /** The entry that was added first of all that are here. */
+  /** The oldest entry that is still in the map. */
   get oldest(): Entry | undefined {
     return this.#order.oldest;
   }

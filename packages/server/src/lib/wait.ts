@@ -13,7 +13,7 @@ export function endOfTurn(clock: { endOfTurn(run: () => void): void }): Promise<
   return new Promise((resolve) => clock.endOfTurn(resolve));
 }
 
-/** Settles like `work`, or resolves with undefined after `timeoutMs`. The work itself goes on. */
+/** Settles like `work`, or resolves with undefined after `timeoutMs`. The work is not cancelled. */
 export function within<T>(
   clock: { setTimer(delayMs: number, run: () => void): { cancel(): void } },
   timeoutMs: number,

@@ -23,7 +23,9 @@ import type { LogConsumer, OpenedLog } from "./replicated-log.ts";
 
 /** Carries requests between members that have no peer ports. */
 export interface PeerRelay extends Pick<PeerNetwork, "request"> {
-  /** Sets the handler for requests that the member itself does not know. It returns undefined for those that it does not know either. */
+  /**
+   * Sets the handler for requests that the member does not handle itself. It returns undefined for unknown requests.
+   */
   serve(handler: (request: PeerRequest) => PeerResponse | undefined): void;
 }
 

@@ -1,4 +1,4 @@
-/** The interface through which background work, and so every optional feature, takes part in the life of a member. */
+/** The interface through which background work, including every optional feature, hooks into a member's lifecycle. */
 
 import { assert } from "../lib/assert.ts";
 import type { PeerRequest, PeerResponse } from "../ports/index.ts";

@@ -37,7 +37,7 @@ export class FollowerCounters {
       this.#timed.push({ lastIndex: index + entries.length, sentMs: nowMs });
   }
 
-  /** An append could not be sent, or got lost on the way. */
+  /** Records an append that could not be sent or was lost in transit. */
   failed(): void {
     this.#failCount++;
     this.#timed = [];

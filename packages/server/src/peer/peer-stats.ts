@@ -25,7 +25,7 @@ export class PeerStats {
     this.#clock = clock;
   }
 
-  /** Begins to count for a peer. */
+  /** Starts collecting statistics for a peer. */
   follow(id: bigint): void {
     if (!this.#followers.has(id)) this.#followers.set(id, new FollowerCounters(id));
   }

@@ -43,7 +43,7 @@ export class PeerStatus {
     log.info("peer became active", { "peer-id": formatId(remote) });
   }
 
-  /** A stream that had opened is gone. */
+  /** Records that an open stream has closed. */
   streamClosed(reason: string): void {
     this.#openStreams--;
     if (this.#openStreams > 0 || this.#activeSinceMs === undefined) return;

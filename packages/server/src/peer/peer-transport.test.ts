@@ -24,7 +24,7 @@ const nobody: PeerConnector = {
   close() {},
 };
 
-/** Member 1, and its peer 2, which asks for streams as another release each time. */
+/** Member 1 and its peer 2, which can open each stream as a different release. */
 function fixture(connector = nobody) {
   const clock = new FakeClock();
   const self = { memberId: 1n, clusterId: 0xcn, version: "3.7.1", advertisePeerUrls: ["http://m1:2380"] };

@@ -15,7 +15,7 @@ export interface CertificateNames {
 /** Maximum number of names to look up. No member's certificate needs more. */
 const lookupsMax = 64;
 
-/** Why the certificate is not that of the machine at an IP address, in Go's words; undefined when it is. */
+/** Returns Go's error message if the certificate does not match the machine at an IP address; otherwise undefined. */
 export async function addressMismatch(
   lookup: HostLookup,
   { addresses, hosts }: CertificateNames,

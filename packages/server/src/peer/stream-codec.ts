@@ -8,12 +8,12 @@ import { allocateBytes, raftpb } from "@etcd-ts/proto";
 import { isStorageThread, type Message, MessageType, noBytes } from "@etcd-ts/raft";
 import { FrameBuffer } from "../lib/frame-buffer.ts";
 
-/** A stream that does not follow its format; it has to be broken off. */
+/** A malformed stream, which must be closed. */
 export class StreamFormatError extends Error {
   override readonly name = "StreamFormatError";
 }
 
-/** Larger frames are refused: etcd's own bound. */
+/** The maximum frame size, the same as etcd's. */
 export const frameBytesMax = 512 * 1024 * 1024;
 
 /** Encodes the messages of one stream. */
@@ -30,7 +30,7 @@ export interface StreamDecoder {
   push(chunk: Uint8Array, into: Message[]): void;
 }
 
-/** A message behind its length. */
+/** Encodes a message as a length-prefixed frame. */
 export function encodeFrame(message: Message): Uint8Array {
   const size = raftpb.Message.sizeOf(message);
   const bytes = allocateBytes(8 + size);
@@ -43,7 +43,7 @@ export function encodeFrame(message: Message): Uint8Array {
 export function decodeMessage(bytes: Uint8Array): Message {
   const message = raftpb.Message.decode(bytes);
   if (message.responses.length > 0) throw new StreamFormatError("a message between members carries local responses");
-  // The consensus core believes its own storage that entries are durable.
+  // The Raft core trusts durability acknowledgements from its storage, so a peer must not send them.
   if (isStorageThread(message.from))
     throw new StreamFormatError("a message of a member claims to be from a local disk");
   return message;

@@ -34,7 +34,7 @@ export interface StreamReaderParts {
   readonly createDecoder: () => StreamDecoder;
 }
 
-/** Receives messages and the life of the stream. */
+/** Receives the messages and lifecycle events of a stream. */
 export interface StreamReaderEvents {
   /** The peer agreed, with these headers. */
   onOpen(headers: LinkHeaders): void;
@@ -46,7 +46,7 @@ export interface StreamReaderEvents {
   onBroken(reason: string): void;
   /** The peer's address refused the connection. */
   onNobody(): void;
-  /** The peer says that this member was removed. */
+  /** Called when the peer reports that this member was removed. */
   onRemoved(): void;
 }
 

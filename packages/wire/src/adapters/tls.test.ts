@@ -105,7 +105,7 @@ describe("certificateOf()", () => {
     assert.deepEqual(certificateOf("x", "URI:a:1, X400Name:<unsupported>, URI:b:2").uris, ["a:1", "b:2"]);
   });
 
-  it("is not fooled by separators inside a name", () => {
+  it("handles separators inside a name", () => {
     const found = certificateOf("x", 'DNS:a.test, URI:"http://b/, DNS:evil.test", IP Address:10.0.0.1');
     assert.deepEqual(found.dnsNames, ["a.test"]);
     assert.deepEqual(found.uris, ["http://b/, DNS:evil.test"]);

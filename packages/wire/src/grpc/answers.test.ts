@@ -55,7 +55,7 @@ const answers: [string, Record<string, string>, Uint8Array, [string, string, str
   ["a message cut short", {}, prefix(0, 9), ["200", "2", "unexpected EOF"]],
 ];
 
-describe("a server answers", () => {
+describe("a server responds to", () => {
   for (const [name, changes, payload, expected] of answers) {
     it(`${name} as grpc-go does`, () => {
       const link = RawLink.greeted();
@@ -79,7 +79,7 @@ describe("a server answers", () => {
     });
   }
 
-  it("before the caller's half close, and tells it to stop then", () => {
+  it("a call before the client's half-close, and then resets the stream", () => {
     const link = RawLink.greeted();
     link.peer.headers(1);
     link.peer.message(1, new Uint8Array(3), false);

@@ -103,7 +103,7 @@ export class GrpcServer {
     return this.#routes;
   }
 
-  /** The bytes that `shed` bounds. Takes a pass over all streams. */
+  /** The buffered bytes that `shed` limits. Iterates over all streams. */
   get heldBytes(): number {
     let bytes = 0;
     for (const { connection } of this.#connections)

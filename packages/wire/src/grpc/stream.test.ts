@@ -121,7 +121,7 @@ describe("a streaming call", () => {
     assert.deepEqual(got, ["early", "half close"]);
   });
 
-  it("holds a sender back at the high-water mark and wakes it when there is room", () => {
+  it("applies backpressure at the high-water mark and resumes the sender when the buffer drains", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");
     link.settle();

@@ -97,7 +97,7 @@ function paddingNodes(): Uint8Array {
   return allowed;
 }
 
-/** Largest number of octets that `sizeBytes` of Huffman code can stand for. */
+/** The maximum number of octets that `sizeBytes` of Huffman code can decode to. */
 export function huffmanDecodedSizeMax(sizeBytes: number): number {
   return Math.floor((sizeBytes * 8) / 5);
 }

@@ -116,7 +116,7 @@ describe("the examples of RFC 7541 appendix C", () => {
     it(`encodes ${name}`, () => {
       const encoder = new HpackEncoder({ usesHuffman });
       encoder.limitTable(tableSize);
-      // The examples take the table size as agreed, so its announcement is left aside.
+      // The examples assume an agreed table size, so discard the size update.
       encoder.begin(new OutputBuffer(16));
       const encoded = lists.map((list) => {
         const output = new OutputBuffer(16);

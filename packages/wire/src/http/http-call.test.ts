@@ -24,7 +24,7 @@ function start(limits: Partial<WireLimits> = {}, settings: readonly (readonly [n
 const textOf = (exchange: HttpExchange | undefined) =>
   exchange?.body === "too large" ? exchange.body : new TextDecoder().decode(exchange?.body);
 
-describe("a request that is no gRPC call", () => {
+describe("a non-gRPC request", () => {
   it("is served with its headers, alongside the gRPC calls of the connection", () => {
     const link = start();
     link.peer.headers(1, [...page, ["cookie", "a=1"], ["cookie", "b=2"], ["x", " 1 "], ["x", "2"]], true);
@@ -140,7 +140,7 @@ describe("a request that is no gRPC call", () => {
   });
 });
 
-describe("the answer to a request that is no gRPC call", () => {
+describe("the response to a non-gRPC request", () => {
   /** The window of a stream at first: SETTINGS_INITIAL_WINDOW_SIZE. */
   const smallWindow = [[4, 10]] as const;
 

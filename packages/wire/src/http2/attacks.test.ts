@@ -119,7 +119,7 @@ describe("a flood of frames ends the connection:", () => {
   });
 });
 
-describe("work is not taken for a flood:", () => {
+describe("legitimate traffic is not mistaken for a flood:", () => {
   it("many calls with the window updates and cancellations of an ordinary client", () => {
     const link = RawLink.greeted({ idleFrameBurst: 100, idleFramesPerSecond: 1, resetBurst: 100, resetsPerSecond: 33 });
     for (let count = 1; count <= 5000; count++) {
@@ -211,7 +211,7 @@ describe("a peer that measures the bandwidth keeps its connection", () => {
 });
 
 describe("memory stays bounded against", () => {
-  it("an HPACK bomb: one large entry, referred to again and again", () => {
+  it("an HPACK bomb: one large entry, referenced repeatedly", () => {
     const link = RawLink.greeted();
     link.peer.headers(1, [...requestFields, ["bomb", "x".repeat(3900)]]);
     link.peer.message(1, none);

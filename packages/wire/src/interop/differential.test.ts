@@ -57,7 +57,7 @@ function ours(clock: NodeClock): GrpcServer {
   return server;
 }
 
-describe("this server and @grpc/grpc-js answer the same calls alike", () => {
+describe("this server and @grpc/grpc-js return the same responses to the same calls", () => {
   const clock = new NodeClock();
   const jsServer = reference();
   const ourServer = ours(clock);

@@ -63,7 +63,7 @@ describe("@grpc/grpc-js as client of this server", () => {
     return `${result.code} ${result.details}`;
   }
 
-  it("gets its message back, short or long", async () => {
+  it("has its message echoed, short or long", async () => {
     for (const size of [0, 1, 100, 20_000, 2_000_000]) {
       const message = Buffer.alloc(size, 7);
       assert.deepEqual(await say("/demo.Echo/Say", message), message);

@@ -82,7 +82,7 @@ assert metadata(b"", metadata=(("token", "secret"), ("id-bin", b"\\x01\\xfe"))) 
 print("all well")
 `;
 
-describe("clients of other makes", () => {
+describe("third-party clients", () => {
   const server = new GrpcServer({ clock: new NodeClock(), codecs: [gzipCodec] });
   const folder = mkdtempSync(join(tmpdir(), "wire-interop-"));
   const body = join(folder, "body");

@@ -20,7 +20,10 @@ export class BufferPool {
     return this.#idle[exponent]!.pop() ?? new Uint8Array(2 ** exponent);
   }
 
-  /** Takes back an array from `take`. Nothing may use it or a view of it afterwards. Arrays that are never given back are just garbage. */
+  /**
+   * Returns an array from `take` to the pool. Neither it nor its views may be used afterwards. Arrays that are never
+   * returned are garbage collected.
+   */
   give(bytes: Uint8Array): void {
     const idle = this.#idle[exponentFor(bytes.length)]!;
     if ((idle.length + 1) * bytes.length <= this.#idleBytesMax) idle.push(bytes);

@@ -12,7 +12,7 @@ import { goQuote } from "../../text/index.ts";
 import { isDenied } from "../sources/cluster-source.ts";
 import { isTooLarge } from "../sources/read-keys.ts";
 
-/** More than the bytes that a transaction adds to a put, apart from the second copy of the key. */
+/** An upper bound on the bytes that a transaction adds to a put, excluding the second copy of the key. */
 const txnOverheadBytes = 48;
 
 /** A change is left out if another client has changed the key (`conflicts`), or if its lease has expired. */
@@ -106,7 +106,7 @@ export class GuardedWriter {
     const { header } = await this.#client.call(services.KV.Put, { key, value, lease }, this.#options);
     const revision = header?.revision ?? 0;
 
-    // If another write came between the read and the put, it is put back.
+    // If the put overwrote a concurrent write made after the read, restore that write.
     const [replaced] = (await this.#client.call(services.KV.Range, { key, revision: revision - 1 }, this.#options)).kvs;
     if (replaced?.modRevision === current?.modRevision) return this.#recordWrite([change], revision);
 

@@ -64,7 +64,7 @@ async function checkLogin(session: Session, given: readonly Contact[]): Promise<
   );
 }
 
-/** A server that waits for an operator speaks no gRPC, and gives its reason in the body of a failed health check. */
+/** A server that waits for an operator does not serve gRPC, and reports why in the body of a failed health check. */
 async function waitingAt(session: Session, endpoint: string): Promise<doctorpb.Problem | undefined> {
   const page = await timedPage(session, { endpoint, path: "/readyz" });
   if (page?.status !== 503) return undefined;

@@ -35,7 +35,7 @@ export class SafetyChecker {
     return this.#leaders.size;
   }
 
-  /** A node leads a term. */
+  /** Records that a node is the leader of a term. */
   leads(id: bigint, term: number): void {
     const other = this.#leaders.get(term);
     if (other === undefined) this.#leaders.set(term, id);

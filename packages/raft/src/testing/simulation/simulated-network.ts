@@ -31,7 +31,7 @@ export class SimulatedNetwork {
     if (this.#queue.length > maxQueued) this.#onLost(this.#queue.shift()!);
   }
 
-  /** Cuts some nodes off from the others; an empty set heals the cut. */
+  /** Partitions some nodes from the others; an empty set heals the partition. */
   cut(side: ReadonlySet<bigint>): void {
     this.#side = side;
     const queue = this.#queue;

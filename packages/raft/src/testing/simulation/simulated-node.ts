@@ -12,7 +12,7 @@ import type { SafetyChecker } from "./safety-checker.ts";
 import type { SimulatedDisk } from "./simulated-disk.ts";
 import type { SimulatedWitness } from "./simulated-witness.ts";
 
-/** Everything around a simulated node. */
+/** The environment of a simulated node. */
 export interface Surroundings {
   config: Omit<RaftConfig, "id" | "storage" | "applied">;
   disk: SimulatedDisk;

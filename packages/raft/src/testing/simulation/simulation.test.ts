@@ -1,4 +1,4 @@
-// Ten thousand random schedules keep Raft's promises, and the checker is able to see them broken.
+// Checks Raft's safety properties on 10,000 random schedules, and that the checker detects violations.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

@@ -17,7 +17,7 @@ export class TraceEnvironment {
   messages: Message[] = [];
   readonly output = new TraceOutput();
 
-  /** The node of a number; throws for a node that was not added. */
+  /** Returns the node with this ID; throws if it was not added. */
   node(id: number | bigint): TraceNode {
     const node = this.nodes[Number(id) - 1];
     if (node === undefined) throw new RangeError(`there is no node ${id}`);

@@ -11,7 +11,7 @@ import { type ConfState, type Entry, EntryType, type HardState, isEmptyHardState
 /** The configuration of a trace's node, before it has an id and a storage. */
 export type TraceConfig = Omit<RaftConfig, "id" | "storage">;
 
-/** Errors of a storage, in the words of traces. */
+/** Storage errors, worded as in the traces. */
 export const storageErrorTexts = {
   compacted: "requested index is unavailable due to compaction",
   unavailable: "requested entry at index is unavailable",

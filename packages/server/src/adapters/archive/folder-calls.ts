@@ -85,7 +85,7 @@ export function createFolderCalls({ promises: fs }: typeof NodeFs): FolderCalls 
 /** Runs the child: sends `"started"`, then makes its parent's calls until the parent is gone. */
 export function serveFolderCalls(fs: typeof NodeFs, calls: FolderCalls): void {
   process.title = "etcd-folder-io";
-  // An orderly exit would wait for calls that hang.
+  // A normal exit would wait for hung calls.
   process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));
   process.on("uncaughtException", () => process.kill(process.pid, "SIGKILL"));
   // systemd signals all processes of a service, and the parent's graceful shutdown still needs this one.

@@ -7,7 +7,7 @@ import { loadSharedConfigFiles } from "@smithy/core/config";
 import type { S3Location } from "../../features/backup/archive/index.ts";
 import { s3ConfigOf } from "./s3-client.ts";
 
-/** How often the files are read without a denial, and credentials are requested anew although the files are unchanged. */
+/** How often the files are read without a denial, and credentials are refreshed although the files are unchanged. */
 const reloadIntervalMs = 10_000;
 /** The denials that have neither HTTP status 401 nor 403. */
 const denialNames = ["CredentialsProviderError", "ExpiredToken", "InvalidToken", "TokenRefreshRequired"];

@@ -212,7 +212,7 @@ test("a client that leaves aborts the request's signal, and the stream is ended"
   await wasEnded;
 });
 
-test("headers that take too long end the connection", async () => {
+test("a header timeout closes the connection", async () => {
   const server = await start(echo, { headersTimeoutMs: 1000 });
   const { socket, closed } = raw(server.port, "GET / HTTP/1.1\r\nHost:");
   await untilConnected(server.http);

@@ -19,7 +19,7 @@ interface Heard {
   readonly questions: readonly string[];
 }
 
-/** Opens a stream to a server that responds to every request with `answer`. */
+/** Opens a stream to a server that responds to every request with `respond`. */
 async function hear(respond: (socket: Socket) => void, silenceMs = 60_000): Promise<Heard> {
   const questions: string[] = [];
   const server = createServer((socket) => {

@@ -43,7 +43,7 @@ for (const [text, message] of [
   test(`refused: ${text}`, () => assert.throws(() => rpcEndpoint(text, options), { message }));
 }
 
-test("a file that cannot be read is a refusal before anything is asked", () =>
+test("an unreadable CA file fails before any request is sent", () =>
   assert.throws(() => rpcEndpoint("https://m1:1", { ...options, caFile: "/nonexistent/ca" }), /ENOENT.*nonexistent/));
 
 test("trusting the CA that issued the service's certificate is sufficient", async (t) => {

@@ -5,7 +5,10 @@
  */
 import { nativeLibrary } from "../os/native-libraries.ts";
 
-/** Size from which a store compresses what it writes. A smaller one would save little, and pay for it with every list (ADR 0019). */
+/**
+ * The store size from which writes are compressed. A smaller store would save little space, and every list would be
+ * slower (ADR 0019).
+ */
 export const compressionFromBytes = 256 * 1024 * 1024;
 /** The largest payload that is compressed; a larger one would hold the event loop at every read. */
 export const compressedBytesMax = 64 * 1024;

@@ -57,7 +57,7 @@ test("a damaged or missing file gives no record rather than a wrong one", async 
   let lost = 0;
   for (let round = 0; round < 100; round++) {
     const damaged = Buffer.from(intact);
-    // Half of the bytes that are hit are in the headers of pages.
+    // Half of the corrupted bytes are in page headers.
     for (let i = 0; i < 8; i++)
       damaged[4096 * random.below(intact.length / 4096) + random.below(i % 2 ? 4096 : 64)]! ^= 1 << random.below(8);
     writeFileSync(copy, damaged);

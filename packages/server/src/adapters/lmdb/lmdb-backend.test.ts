@@ -127,7 +127,7 @@ test("LmdbBackend rejects reads from a view of a closed store, but the view can 
 });
 
 for (const how of ["defragmented", "replaced"] as const)
-  test(`LmdbBackend deletes very much at once right after it was ${how}`, async () => {
+  test(`LmdbBackend deletes many keys in one commit right after it was ${how}`, async () => {
     const { backend, reopen } = await open();
     const keys = Array.from({ length: 40_000 }, (_, n) => Uint8Array.of(n >> 8, n & 255));
     for (const key of keys) backend.put(buckets.key, key, new Uint8Array(200));

@@ -57,8 +57,8 @@ const defaultThresholds: StoreThresholds = { largeFromBytes: 64 * 1024 * 1024, c
 /** The live store in a directory of its own; `LmdbBackend.open` acquires it, `close` releases it. */
 export class LmdbBackend implements Backend {
   /**
-   * LMDB writes each changed page anew and keeps the old one for two more commits, so a nearly empty store has about twenty pages. That
-   * matters only with quotas of a few pages, which people set to try the alarm.
+   * LMDB copies each changed page and keeps the old one for two more commits, so a nearly empty store has about twenty
+   * pages. That matters only with quotas of a few pages, which people set to try the alarm.
    */
   readonly spareBytes = 64 * 1024;
   readonly replacements: Replacements;
@@ -73,7 +73,7 @@ export class LmdbBackend implements Backend {
   #overlay = new BackendOverlay();
   /** Open views; an environment stays open until its views are closed. */
   readonly #views = new Set<Promise<void>>();
-  /** Replaced environments that wait for their views. */
+  /** Replaced environments that stay open until their views are closed. */
   readonly #retired = new Set<Promise<void>>();
   readonly #beforeCommit: (() => boolean | Promise<void>)[] = [];
   readonly #onCorruption: ((error: StoreCorruptionError) => void)[] = [];
@@ -398,7 +398,7 @@ export class LmdbBackend implements Backend {
     this.#retired.add(gone);
   }
 
-  /** Runs the check to its end; a failure that says nothing about the file, such as a lack of descriptors, is retried. */
+  /** Runs the check to completion. Retries failures unrelated to the file, such as running out of descriptors. */
   async #runCheck(check: OverflowCheck, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       try {

@@ -13,7 +13,7 @@ import { type Environment, pagesOf, statsOf } from "./environment.ts";
 import { loadLeaves } from "./file/index.ts";
 import { bodyDatabases, pageBytes } from "./record-format.ts";
 
-/** A read that takes longer has waited for the disk. */
+/** A read slower than this is assumed to have waited for the disk. */
 const slowMs = 0.1;
 /** Loading pages that are cached costs several times as much as the read, so it stops after so many fast reads. */
 const fastReadsMax = 32;

@@ -19,7 +19,10 @@ const append = { append: true };
 const appendBytesMin = 512;
 /** Appended records of one transaction: about 30 ms of the event loop. */
 const appendedMax = { entries: 16_384, bytes: 8 * 1024 * 1024 } as const;
-/** Those of each further one. They follow each other for seconds, and a lease renewal needs several turns between them. */
+/**
+ * The entry limit of each further transaction. They run back to back for seconds, and a lease renewal needs several
+ * event-loop turns between them.
+ */
 const furtherEntriesMax = 4096;
 const loadSliceMs = 5;
 

@@ -54,7 +54,7 @@ async function openText(path: string): Promise<Readable | undefined> {
   if (plain !== undefined) return plain.createReadStream({ highWaterMark: readBytes });
   const compressed = await openIfPresent(path + gzipSuffix);
   if (compressed === undefined) return undefined;
-  // A file that a crash has cut off is read as far as it goes. Errors reach the reader through the last stream.
+  // A file truncated by a crash is read up to the truncation. Errors reach the reader through the last stream.
   const gunzip = createGunzip({ chunkSize: readBytes, finishFlush: constants.Z_SYNC_FLUSH });
   return pipeline(compressed.createReadStream(), gunzip, () => {});
 }

@@ -56,7 +56,7 @@ test("data written by an earlier process counts toward the size limit", () => {
   assert.equal(backups().length, 1);
 });
 
-test("old files that are too many or too old are removed, files of others stay", async () => {
+test("old files beyond the count or age limit are removed, and unrelated files are kept", async () => {
   const others = ["etcd-backup.log", "notes.txt"];
   const aged = ["etcd-2001-01-01T00-00-00.000.log", "etcd-2001-01-02T00-00-00.000.log.gz"];
   for (const name of [...others, ...aged]) writeFileSync(join(dir, name), "x");

@@ -165,7 +165,7 @@ function createLike(path: string, model: string): void {
     chmodSync(path, mode);
     chownSync(path, uid, gid);
   } catch {
-    // Only root may give a file away, and some file systems have no modes.
+    // Only root may change a file's owner, and some file systems have no modes.
   }
 }
 

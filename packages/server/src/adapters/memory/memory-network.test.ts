@@ -76,7 +76,7 @@ test("the same seed loses, doubles and reorders the same messages", () => {
   assert.ok(new Set(first).size < first.length, "doubled");
 });
 
-test("a cut lets nothing pass in its direction until it is healed", () => {
+test("a partition blocks traffic in its direction until it is healed", () => {
   const { clock, network, one, two } = open();
   network.cut(1n, 2n);
   one.network.send(numbered(1));

@@ -9,7 +9,7 @@ function start() {
   return { clock, due, deadline: new ConnectionDeadline(clock, () => due.push(clock.nowMs())) };
 }
 
-test("a deadline that is moved, later or earlier, is due once, at the last moment named", () => {
+test("a deadline that is moved later or earlier fires once, at the time last set", () => {
   const { clock, due, deadline } = start();
   deadline.set(100);
   clock.advance(50);
@@ -29,7 +29,7 @@ test("moving a deadline later sets no further timer", () => {
   assert.equal(clock.pendingTimers, 1);
 });
 
-test("a lifted deadline is not due, and can be set again", () => {
+test("a cleared deadline does not fire, and can be set again", () => {
   const { clock, due, deadline } = start();
   deadline.set(100);
   deadline.lift();

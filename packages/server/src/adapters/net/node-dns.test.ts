@@ -51,12 +51,12 @@ test("SRV records come from the name server", async () => {
   );
 });
 
-test("a name without records is refused in Go's words", () =>
+test("a name without records is refused with Go's error message", () =>
   assert.rejects(dns.services("_etcd-server-ssl._tcp.example.com"), {
     message: "lookup _etcd-server-ssl._tcp.example.com: no such host",
   }));
 
-test("an address is its own, and localhost is IPv4 first", async () => {
+test("an IP address resolves to itself, and localhost resolves to IPv4", async () => {
   assert.deepEqual([await dns.address("10.0.0.1"), await dns.address("::1")], ["10.0.0.1", "::1"]);
   assert.equal(await dns.address("localhost"), "127.0.0.1");
 });

@@ -12,7 +12,10 @@ const intervalMs = 1_000;
 const growthBytesMin = 8 * mebibyte;
 /** Share of an interval that the event loop may be active in an idle process, which collects without a pause. */
 const idleShareMax = 0.05;
-/** Share of a core from which a process is busy. It would reuse the memory at once, and V8 collects often enough by itself. */
+/**
+ * The CPU usage, as a share of one core, above which a process counts as busy. A busy process would reuse the memory
+ * immediately, and V8 collects often enough.
+ */
 const busyShareMin = 0.5;
 /** Pause between collections under load. A collection takes under 0.5 ms per MiB of the process, so at most 1 % of the time. */
 const pauseMsPerMebibyte = 50;

@@ -50,7 +50,7 @@ export function collectGarbage(generation: "young" | "all" = "all"): void {
     setFlagsFromString("--expose-gc");
     gc = runInNewContext("gc") as () => void;
   }
-  // Any argument, even false, asks for the young generation.
+  // Any argument, even false, selects a young-generation collection.
   if (generation === "young") gc(true);
   else gc();
   // Buffers are freed on another thread, which the next collection waits for.

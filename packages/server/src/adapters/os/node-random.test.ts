@@ -19,6 +19,6 @@ test("64-bit numbers differ and fill their range", () => {
   assert.ok(drawn.some((value) => value >= 2n ** 63n));
 });
 
-test("a bound that cannot be served is a bug", () => {
+test("an unsupported bound is a programming error", () => {
   for (const bound of [0, -1, 1.5, 2 ** 33]) assert.throws(() => new NodeRandom().below(bound));
 });

@@ -44,7 +44,7 @@ export interface ConnectionOptions {
   onOpen?(connection: OpenConnection): Promise<void>;
 }
 
-/** A connection that reopens itself. See the top of this file. */
+/** A connection to the primary that opens on demand and reconnects after a failure. */
 export class Connection {
   readonly #primary: Primary;
   readonly #options: ConnectionOptions;

@@ -34,7 +34,7 @@ export const lockTimeoutMs = 2_000;
 
 const readBatchesMax = 1_000;
 const readBytesMax = 4 * 1024 * 1024;
-/** Indexes, and so at most as many rows, that one statement deletes. */
+/** The number of log indexes that one statement deletes, which also bounds the rows. */
 export const trimStep = 20_000;
 
 const withLockTimeout = `set_config('lock_timeout', '${lockTimeoutMs}', true) <> ''`;

@@ -49,7 +49,7 @@ export class IoThreads {
   readonly #host: ThreadHost;
   readonly #settings: Omit<ThreadSettings, "slot">;
   readonly #shared: SharedState;
-  /** In the order of their start. */
+  /** The threads, in the order in which they started. */
   readonly #threads = new Set<IoThread>();
   #willPublish = false;
   #collectedMs = Number.NEGATIVE_INFINITY;

@@ -43,7 +43,7 @@ const toMain = {
     data: bytes(),
     /** The client has no more bytes. */
     end: signal,
-    /** Asks for a `confirmed` once the HTTP server has room for more. */
+    /** Requests a `confirmed` once the HTTP server has room for more. */
     confirm: signal,
     /** The kernel has the bytes of the last `data`. */
     written: signal,
@@ -53,7 +53,7 @@ const toMain = {
     metadata: json<{ entries: MetadataEntries }>(),
     /** The head of the connection's next exchange. */
     head: json<{ head: HttpHead }>(),
-    /** Asks for a `confirmed` once the connection's earlier records have been handled. */
+    /** Requests a `confirmed` once the connection's earlier records have been handled. */
     confirm: signal,
   },
   /** The first record of a request. `route` is a position in `ThreadSettings.routes`. */
@@ -107,7 +107,7 @@ const toThread = {
   },
   /** Applies to any call or exchange. */
   request: {
-    /** Asks for a `confirmed` once the request has room for more. */
+    /** Requests a `confirmed` once the request has room for more. */
     confirm: signal,
   },
   /** The methods of `UnaryCall` and `ReplyPieces`. A `sizeBytes` is unsigned. */

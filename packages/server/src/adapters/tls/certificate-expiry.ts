@@ -1,4 +1,6 @@
-/** Reads when the certificates in a TLS configuration expire. The files are read anew, because listeners reload them too. */
+/**
+ * Reads when the certificates in a TLS configuration expire. The files are reread, because listeners reload them too.
+ */
 import type { X509Certificate } from "node:crypto";
 import type { doctorpb } from "@etcd-ts/proto";
 import { readCertificates, readKeyPair } from "@etcd-ts/wire/node";

@@ -65,7 +65,7 @@ test("a connection is admitted after its handshake, over HTTP/2 where that is of
   assert.deepEqual([acceptor.pendingCount, clock.pendingTimers], [0, 0]);
 });
 
-test("a handshake that takes too long is ended", async () => {
+test("a handshake that exceeds the timeout is aborted", async () => {
   const { port, acceptor, clock } = await start(plain, { handshakeTimeoutMs: 1000 });
   const raw = connectTcp(port, "127.0.0.1");
   const closed = new Promise<void>((done) => raw.on("close", () => done()));

@@ -1,4 +1,4 @@
-/** Bytes in the texts of JSON and of addresses. */
+/** Base64 encoding of bytes for JSON and URLs. */
 
 /** Returns the bytes in ordinary base64, padded. */
 export function bytesToBase64(bytes: Uint8Array): string {

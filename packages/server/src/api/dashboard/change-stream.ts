@@ -86,7 +86,7 @@ class Follower {
   readonly #changes: ChangeReport[] = [];
   #isCut = false;
   #isClosed = false;
-  /** Revision of the last change that came. */
+  /** The revision of the last change received. */
   #revision: number;
   #wake: (() => void) | undefined;
   #endRest: (() => void) | undefined;
@@ -98,7 +98,7 @@ class Follower {
     this.#stream = this.#open();
   }
 
-  /** Resolves to true when there is something to take, to false when the follower is closed. */
+  /** Resolves to true when changes are available, or to false when the follower is closed. */
   async hasNews(): Promise<boolean> {
     while (!this.#isClosed && this.#changes.length === 0 && !this.#isCut)
       await new Promise<void>((resolve) => {

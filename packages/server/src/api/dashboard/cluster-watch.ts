@@ -31,7 +31,7 @@ export interface ClusterWatchParts {
   isSilent(id: bigint): boolean;
 }
 
-/** See the top of this file. */
+/** Records changes of leader, reachability, membership and alarms by polling the member's state. */
 export class ClusterWatch {
   readonly #parts: ClusterWatchParts;
   readonly #startedMs: number;

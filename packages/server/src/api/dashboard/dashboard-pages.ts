@@ -69,7 +69,7 @@ export function dashboardRedirect(): HttpResponse {
   return { status: 302, headers: { Location: "dashboard/", "Cache-Control": "no-cache" }, body: "" };
 }
 
-/** Nothing but files of this address runs, and no other site may show the page within its own. */
+/** The Content Security Policy: only same-origin files may run, and other sites may not frame the page. */
 const policy = [
   "default-src 'none'",
   "script-src 'self'",
@@ -99,7 +99,7 @@ function serveFile(files: PageFiles, request: HttpRequest, path: string): HttpRe
   if (refusal !== undefined) return refusal;
   const accepted = acceptedEncodings(request.headers["accept-encoding"]);
   const encoding = encodings.find((one) => accepted.has(one) && file.forms[one] !== undefined);
-  // Each form is something else to a cache.
+  // Each content encoding needs its own ETag.
   const tag = `"${file.tag}${encoding === undefined ? "" : `-${encoding}`}"`;
   const headers = {
     ...guards,

@@ -10,7 +10,7 @@ export interface RingOptions {
   readonly begin: number;
 }
 
-/** Values by figure and step; see the top of this file. */
+/** A fixed-size ring buffer with one value per figure and step. */
 export class FigureRing {
   readonly #options: RingOptions;
   readonly #values: Float32Array;
@@ -32,7 +32,7 @@ export class FigureRing {
     return this.#end;
   }
 
-  /** Keeps the values of one step. Steps that were left out before it get the same: they were measured together. */
+  /** Stores the values of one step. Skipped steps before it get the same values, as one sample covers them all. */
   add(step: number, values: Float32Array): void {
     const { steps, figures } = this.#options;
     const from = Math.max(this.#end, step + 1 - steps);

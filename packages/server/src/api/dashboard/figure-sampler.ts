@@ -40,7 +40,7 @@ const placeOf = new Map(figureNames.map((name, at) => [name, at]));
 /** The gRPC codes that do not count as a rejection by the server. */
 const unrefused: ReadonlySet<string | undefined> = new Set(["OK", "Canceled"]);
 
-/** Takes samples; each is about the time since the one before. */
+/** Takes samples, each of which covers the time since the previous one. */
 export class FigureSampler {
   readonly #levels: () => Levels;
   readonly #counted: readonly Counted[];

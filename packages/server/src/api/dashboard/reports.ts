@@ -157,14 +157,14 @@ export interface HistoryReport {
 
 /** One of the slowest requests of the last quarter of an hour, in `api/slow`. */
 export interface SlowRequest {
-  /** The call in etcd's words: `Range`, `Put`, `Txn`, `MemberAdd`; of v2 `GET`, `PUT`, …. */
+  /** The method name as in etcd: `Range`, `Put`, `Txn`, `MemberAdd`; for v2 `GET`, `PUT`, …. */
   readonly kind: string;
   /** The request's first key, or its path for v2; `null` if it has none or the caller may not read it. */
   readonly key: string | null;
   /** The range end, as in requests; `null` for a single key. */
   readonly rangeEnd: string | null;
   readonly ms: number;
-  /** Moment at which it ended. */
+  /** The time at which the request ended. */
   readonly at: number;
   /** 0 for a request that carries a password. */
   readonly requestBytes: number;

@@ -43,7 +43,7 @@ interface Minute {
 
 const { KV } = services;
 
-/** Keeps the slowest of the reported requests; see the top of this file. */
+/** Keeps the slowest requests of the last 15 minutes. */
 export class SlowRequests {
   /** The current threshold, below which requests are ignored. */
   floorMs = leastMs;

@@ -46,7 +46,7 @@ export const gatewayOf34: GatewayDialect = {
   missingPaths: younger.flatMap(({ gatewayPaths }) => gatewayPaths),
   httpStatusOf: gatewayStatusOf34,
   *readRequests(method, body, form) {
-    // Bytes as text are an addition of ours.
+    // Bytes as UTF-8 text are an extension that etcd does not have.
     if (form === "utf8") return yield* gatewayOf37.readRequests(method, body, form);
     try {
       for (const value of rawValues(body)) yield messageFromRaw(method.request, value);

@@ -6,7 +6,7 @@ import { type HttpRequest, type HttpResponse, silentLogger } from "../../ports/i
 import { registerV3 } from "../v3/index.ts";
 import { createGateway, type GatewayParts, gatewayOf34 } from "./index.ts";
 
-/** A lone member on fakes behind the gateway. */
+/** A single member with fake ports, behind the gateway. */
 async function fixture(parts: Pick<GatewayParts, "dialect"> = {}) {
   const host = new FakeHost();
   const member = await host.start();

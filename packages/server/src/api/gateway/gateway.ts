@@ -32,16 +32,16 @@ const textHeaders = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Ty
 /** Requests that one body may open a stream with. */
 const requestsMax = 10_000;
 const encoder = new TextEncoder();
-// A mark of the byte order is no JSON.
+// A byte order mark is not valid JSON, so it must not be stripped.
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const lineStart = encoder.encode('{"result":');
 const lineEnd = encoder.encode("}\n");
 
-/** The calls of this process, and a log for failures that nobody foresees. */
+/** The in-process call dispatcher, and a log for unexpected failures. */
 export interface GatewayParts {
   readonly calls: LocalCalls;
   readonly log: Logger;
-  /** Counts the calls; absent: nobody does. */
+  /** Records call metrics; if absent, calls are not counted. */
   readonly observed?: CallObserver;
   /** The release whose paths and request syntax to emulate; default: `gatewayOf37`. */
   readonly dialect?: GatewayDialect;
@@ -132,8 +132,8 @@ async function sendLater(
 }
 
 /**
- * Returns the requests of a body. As in etcd, what stands behind the only one is not looked at, and those that open a stream end with the first that
- * is malformed, unless it is the very first.
+ * Returns the requests in a body. As in etcd, data after a single request is ignored, and a stream's requests end at
+ * the first malformed one, unless that is the very first.
  */
 function requestsOf(method: Method, values: Iterable<unknown>): unknown[] {
   const requests: unknown[] = [];

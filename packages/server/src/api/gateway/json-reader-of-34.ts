@@ -59,7 +59,7 @@ function readValue(field: FieldInfo, value: RawValue, depth: number): unknown {
     case "uint64":
     case "int32":
     case "uint32": {
-      // A text is read as JSON once more.
+      // The content of a string is parsed as JSON again.
       const number = value.kind === "string" ? loneRawValue(value.text.slice(1, -1)) : value;
       const bits = field.type.endsWith("64") ? 64 : 32;
       return fieldInteger(field, readNumber(number, { goType: field.type, bits }));

@@ -15,7 +15,7 @@ const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const alphabet = encoder.encode("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/");
 const padding = 0x3d;
 
-/** Yields pieces of a message's JSON, of some 64 KiB each but for single values that are larger. Each piece has memory of its own. */
+/** Yields a message's JSON in chunks of about 64 KiB, or more for a single larger value. Chunks share no memory. */
 export function* jsonPieces<T>(
   type: MessageType<T>,
   message: T,
@@ -75,7 +75,7 @@ export class JsonBytes {
   }
 
   text(text: string): void {
-    // No character of a string takes more than three bytes.
+    // No UTF-16 code unit takes more than three bytes in UTF-8.
     this.#reserve(text.length * 3);
     this.length += encoder.encodeInto(text, this.#bytes.subarray(this.length)).written;
   }

@@ -45,7 +45,7 @@ export function unaryBody(
   });
 }
 
-/** Short responses go out at once with their length, long ones as they are written. */
+/** Short responses are sent whole with their length; long ones are streamed. */
 function wholeOrPieces(pieces: Generator<Uint8Array, void, undefined>): HttpResponse["body"] {
   const first = pieces.next();
   const second = pieces.next();

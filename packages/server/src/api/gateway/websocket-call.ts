@@ -69,7 +69,7 @@ function tokenOf(request: HttpRequest): string | undefined {
   const { authorization, cookie = "", "sec-websocket-protocol": protocols = "" } = request.headers;
   if (bearerProtocol.test(protocols)) return protocols.replace(bearerProtocol, "") || undefined;
 
-  // A browser adds cookies by itself, so with `--cors '*'` any website could use the visitor's login.
+  // A browser adds cookies automatically, so with `--cors '*'` any website could use the visitor's login.
   if (authorization !== undefined || isForeign(request)) return authorization;
   return /(?:^|;\s*)token="?([^";]+)/.exec(cookie)?.[1];
 }

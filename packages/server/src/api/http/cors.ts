@@ -10,7 +10,7 @@ export interface CorsForm {
   readonly others: Readonly<Record<string, string>>;
   /** Whether OPTIONS is served at all; 0.2 did not support it. */
   readonly servesOptions: boolean;
-  /** 0.2 left the header out where no handler was found. */
+  /** Whether 404 responses omit the header, as in 0.2. */
   readonly skipsNotFound: boolean;
 }
 

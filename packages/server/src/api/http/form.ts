@@ -8,7 +8,7 @@ import { decodeBytes } from "./go-url.ts";
 /** The parameters of a request, by name. */
 export interface Form {
   readonly values: ReadonlyMap<string, string>;
-  /** Problem of the first broken part, in the words of Go's parser. */
+  /** The error for the first malformed part, worded as by Go's parser. */
   readonly error: string | undefined;
 }
 

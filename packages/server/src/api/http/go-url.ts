@@ -57,7 +57,7 @@ export function escapePath(path: string): string {
   );
 }
 
-/** Returns the redirect to a clean path in the words of a release. */
+/** Returns the redirect to a normalized path, in the format of a release. */
 export type RedirectForm = (location: string, method: string) => HttpResponse;
 
 /** Go's own page, which releases from 2.0 on send. */
@@ -68,7 +68,7 @@ export const goRedirect: RedirectForm = (location, method) => {
   return { status: 301, headers: { "Content-Type": "text/html; charset=utf-8", Location: location }, body };
 };
 
-/** Returns the handler behind a refusal of broken escapes. */
+/** Wraps a handler so that paths with invalid escapes are rejected first. */
 export function withDecodablePaths(handler: HttpHandler): HttpHandler {
   return (request) => (decodePath(request.path) === undefined ? brokenEscape : handler(request));
 }
@@ -98,7 +98,7 @@ const htmlEscapes: Readonly<Record<string, string>> = {
   "'": "&#39;",
 };
 
-/** Returns a text as Go writes it into a page. */
+/** Escapes text for HTML as Go does. */
 export function escapeHtml(text: string): string {
   return text.replace(/[&<>"']/g, (char) => htmlEscapes[char]!);
 }

@@ -17,7 +17,7 @@ export function parseUnsigned(text: string): bigint | undefined {
   return value > unsignedMax ? undefined : value;
 }
 
-/** Returns the value, or the largest index that the log holds exactly: no tree ever gets there. */
+/** Clamps a value to the largest index that the log stores exactly, which no tree ever reaches. */
 export function atMostSafe(value: bigint): bigint {
   const safe = BigInt(Number.MAX_SAFE_INTEGER);
   return value > safe ? safe : value;

@@ -8,7 +8,7 @@ const pathNamesMax = 1000;
 /** Maximum length of a path in characters. */
 const pathCharsMax = 16_384;
 
-/** Returns the problem of a path that is too large; undefined when it is served. */
+/** Returns the error for a path that is too large; undefined if it is acceptable. */
 export function pathProblem(path: string): string | undefined {
   if (path.length > pathCharsMax) return "path is too long";
   // A shorter path cannot have that many segments.

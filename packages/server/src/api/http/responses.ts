@@ -18,7 +18,7 @@ export function pageNotFound(): HttpResponse {
   return plainError(404, "404 page not found");
 }
 
-/** Returns the refusal of a method that is not in the list, which clients see in this order; undefined for one that is. */
+/** Returns the error response for a method that is not in `allowed`, which it lists in order; otherwise undefined. */
 export function refuseMethod(method: string, allowed: readonly string[]): HttpResponse | undefined {
   if (allowed.includes(method)) return undefined;
   return plainError(405, "Method Not Allowed", { Allow: allowed.join(",") });

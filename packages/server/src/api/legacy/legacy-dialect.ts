@@ -23,7 +23,7 @@ export interface LegacyTraits {
   readonly foldsBooleans: boolean;
   /** `dir=true`, compare-and-delete and `stream=true` are known. */
   readonly knowsDirectories: boolean;
-  /** `quorum=true` is known, and reads through the log. */
+  /** Whether `quorum=true` is supported, which reads through the log. */
   readonly knowsQuorum: boolean;
   /** Headers of a watch are sent before there is an event. */
   readonly watchSendsHeaders: boolean;
@@ -106,5 +106,5 @@ export interface KeysCall extends LegacyParts {
   readonly path: string;
 }
 
-/** The type Go guesses for text. */
+/** The content type that Go detects for text. */
 export const guessedType = text;

@@ -1,6 +1,6 @@
 /**
- * Events as releases before 2.0 write them: 0.2 flat, later ones with a node inside, v1 flat in yet another way. Where a
- * release reported something else than what happened, the event is changed here before it is written.
+ * Events in the formats of releases before 2.0: flat in 0.2, with a nested node later, and another flat format in v1.
+ * Where a release misreported an event, the event is adjusted here to match before it is encoded.
  */
 import { quote } from "../../lib/go-json.ts";
 import {

@@ -25,7 +25,7 @@ export function parameterError(code: V2ErrorCode, cause: string, parts: LegacyPa
   return numberedError({ code, cause, index: parts.member.index() }, parts);
 }
 
-/** Returns a failure of the tree in the words of this release. */
+/** Returns the error response for a tree failure, worded as in this release. */
 export function treeError(failure: V2Failure, parts: LegacyParts): HttpResponse {
   const { cause } = failure;
   const prefix = namespaces.keys;

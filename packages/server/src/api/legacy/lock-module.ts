@@ -47,7 +47,7 @@ interface Place {
 export class LockModule {
   readonly #member: V2Member;
   readonly #clock: Clock;
-  /** One for each client that waits in line. */
+  /** One controller per client that is waiting for a lock. */
   readonly #waiters = new Set<AbortController>();
 
   constructor({ member, clock }: { member: V2Member; clock: Clock }) {
@@ -239,7 +239,7 @@ export class LockModule {
     }
   }
 
-  /** Returns the path of the place next before `path`; undefined when `path` itself is gone. */
+  /** Returns the path of the queue entry just before `path`; undefined if `path` no longer exists. */
   #before(directory: string, path: string): string | "none" | undefined {
     const places = this.#places(directory);
     const at = "code" in places ? -1 : places.findIndex(({ key }) => key === path);
@@ -300,7 +300,7 @@ interface KeepAlive {
 }
 
 const leastRenewalMs = 250;
-/** Timers hold no more than 31 bits of milliseconds. */
+/** Timer delays are limited to 31 bits of milliseconds. */
 const longestRenewalMs = 2_000_000_000;
 
 /** Returns a problem that the module names itself. */

@@ -16,7 +16,7 @@ function joining(dialect: "0.2" | "0.3" | "0.4" = "0.4") {
 }
 
 for (const dialect of ["0.2", "0.3", "0.4"] as const) {
-  test(`a machine of ${dialect} that asks to join is a member at once, and is listed`, async () => {
+  test(`a machine of ${dialect} that requests to join becomes a member immediately, and is listed`, async () => {
     const { member, join } = joining(dialect);
     assert.equal((await join(wish)).status, 200);
     assert.ok(member.members().some(({ peerUrls }) => peerUrls[0] === "http://q:1"));

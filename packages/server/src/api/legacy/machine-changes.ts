@@ -48,7 +48,7 @@ export async function takeIn(
   });
 }
 
-/** Removes a machine from the cluster and from the list of machines; gives the index, or nothing when it has gone already. */
+/** Removes a machine from the cluster and the machine list. Returns the index, or nothing if it was already removed. */
 export function dismiss(member: V2Member, machine: ClusterMember): Promise<HttpResponse | undefined> {
   let isThere = true;
   const response = told(member, async () => {

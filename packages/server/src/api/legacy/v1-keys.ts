@@ -51,7 +51,7 @@ export function serveV1Watch(
   parts: LegacyParts & { key: string },
 ): HttpResponse | Promise<HttpResponse> {
   const call = callOf(request, parts);
-  // A watch reads, even when it comes as a POST.
+  // A watch is authorized as a read, even when it is sent as a POST.
   return guarded(call, { key: parts.key, writes: false, serve: () => watch(call) });
 }
 

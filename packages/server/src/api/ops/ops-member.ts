@@ -1,4 +1,4 @@
-/** The member as the pages for operators see it: nothing here changes anything but the log level. */
+/** The view of a member that the operator endpoints use. It is read-only, except for the log level. */
 import type { LogLevel } from "../../ports/index.ts";
 
 /** A member as the health and status endpoints see it. */

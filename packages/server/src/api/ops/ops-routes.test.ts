@@ -277,7 +277,7 @@ test("CORS headers are open by default, otherwise only for listed origins", asyn
   assert.equal((await ask(["http://o:1"], {}))["Access-Control-Allow-Origin"], undefined);
 });
 
-test("OPTIONS is answered before any handler", async () => {
+test("OPTIONS is handled before any route handler runs", async () => {
   const handler = withAccessControl(() => assert.fail("asked"), open);
   assert.deepEqual((await handler(requestOf("/v3/kv/put", { method: "OPTIONS" }))).body, "");
 });

@@ -1,4 +1,4 @@
-/** The pages for operators, put together for a client listener and for `--listen-metrics-urls`. */
+/** The operator endpoints, assembled for a client listener and for `--listen-metrics-urls`. */
 import type { HttpRoute, Logger, Metrics, Profiler } from "../../ports/index.ts";
 import { createHealth } from "./health.ts";
 import { createHealthChecks } from "./health-checks.ts";
@@ -27,7 +27,7 @@ export function createMetricsRoutes(options: OpsOptions): HttpRoute[] {
   return [createMetricsPage({ metrics: options.metrics, text: options.metricsText }), createHealth(options), ...checks];
 }
 
-/** Returns the routes that a client listener has beside the API. */
+/** Returns the routes that a client listener serves in addition to the API. */
 export function createOpsRoutes(options: OpsOptions): HttpRoute[] {
   const { profiler } = options;
   const old = options.compat === "3.4" ? [createLogLevel(options.member)] : [];

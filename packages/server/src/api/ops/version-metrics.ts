@@ -10,7 +10,7 @@ export interface RunningVersion {
 }
 
 /**
- * Declares `etcd_server_version`, `etcd_server_go_version` (the runtime's version stands there), `etcd_server_id` and
+ * Declares `etcd_server_version`, `etcd_server_go_version` (which reports the runtime's version), `etcd_server_id` and
  * `etcd_server_feature_enabled`.
  */
 export function declareVersionMetrics(

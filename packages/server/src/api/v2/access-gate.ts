@@ -53,7 +53,7 @@ type Answer = HttpResponse | Promise<HttpResponse>;
 
 const logIntervalMs = 60_000;
 
-/** See the top of this file. */
+/** Enforces v3 authentication on the HTTP routes outside the v3 API. */
 export class AccessGate {
   readonly #parts: AccessGateParts;
   #loggedMs = Number.NEGATIVE_INFINITY;

@@ -20,7 +20,7 @@ export interface AuthBarrierParts {
 
 const freshMs = 250;
 
-/** See the top of this file. */
+/** Keeps a lagging member from authorizing a v2 change against an outdated authentication state. */
 export class AuthBarrier {
   readonly #parts: AuthBarrierParts;
   /** When the latest read index that succeeded was requested. */

@@ -7,7 +7,7 @@ export interface AuthProblem {
   readonly problem: string;
 }
 
-/** Returns a refusal in the words of etcd's auth store. */
+/** Returns an error with the message format of etcd's auth store. */
 export function authProblem(status: number, text: string): AuthProblem {
   return { status, problem: `auth: ${text}` };
 }

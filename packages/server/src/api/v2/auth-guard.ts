@@ -1,6 +1,6 @@
 /**
- * Access over the HTTP APIs before v3: one guard for every listener and every dialect, so that none admits a client that
- * another keeps out. Without credentials one is a guest; with wrong ones, nobody.
+ * Authorization for the HTTP APIs before v3. One guard serves every listener and dialect, so that all enforce the same
+ * rules. A client without credentials is a guest; one with invalid credentials has no access.
  */
 import type { HttpRequest, Passwords } from "../../ports/index.ts";
 import { certificateNameOf, parseBasicCredentials } from "../http/index.ts";
@@ -16,10 +16,10 @@ export interface KeyAccess {
   readonly writes?: boolean;
 }
 
-/** Passwords found right lately: hashing anew for each request would cost more than all the rest of it. */
+/** The size of the cache of recently verified passwords. Hashing would otherwise dominate each request's cost. */
 const rememberedMax = 1000;
 
-/** Lets requests in by the users and roles of the tree, and refuses all others. */
+/** Authorizes requests against the users and roles in the v2 tree. */
 export class V2AuthGuard {
   readonly #store: V2AuthStore;
   readonly #passwords: Passwords;
@@ -37,7 +37,7 @@ export class V2AuthGuard {
     this.#certifiedUserOf = (request) => (parts.trustsCertificates ? certificateNameOf(request, parts.usesSpiffe) : "");
   }
 
-  /** Whether auth is on: otherwise everybody may do everything. */
+  /** Whether authentication is enabled. If not, every request is allowed. */
   get isEnabled(): boolean {
     return this.#store.isEnabled;
   }

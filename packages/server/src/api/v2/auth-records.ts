@@ -4,7 +4,7 @@
  */
 import { quote } from "../../lib/go-json.ts";
 
-/** A list of texts, or none. */
+/** A list of strings, or null. */
 export type Texts = readonly string[] | null;
 
 /** The keys that a role may read and write: paths, or path prefixes that end with `*`. */

@@ -67,7 +67,7 @@ function propose(member: FullMember, request: Request, isAwaited: IsAwaited | un
   return new Promise((resolve, reject) => {
     const done: RequestDone<"v2"> = (error, result) => {
       if (error === undefined) return resolve(result ?? {});
-      // A request that found no leader in time is a timeout like any other; only v3 tells the two apart.
+      // A timeout while waiting for a leader is reported as an ordinary timeout; only v3 distinguishes the two.
       const isTimeout = error instanceof EtcdError && error.code === "contextDeadlineExceeded";
       reject(isTimeout ? etcdError("timeout") : error);
     };

@@ -18,7 +18,7 @@ export interface KeysInput {
   readonly path: string;
   readonly form: Form;
   readonly nowMs: number;
-  /** 2.3 did not know the parameter. */
+  /** Whether the parameter is supported, which it was not in 2.3. */
   readonly knowsNoValue: boolean;
 }
 

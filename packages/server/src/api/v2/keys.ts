@@ -197,7 +197,7 @@ async function readInTurn(overload: Overload, http: HttpRequest, read: () => V2R
     scheduler.queueSlice(http.remoteAddress, () => {
       try {
         if ((http.connectionSignal ?? http.signal).aborted) throw etcdError("canceled");
-        // Another listing may have taken the room since.
+        // Another listing may have used the available memory in the meantime.
         resolve(memory.hasRoomFor("large") ? read() : readInTurn(overload, http, read));
       } catch (error) {
         reject(error);

@@ -11,7 +11,7 @@ import type { ClusterMember, MembershipOutcome, V2Member } from "./v2-member.ts"
 export interface MembersDialect extends PeerUrlRules {
   /** The part of the server that error texts name: 2.3 said `etcdserver`, later releases `membership`. */
   readonly errorSource: "etcdserver" | "membership";
-  /** 3.4 does not let the last member go. */
+  /** Whether the last member can be removed, which 3.4 forbids. */
   readonly removesLastMember: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** The pages for operators as 2.3 wrote them: their content is that of 3.4. */
+/** The operator endpoints in the format of 2.3, with the content of 3.4. */
 import type { HttpHandler } from "../../ports/index.ts";
 
 /** Returns the handler of 3.4's pages with its responses in the words of 2.3. */

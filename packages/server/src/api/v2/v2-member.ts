@@ -31,7 +31,7 @@ export interface SelfStats extends AppendCounts, Partial<AppendRates> {
   readonly leaderStartTimeMs: number | undefined;
 }
 
-/** How a change of membership ended. */
+/** The outcome of a membership change. */
 export type MembershipOutcome = "done" | "idExists" | "peerUrlExists" | "notFound" | "removed";
 
 /** The member behind the API. */

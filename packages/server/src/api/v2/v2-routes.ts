@@ -1,6 +1,6 @@
 /**
- * The v2 API of 2.3 and 3.4 put together: one route for everything below `/v2`. Paths reach it clean and decodable
- * (`withCleanPaths`). What it does not serve it leaves to others.
+ * The v2 API of 2.3 and 3.4, as one route for everything below `/v2`. Paths are already normalized and decodable
+ * (`withCleanPaths`). Unmatched requests fall through to other routes.
  */
 import type { HttpRequest, HttpResponse, HttpRoute } from "../../ports/index.ts";
 import { decodePath, refuseMethod } from "../http/index.ts";

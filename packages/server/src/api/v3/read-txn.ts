@@ -68,7 +68,9 @@ function readShort(store: MvccStore, request: TxnRequest): raw.TxnResponseRaw | 
   }
 }
 
-/** Serves a read-only transaction in slices. It is evaluated anew once it has a slot, and holds nothing while it waits. */
+/**
+ * Serves a read-only transaction in slices. It is re-evaluated once it has a slot, and holds nothing while it waits.
+ */
 function* longTxn({ member, reads, call }: ReadTxnParts, request: TxnRequest): LongRead {
   const { store } = member;
   yield reads.transactions;

@@ -10,7 +10,7 @@ const pageHeaders = { "X-Etcd-Dashboard": "1", "Content-Type": "application/json
 
 interface Answer {
   readonly status: number;
-  // biome-ignore lint/suspicious/noExplicitAny: answers are compared whole.
+  // biome-ignore lint/suspicious/noExplicitAny: responses are compared whole.
   readonly json: any;
 }
 

@@ -108,7 +108,10 @@ export class Dashboard {
     return servePeer({ ...this.#parts, slow: this.slow, owners: this.#owners, history: this.#history }, request);
   }
 
-  /** Returns the way to other members: their peer ports, or the relay of a cluster that has none, which this then serves. */
+  /**
+   * Returns the transport to other members: their peer ports or, if there are none, a relay that this member also
+   * serves.
+   */
   #connect(peers: PeerClient): DashboardPeers {
     const { relay } = this.#parts.member.cluster;
     if (relay === undefined) return { addressesOf: ({ peerUrls }) => peerUrls, ask: peers.ask.bind(peers) };

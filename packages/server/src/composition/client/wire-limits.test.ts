@@ -26,11 +26,11 @@ test("zero leaves the choice to gRPC's defaults, interval and timeout together",
   assert.deepEqual([pingIntervalMinMs, keepaliveIntervalMs, keepaliveTimeoutMs], [300_000, 7_200_000, 20_000]);
 });
 
-test("zero concurrent streams are as many as there can be", () => {
+test("a limit of zero concurrent streams means unlimited", () => {
   assert.equal(grpcLimitsOf({ ...flags, maxConcurrentStreams: 0 }).streamCountMax, 2 ** 32 - 1);
 });
 
-test("the server's pings are a second apart at least", () => {
+test("the server's pings are at least a second apart", () => {
   const keepAlive = { minTimeMs: 1, intervalMs: 10, timeoutMs: 10 };
   assert.equal(grpcLimitsOf({ ...flags, keepAlive }).keepaliveIntervalMs, 1000);
 });

@@ -1,6 +1,6 @@
 /**
- * Bounds an embedded member's wait for a data directory that is in use. A member retries its file locks for ever and says so
- * only in its log, which an embedded one usually discards.
+ * Bounds an embedded member's wait for a data directory that is in use. A member retries its file locks for ever and
+ * reports that only in its log, which an embedded one usually discards.
  */
 import { NodeDisk } from "../../adapters/index.ts";
 import type { Clock, DiskFile, OpenMode } from "../../ports/index.ts";

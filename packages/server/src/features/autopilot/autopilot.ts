@@ -24,7 +24,7 @@ import { answerLeave, leavePath } from "./leave.ts";
 import { defaultPriority, defaultSettings, isSameSettings } from "./settings.ts";
 import { autopilotExtension } from "./stored-settings.ts";
 
-/** The pauses between rounds: while anything is asked for, while nothing is, and after a failed action. */
+/** The delays between rounds: when work is requested, when idle, and after a failed action. */
 const pausesMs = { active: 1_000, idle: 5_000, failed: 3_000 };
 /** A request to leave lapses unless it is repeated, so that a member never leaves after its requester gave up. */
 const leaveRequestMs = 5_000;
@@ -155,7 +155,7 @@ export class Autopilot implements Service {
     if (action === undefined) return isIdle(health) ? pausesMs.idle : pausesMs.active;
     assert(this.#pause === undefined, "no other round is scheduled during an action");
     const { type, reason } = action;
-    // The outcome is recorded below, but this member may not live to see it.
+    // The outcome is recorded below, but this member may exit before then.
     ports.log.info("starting an automatic action", { action: type, reason });
     const error = await this.#carryOut(action, survey);
     recordAction(this.#member, { action: type, memberId: "id" in action ? action.id : undefined, reason, error });
@@ -226,7 +226,7 @@ export class Autopilot implements Service {
   }
 }
 
-/** Returns whether nothing is asked for, so that rounds only have to notice a member that restarts with other flags. */
+/** Returns whether no action is requested, so that rounds only need to detect a restart with different flags. */
 function isIdle({ members, settings }: ClusterHealth): boolean {
   return (
     isSameSettings(settings, defaultSettings) &&

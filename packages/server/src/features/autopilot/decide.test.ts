@@ -11,7 +11,7 @@ const down = { healthyMs: undefined, connectedMs: 0, unreachableMs: 1_000, flags
 const dead = { ...down, unreachableMs: 60_000 };
 const joined = { isLearner: true, wantsPromotion: true };
 
-/** Returns a cluster of members 1, 2, … that 1 leads. A member is healthy and has the cluster's settings unless it says otherwise. */
+/** Returns a cluster of members 1, 2, … led by 1. By default, members are healthy and have the cluster's settings. */
 function clusterOf(members: readonly Partial<MemberHealth>[], more: Partial<ClusterHealth> = {}): ClusterHealth {
   const { settings = defaultSettings } = more;
   const healthy = { healthyMs: 3_600_000, connectedMs: 3_600_000, unreachableMs: 0, flags: settings };
@@ -108,7 +108,7 @@ test("a member that keeps losing the leadership it was given waits twice as long
   assert.equal(after(2_000, 600_000), "transfer-leadership 2");
 });
 
-test("a leader of priority 0 hands over at once, but not to a member that has just started", () => {
+test("a leader of priority 0 transfers leadership immediately, but not to a member that has just started", () => {
   const last = { priority: 0 };
   const fresh = { healthyMs: 0 };
   assert.equal(decided([last, fresh, { priority: 5, healthyMs: 9_000, connectedMs: 9_000 }]), "transfer-leadership 2");

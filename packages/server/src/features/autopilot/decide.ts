@@ -55,7 +55,7 @@ export type Action =
   | { readonly type: "promote" | "transfer-leadership"; readonly id: bigint; readonly reason: string }
   | { readonly type: "store-settings"; readonly settings: AutopilotSettings; readonly reason: string };
 
-/** Leadership leaves a disk that is this slow. */
+/** The thresholds at which leadership is transferred away from a slow disk. */
 const muchSlower = { factor: 4, fsyncMsMin: 20 };
 /** Priority does not return leadership to a disk that is this slow. The gap to `muchSlower` prevents flapping. */
 const stillSlower = { factor: 2, fsyncMsMin: 10 };

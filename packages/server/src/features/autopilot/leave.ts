@@ -76,7 +76,7 @@ export async function requestLeave(
 ): Promise<void> {
   const request = { method: "POST", path: leavePath, body: json({ members, token }) } as const;
   const deadlineMs = clock.nowMs() + leaveTimeoutMs;
-  /** The URL to ask next comes first. */
+  /** The remaining URLs, with the next one to try first. */
   let queue = [...new Set(urls)];
   const outcomes = new Map<string, string>();
   while (clock.nowMs() < deadlineMs) {

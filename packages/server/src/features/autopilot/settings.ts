@@ -1,7 +1,7 @@
 /** The settings of the leader's automatic actions, and the periods that are not configurable. */
 import type { AutopilotSettings } from "../../member/index.ts";
 
-/** The settings of a cluster that asked for nothing. */
+/** The settings of a cluster without autopilot flags. */
 export const defaultSettings: AutopilotSettings = { deadMemberMs: 0, minVoters: 3, slowDiskMs: 0 };
 
 /** The priority of a member that sets none, including Go members and earlier releases. */

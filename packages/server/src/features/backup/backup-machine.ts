@@ -187,7 +187,7 @@ export class BackupMachine {
   }
 
   async #checkMount(): Promise<void> {
-    // The folder that comes back may be empty or older, so nothing that was listed before still counts.
+    // A remounted folder may be empty or older, so earlier listings are invalid.
     const hasReturned = (await this.#mount.check()) === "returned";
     if (hasReturned && this.#state.name !== "choosing") this.#choose(undefined);
   }

@@ -52,7 +52,7 @@ interface Reached {
 interface Checked {
   readonly checkpoint: CheckpointInfo;
   readonly faults: string[];
-  /** Says which points are lost in a gap that the next checkpoint ends. */
+  /** Describes the restore points lost in a gap that ends at the next checkpoint. */
   gap: string | undefined;
   isCompared: boolean;
   /** Undefined if the checkpoint cannot be loaded. */

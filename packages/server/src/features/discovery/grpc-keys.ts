@@ -153,7 +153,7 @@ export class GrpcKeys implements V3Keys {
   }
 }
 
-/** The range of all keys that begin with a text: it ends where its last byte is one higher. */
+/** Returns the range of keys with a prefix. The range end is the prefix with its last byte incremented. */
 function keysWith(prefix: string): { key: Uint8Array; rangeEnd: Uint8Array } {
   const rangeEnd = encode(prefix);
   rangeEnd[rangeEnd.length - 1]!++;

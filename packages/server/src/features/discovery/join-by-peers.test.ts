@@ -37,7 +37,7 @@ function answer(status: number, text: string): PeerResponse {
   return { status, headers: {}, body: new TextEncoder().encode(text) };
 }
 
-/** Lets the clock run until the promise is settled. */
+/** Advances the clock until the promise settles. */
 async function settled<T>(clock: FakeClock, promise: Promise<T>): Promise<T> {
   let isOver = false;
   void promise.then(

@@ -78,7 +78,7 @@ async function entriesOf(dns: DnsResolver, request: ServiceQuestion): Promise<st
   return entries;
 }
 
-/** This member's addresses by the sockets they mean. */
+/** This member's addresses, keyed by the socket addresses that they resolve to. */
 async function ownAddresses(dns: DnsResolver, texts: readonly string[]): Promise<Map<string, MemberUrl>> {
   const urls = parseUrls(texts);
   if (!urls.ok) throw new Error(urls.error);

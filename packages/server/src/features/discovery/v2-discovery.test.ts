@@ -53,7 +53,7 @@ class FakeService implements WebClient {
     return node === undefined ? this.#refuse(100, "Key not found") : this.#tell({ node });
   }
 
-  /** Some services list the configuration beside the initial members. */
+  /** Some services list the configuration together with the initial members. */
   #listed(): Node[] {
     const bootstrapMembers = [...this.#nodes.values()].filter(({ key }) => !key.includes("_config"));
     return [{ key: "/token/_config", value: "", createdIndex: 1 }, ...bootstrapMembers];
@@ -145,7 +145,7 @@ test("in a race for the last slot, the member that registered later is rejected"
   await assert.rejects(fixture.join(1n), { message: "discovery: cluster is full" });
 });
 
-test("a service that is unavailable is asked again after 2, 4 and 8 seconds", async () => {
+test("a service that is unavailable is retried after 2, 4 and 8 seconds", async () => {
   const fixture = new Fixture("1");
   fixture.service.failures = 3;
   const joining = fixture.join(1n);

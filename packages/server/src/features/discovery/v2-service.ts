@@ -113,7 +113,7 @@ function parseObject(text: string): Record<string, unknown> {
     const value: unknown = JSON.parse(text);
     if (typeof value === "object" && value !== null) return value as Record<string, unknown>;
   } catch {
-    // No JSON: said below.
+    // Invalid JSON is reported by the error below.
   }
   throw new Error("discovery: bad discovery endpoint");
 }

@@ -124,7 +124,7 @@ test("in a race for the last slot, the member that registered later is rejected"
   await assert.rejects(fixture.join(1n), { message: "discovery: cluster is full" });
 });
 
-test("a key space that is unavailable is asked again after 2, 4 and 8 seconds", async () => {
+test("a key space that is unavailable is retried after 2, 4 and 8 seconds", async () => {
   const fixture = await Fixture.of("1");
   fixture.keys.failures = 3;
   const joining = fixture.join(1n);

@@ -1,4 +1,4 @@
-/** Decides which voters count, and how many more may fail. In doubt, a voter does not count. */
+/** Decides which voters count, and how many more may fail. A voter in an unknown state does not count. */
 import type { doctorpb } from "@etcd-ts/proto";
 import { assessWitness } from "../witness/index.ts";
 import type { ClusterView } from "./cluster-view.ts";

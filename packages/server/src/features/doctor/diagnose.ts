@@ -33,7 +33,7 @@ import { checkQuorum, checkWitness } from "./quorum-checks.ts";
 import { checkSecurity } from "./security-check.ts";
 import { checkAlarms, checkBackup, checkFsync, checkSpace } from "./storage-checks.ts";
 
-/** The choices of the operator who asks. */
+/** The operator's options for a diagnosis. */
 export interface DiagnosisOptions {
   readonly skipped?: readonly string[];
   /** How long before its expiry a certificate is reported. */

@@ -71,7 +71,7 @@ export class RejoinCheck implements Service {
 
   async #checkList({ urls, replicas }: JoinConfig, others: readonly ReadonlyMember[]): Promise<string[]> {
     const { clusterId, memberId, membership, ports } = this.#member;
-    // A pod computes its list anew at each start.
+    // A pod recomputes its list at each start.
     if (replicas !== undefined) return [];
 
     const unknown = urls.filter((url) => !membership.members.some(({ peerUrls }) => peerUrls.includes(url)));

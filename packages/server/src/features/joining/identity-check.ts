@@ -16,7 +16,7 @@ import { copyQuarantine, revertedQuarantine, rivalQuarantine } from "./quarantin
 import { findRival } from "./rival-cluster.ts";
 import type { Waiting } from "./waiting.ts";
 
-/** The server's settings and state, and the way to stop its member. */
+/** The server's settings and state, and a callback that stops its member. */
 export interface IdentityCheckParts {
   readonly ports: MemberPorts;
   readonly options: MemberOptions;

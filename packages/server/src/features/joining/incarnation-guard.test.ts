@@ -38,7 +38,7 @@ function guarded() {
   return { tick, guard, stored, verdicts, responses, call };
 }
 
-test("a lineage is outdated if it is behind the known run or forks from it, but not if it is too far ahead to tell", () => {
+test("a lineage is outdated if it is behind the known run or forks from it, but not if it is too far ahead to compare", () => {
   const known = run("2,b,a");
   const outdated = ["1,a", "2,b,a", "2,c,a", "3,c,b,a", "3,d,c,a", "99,e"].filter((text) =>
     isOutdated(run(text), known),

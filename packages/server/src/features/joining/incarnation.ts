@@ -47,7 +47,10 @@ export function nextIncarnation(
   return next;
 }
 
-/** Returns whether a directory is certain to have missed a known run. One that is too far ahead to tell is not outdated. */
+/**
+ * Returns whether a directory is certain to have missed a known run. One that is too far ahead to compare is not
+ * outdated.
+ */
 export function isOutdated(candidate: Incarnation, known: Incarnation): boolean {
   if (candidate.count < known.count) return true;
 

@@ -224,7 +224,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     this.#end({ restarts: true, quarantine });
   }
 
-  /** Comes last among the guards, so that it hears only from peers whose identity is accepted. */
+  /** Must be the last guard, so that it sees only peers whose identity has been accepted. */
   #guardLog(member: Member): void {
     const { raftLog } = this.#generation;
     assert(raftLog !== undefined && member.cluster instanceof MemberCluster, "a member that was started runs Raft");
@@ -285,7 +285,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
         else if (error instanceof QuarantineError) await writeQuarantine(disk, dataDir, error.quarantine);
         else throw error;
 
-        // Whoever has just started a clone sees it fail. Its supervisor's next start waits.
+        // Fail the first start of a clone, so that the operator notices. The supervisor's next start waits instead.
         if (error instanceof QuarantineError && error.quarantine.code === "copy") throw new Error(error.message);
       }
       await this.#leaveQuarantine();

@@ -35,7 +35,7 @@ const listeningTimeouts = 0.5;
 /** The election timeouts within which a connected voter with the latest log wins, if it can. */
 const deferenceTimeouts = 3;
 
-/** The member that a guard protects, and the way to stop it. */
+/** The member that a guard protects, and a callback that stops it. */
 export interface LogGuardParts {
   readonly member: Member;
   readonly raftLog: MemoryStorage;
@@ -59,7 +59,7 @@ export class LogGuard implements PeerGuard, MessageFilter {
   readonly #gone = new Set<bigint>();
   readonly #listensUntilMs: number;
   #defersUntilMs: number | undefined;
-  /** After a forced start, the log is that of another generation than peers are told, until this index is applied. */
+  /** After a forced start, the log's generation differs from the one reported to peers until this index is applied. */
   readonly #forcedIndex: number;
   #commit: Position;
   #termStarts: readonly Position[];
@@ -159,7 +159,7 @@ export class LogGuard implements PeerGuard, MessageFilter {
     return "the two members have committed different entries";
   }
 
-  /** Remembers where terms begin, which the log forgets when it is compacted. */
+  /** Records the start of each term, because compaction removes that information from the log. */
   #follow(entries: readonly Entry[]): void {
     const last = entries.at(-1);
     if (last === undefined || last.index <= this.#commit.index) return;

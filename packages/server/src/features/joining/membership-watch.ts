@@ -48,7 +48,9 @@ export async function watchMembership(member: Member, options: WatchOptions): Pr
   }
 }
 
-/** Returns whether a leader is known to count this member. A learner cannot tell: it never times out on its leader. */
+/**
+ * Returns whether a leader is known to include this member. False for a learner, which never times out on its leader.
+ */
 function isFollowing({ leaderId, membership, memberId }: Member): boolean {
   return leaderId !== 0n && membership.member(memberId)?.isLearner === false;
 }

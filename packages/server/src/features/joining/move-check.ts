@@ -1,4 +1,7 @@
-/** Tells a clone from a moved disk, before a member that starts at a new address contacts the peers in its member list. */
+/**
+ * Distinguishes a clone from a moved disk, before a member that starts at a new address contacts the peers in its
+ * member list.
+ */
 import { waitMs } from "../../lib/wait.ts";
 import type { Clock, PeerClient } from "../../ports/index.ts";
 import { hasSameItems, type Participant, type PeerStatus, surveyPeers } from "./protocol.ts";

@@ -53,7 +53,7 @@ export class PeerAuth {
   }
 }
 
-/** Compares in a time that does not depend on where the strings differ. */
+/** Compares two strings in constant time, regardless of where they differ. */
 function isSameSecret(known: string, given: string): boolean {
   let difference = known.length ^ given.length;
   for (let i = 0; i < known.length; i++) difference |= known.charCodeAt(i) ^ given.charCodeAt(i % given.length);

@@ -21,12 +21,12 @@ async function survey(hosts: Readonly<Record<string, string>>): Promise<string[]
   return responses.map(({ status }) => status?.self?.name ?? "down");
 }
 
-test("a name with several addresses stands for all of them, including those that are down", async () => {
+test("a name with several addresses represents all of them, including those that are down", async () => {
   assert.deepEqual(await survey({ "192.0.2.1": "a", "192.0.2.2": "", "192.0.2.3": "c" }), ["a", "down", "c"]);
   assert.deepEqual(await survey({ "192.0.2.1": "", "192.0.2.2": "" }), ["down"]);
 });
 
-test("an unused address of a dual-stack or multi-homed host is not taken for a member that is down", async () => {
+test("an unused address of a dual-stack or multi-homed host is not mistaken for a member that is down", async () => {
   assert.deepEqual(await survey({ "127.0.0.1": "a", "::1": "" }), ["a"]);
   assert.deepEqual(await survey({ "192.0.2.1": "", "192.0.2.2": "peers" }), ["peers"]);
 });

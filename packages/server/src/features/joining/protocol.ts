@@ -160,7 +160,7 @@ async function requestAtAllAddresses(
   const reached = responses.filter(({ hasResponded }) => hasResponded);
   if (reached.length === 0) return responses.slice(0, 1);
 
-  // A silent address is a member that is down, unless the name is one member's own, or nobody listens in that address family.
+  // An unresponsive address is a down member, unless the name is a single member's or its address family is unused.
   if (reached.some(({ status }) => status?.self?.peerUrls.includes(request.url))) return reached;
   return responses.filter(({ isV6 }) => reached.some((other) => other.isV6 === isV6));
 }

@@ -27,7 +27,7 @@ export function mismatchQuarantine({ kind, message }: LogMismatchError): Quarant
   return divergedQuarantine(message);
 }
 
-/** Returns the quarantine of a directory with committed entries that its cluster has gone on without. */
+/** Returns the quarantine of a directory with committed entries that its cluster has continued without. */
 export function divergedQuarantine(evidence: string): Quarantine {
   const reason =
     `the cluster has gone on without entries that this member has committed (${evidence}): another member has run on a reverted or ` +
@@ -48,7 +48,7 @@ export function rivalQuarantine({ clusterId, url }: { readonly clusterId: string
   };
 }
 
-/** Returns the quarantine of a removed member. It is decided already, unless a person wanted the member gone. */
+/** Returns the quarantine of a removed member. It needs a decision only if an operator removed the member. */
 export function removalQuarantine(cause: RemovalCause, { replicas }: JoinConfig): Quarantine {
   const how = { operator: "by an operator", leave: "by etcd leave", automatic: "automatically" }[cause];
   const mayReturn = cause === "automatic" || (cause === "leave" && replicas !== undefined);

@@ -54,7 +54,7 @@ export async function readQuarantine(disk: Disk, dataDir: string): Promise<Quara
 export async function writeQuarantine(disk: Disk, dataDir: string, quarantine: Quarantine): Promise<void> {
   await removeDecision(disk, dataDir);
 
-  // A decision that comes with the quarantine goes first, so that a crash in between does not make the member wait.
+  // Write an accompanying decision first, so that a crash between the writes does not leave the member waiting.
   const { decision, ...fields } = quarantine;
   if (decision !== undefined) await replaceTextFile(disk, { path: pathOf(dataDir, decision), text: "" });
   await replaceTextFile(disk, { path: pathOf(dataDir), text: `${JSON.stringify(fields)}\n` });

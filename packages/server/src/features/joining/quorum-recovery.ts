@@ -48,7 +48,7 @@ export interface RecoveryParts {
 
 /** The recovery in one start of a server. Call `decide` before the member starts, and `finish` after. */
 export class QuorumRecovery {
-  /** Whether a request is being carried out. Peers are told so, until the member has a leader. */
+  /** Whether a recovery is in progress. This is reported to peers until the member has a leader. */
   isRecovering = false;
   readonly #parts: RecoveryParts;
   #obeysFlag: boolean;
@@ -78,7 +78,7 @@ export class QuorumRecovery {
     const lock = await whenFree(ports, dataDir, () => disk.lockDirectory(dataDir));
     try {
       const request = await readRequest(disk, dataDir);
-      // Set before asking: of two members that recover at once, at least one then sees the other.
+      // Set before querying peers: of two members that recover at once, at least one then sees the other.
       this.isRecovering = request !== undefined;
 
       const refusal = request === undefined ? await this.#checkFlag() : await this.#checkRequest(request);

@@ -9,7 +9,7 @@ import type { PeerClient } from "../../ports/index.ts";
 import { decodeMembers, type ReadonlyMember } from "../../state/membership/index.ts";
 import { type Participant, surveyPeers } from "./protocol.ts";
 
-/** The URLs to ask, and this server's own cluster. */
+/** The URLs to query, and this server's own cluster. */
 export interface RivalSearch {
   readonly urls: readonly string[];
   readonly voters: readonly Omit<Participant, "id">[];

@@ -127,7 +127,7 @@ export interface CheckpointPublication {
   readonly initialHash?: Uint8Array;
 }
 
-/** One server's connections to the database. See the top of this file for errors. */
+/** One server's connections to the database. After a `JournalUnavailableError`, the outcome is unknown. */
 export interface JournalDatabase {
   /** Names the database in messages. It contains no password. */
   readonly location: string;

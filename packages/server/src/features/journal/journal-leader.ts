@@ -50,7 +50,7 @@ export class JournalLeader implements LeaderView {
   /** Records a term from the journal. An earlier term than the latest is ignored. */
   observe({ term, holder }: JournalTerm): void {
     if (term <= this.#latest.term) return;
-    // Every term starts its tasks anew, even under the same holder.
+    // Every term restarts its tasks, even under the same holder.
     if (this.isSelf && holder === this.#id) this.#set(0n);
     this.#latest = { term, holder };
     this.#update();

@@ -23,7 +23,7 @@ export interface WriteMonitorParts {
   onFatal(error: Error): void;
 }
 
-/** Knows when this server last committed, and probes when that is too long ago. */
+/** Tracks this server's last commit, and sends a probe when that is too old. */
 export class WriteMonitor {
   readonly #parts: WriteMonitorParts;
   #committedMs: number;

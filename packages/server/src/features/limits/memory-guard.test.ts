@@ -53,7 +53,7 @@ test("a nearly full JavaScript heap sheds load although the process is far below
   assert.deepEqual(fixture().after({ heapShare: 0.95 }), [false, false]);
 });
 
-test("steady use is not collected again and again", () => {
+test("steady memory use does not trigger repeated garbage collections", () => {
   const { use, after } = fixture();
   after({ live: 65 }, 60_000);
   assert.equal(use.collections, 1);

@@ -14,7 +14,7 @@ const smallBytes = 2048;
 const largeBytes = 64 * 1024;
 /** The body of an HTTP request is also held as text, and in its decoded form. */
 const httpWeight = 3;
-/** How often a write is copied on its way into the log and the store. */
+/** The number of times a write is copied before it reaches the log and the store. */
 const copyCount = 6;
 const lanes = { small: "small writes", medium: "medium writes", large: "large writes" } as const;
 

@@ -39,7 +39,7 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   const acceptsLoss = request?.acceptsLoss === true;
 
   if (survivor.witness !== undefined) log.info("consulting the witness before the quorum recovery");
-  // A copy can be told from its running original only after that has renewed its token.
+  // A copy can be distinguished from its running original only after the original has renewed its token.
   if (survivor.witness !== undefined && hasMoved) await waitMs(clock, signOfLifeMs);
   const [backup, witness] = await Promise.all([
     consultBackup(clock, { survivor, store: ports.backup?.store }),

@@ -1,4 +1,4 @@
-/** Asks the witness of a survivor whether another member has gone on alone, and whether that member is still running. */
+/** Queries a survivor's witness for whether another member has continued alone, and whether it is still running. */
 
 import { AssertionError } from "../../lib/assert.ts";
 import { waitMs } from "../../lib/wait.ts";

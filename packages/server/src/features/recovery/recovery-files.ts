@@ -10,11 +10,14 @@ import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 
 /** An operator's request to recover from one state. IDs are hexadecimal. */
 export interface RecoveryRequest {
-  /** The state for which the operator was told the loss. If undefined, the next start binds the request to the state that it finds. */
+  /**
+   * The state for which the loss was reported to the operator. If undefined, the next start binds the request to the
+   * state that it finds.
+   */
   readonly state?: string | undefined;
   /** The ID of the generation to begin, by which a start recognizes an interrupted recovery. */
   readonly generation?: string | undefined;
-  /** Whether the operator was told that nothing is lost. */
+  /** Whether the recovery was reported to the operator as lossless. */
   readonly isLossless?: boolean;
   readonly acceptsLoss?: boolean;
   /** The token of the witness's holder, which had stopped renewing it. */

@@ -29,7 +29,7 @@ test("the file does not survive a start on an empty volume", async () => {
   assert.equal(await touch(cluster, cluster.add("empty")).restart(), undefined);
 });
 
-test("the file is void once the log has gone on", async () => {
+test("the file is ignored once the log has advanced", async () => {
   const cluster = await BareCluster.start(1);
   assert.equal(await touch(cluster, cluster.hosts[0]!, { ageMs: 60_000 }).restart(), undefined);
 });

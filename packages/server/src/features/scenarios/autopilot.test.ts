@@ -45,7 +45,7 @@ class World {
     return this.cluster.hosts[number - 1]!;
   }
 
-  /** Lets time pass, with a write every 200 ms. */
+  /** Advances the clock, with a write every 200 ms. */
   async wait(durationMs: number, check: () => void = () => {}): Promise<void> {
     const put = PutRequest.encode(PutRequest.create({ key: Uint8Array.of(1) }));
     for (let passedMs = 0; passedMs < durationMs; passedMs += 20) {

@@ -164,7 +164,7 @@ test("a member sets one witness at a time", async () => {
   await cluster.finish(first);
 });
 
-test("a journal has no witness, and says why", async () => {
+test("a journal cluster has no witness, and reports the reason", async () => {
   const cluster = await new FakeJournalCluster().found(1);
   const { witness } = cluster.hosts[0]!.member!;
   await assert.rejects(witness.set(url), /PostgreSQL journal/);

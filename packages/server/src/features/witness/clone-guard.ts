@@ -1,7 +1,8 @@
 /**
- * Keeps a copy of a data directory from using the original's witness. A copy has the same IDs, so only its age tells it apart: each
- * member keeps replacing a random token, first in its data directory and then, by compare-and-swap, in the store. A member that does not know
- * the store's token is an outdated copy, or sees an outdated copy of the store. Of two copies, at most one can go on renewing the token.
+ * Keeps a copy of a data directory from using the original's witness. A copy has the same IDs, so only its age
+ * distinguishes it: each member keeps replacing a random token, first in its data directory and then, by
+ * compare-and-swap, in the store. A member that does not know the store's token is an outdated copy, or sees an
+ * outdated copy of the store. Of two copies, at most one can go on renewing the token.
  */
 
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";

@@ -1,4 +1,4 @@
-/** Gives a cluster that has never had a witness that of `--witness-url`. */
+/** Sets the witness from `--witness-url` on a cluster that has never had one. */
 import type { Member } from "../../member/index.ts";
 import type { WitnessSetting } from "../../state/membership/index.ts";
 import { WitnessError } from "./witness-place.ts";

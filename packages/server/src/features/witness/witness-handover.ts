@@ -8,7 +8,7 @@ import type { PeerResponse } from "../../ports/index.ts";
 import type { WitnessMonitor } from "./witness-monitor.ts";
 import { askPeer, isInHalf, responseOf, statuses } from "./witness-peers.ts";
 
-/** Twice as long as an update of a store that is `ready`. */
+/** Twice the maximum update latency of a witness store that is `ready`. */
 const handoverMsMax = 5_000;
 const peerTimeoutMs = 1_000;
 const pollMs = 20;

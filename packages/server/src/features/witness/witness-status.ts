@@ -15,7 +15,7 @@ export interface WitnessVerdict {
   readonly problems: string[];
 }
 
-/** The risk of the state `degraded`, as operators are told. */
+/** The risk of the `degraded` state, as shown to operators. */
 export const degradedRisk = "the cluster stops if its leader fails before the other members have caught up";
 
 /** Returns the state of the witness with this ID, which is empty if none is set. */

@@ -31,7 +31,7 @@ test("a leader whose disk hangs transfers leadership, and the others keep writin
   await cluster.finish(put(others(cluster, stuck)[0]!.member!, "b"));
 });
 
-test("a leader that stops hands over first, so that no election timeout has to pass", async () => {
+test("a stopping leader transfers leadership first, so that no election timeout has to pass", async () => {
   const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   // Peers count as connected since the members started.
@@ -109,7 +109,7 @@ for (const [how, options] of [
   ["by the log", {}],
   ["by a snapshot", { snapshotCount: 5, snapshotCatchupEntries: 1 }],
 ] as const) {
-  test(`members that have applied the same give the same Hash of their whole stores, one that caught up ${how} too`, async () => {
+  test(`members at the same applied index return the same Hash, including one that caught up ${how}`, async () => {
     const cluster = await BareCluster.start(3, options);
     await cluster.until(() => cluster.leader !== undefined);
     await cluster.pass(6_000);

@@ -41,7 +41,7 @@ interface Author {
   readonly memberId: bigint;
 }
 
-/** The member whose report is wanted, and the way to it. */
+/** The member to request a report from, and the function that sends the request. */
 export interface ReportTarget extends Author {
   send(request: PeerRequest): Promise<PeerResponse>;
 }

@@ -53,7 +53,7 @@ function fixture() {
       if (obedient.has(target)) clock.setTimer(50, takeOver);
     },
   });
-  /** Lets time pass until the promise settles. */
+  /** Advances the clock until the promise settles. */
   const finish = async <T>(promise: Promise<T>): Promise<T> => {
     let settled = false;
     const watched = promise.finally(() => {

@@ -18,7 +18,7 @@ function fixture() {
   });
   const append = () => guard.appendBegan();
   const finish = () => guard.appendEnded();
-  /** Lets time pass with a tick every 100 ms. */
+  /** Advances the clock, with a tick every 100 ms. */
   const pass = (ms: number) => {
     for (let at = 0; at < ms; at += 100) {
       clock.advance(100);

@@ -32,7 +32,7 @@ function scripted(policy: AutoCompactionPolicy) {
 }
 
 describe("AutoCompactor, periodic", () => {
-  it("keeps a retention of an hour: compacts first after the hour, then hourly, what an hour and a tenth ago was new", () => {
+  it("with a retention of an hour, compacts hourly up to the revision that was current 1.1 hours earlier", () => {
     const { clock, compacted } = scripted({ mode: "periodic", retentionMs: hourMs });
     clock.advance(3 * hourMs);
     assert.deepEqual(compacted, [
@@ -62,7 +62,7 @@ describe("AutoCompactor, periodic", () => {
     ]);
   });
 
-  it("leaves compaction to the leader but keeps its notes, so that a new leader loses no window", () => {
+  it("leaves compaction to the leader but keeps sampling revisions, so that a new leader loses no window", () => {
     const { clock, state, compacted } = scripted({ mode: "periodic", retentionMs: hourMs });
     state.isLeader = false;
     clock.advance(3 * hourMs - minuteMs);
@@ -72,7 +72,7 @@ describe("AutoCompactor, periodic", () => {
     assert.deepEqual(compacted, [[180, 115]]);
   });
 
-  it("tries again after a tenth when a compaction fails", () => {
+  it("retries a failed compaction after a tenth of the period", () => {
     const { clock, state, compacted } = scripted({ mode: "periodic", retentionMs: hourMs });
     state.error = etcdError("timeout");
     clock.advance(hourMs);
@@ -84,7 +84,7 @@ describe("AutoCompactor, periodic", () => {
     ]);
   });
 
-  it("takes a revision that somebody else compacted for done", () => {
+  it("treats an already compacted revision as a successful compaction", () => {
     const { clock, state, compacted } = scripted({ mode: "periodic", retentionMs: hourMs });
     state.error = etcdError("compacted");
     clock.advance(2 * hourMs - minuteMs);
@@ -105,7 +105,7 @@ describe("AutoCompactor, periodic", () => {
     assert.deepEqual(compacted.slice(1), [[120, 7]]);
   });
 
-  it("ends with stop", () => {
+  it("does not compact after stop()", () => {
     const { clock, compacted, compactor } = scripted({ mode: "periodic", retentionMs: hourMs });
     compactor.stop();
     clock.advance(10 * hourMs);
@@ -114,7 +114,7 @@ describe("AutoCompactor, periodic", () => {
 });
 
 describe("AutoCompactor, revision", () => {
-  it("keeps the last revisions, looking every five minutes", () => {
+  it("keeps the last revisions, checking every five minutes", () => {
     const { clock, compacted } = scripted({ mode: "revision", retentionRevisions: 8 });
     clock.advance(16 * minuteMs);
     assert.deepEqual(compacted, [

@@ -167,7 +167,7 @@ test("a proposal that an installed snapshot may contain is never repeated", asyn
 });
 
 for (const loss of ["a leader change", "a lost forward", "a time without a leader"]) {
-  test(`a client that has given up is not written for after ${loss}`, async (t) => {
+  test(`an abandoned proposal is not resent after ${loss}`, async (t) => {
     const { cluster, follower, wire, pass, forwards, killLeader, resultOf } = await fixture(t);
     if (loss === "a leader change") await killLeader();
     else if (loss === "a lost forward") wire.drops = (message) => isForward(message) && forwards().length === 1;

@@ -63,7 +63,7 @@ export class ProposalTracker {
   /** Appends a batch if this member is the leader, and otherwise forwards it. */
   propose(batch: readonly Uint8Array[], submission: Submission): ProposeResult {
     const { node, network, memberId } = this.#parts;
-    // `LeaderView` would not do: it lags behind the messages of this turn.
+    // `LeaderView` cannot be used here: it lags behind the messages of this event-loop turn.
     const { leader, term, commit } = node.basicStatus();
     if (leader === noNode) return "dropped";
 
@@ -92,7 +92,10 @@ export class ProposalTracker {
     for (const attempt of this.#attempts) attempt.isObserved = false;
   }
 
-  /** Asks the leader about overdue forwards. Resending them unasked would add load to a leader or a link that is merely slow. */
+  /**
+   * Queries the leader about overdue forwards. Resending them blindly would add load to a leader or link that is merely
+   * slow.
+   */
   tick(): void {
     const { node, memberId, send } = this.#parts;
     this.#attempts = this.#attempts.filter(({ submission }) => submission.isPending());

@@ -35,7 +35,7 @@ function coreAmong(others: readonly bigint[]) {
 
 const noStalls = () => ({ appendBegan() {}, appendEnded() {}, applyBegan() {}, applyEnded() {}, arePeersBusy: false });
 
-/** The driver of a leader, alone or with others; `appended` tells how many entries each append to the log held. */
+/** Creates the driver of a leader, with or without peers. `appended` records the entry count of each log append. */
 function leader(others: readonly bigint[] = [], stalls = noStalls()) {
   const clock = new FakeClock();
   const { node, storage } = coreAmong(others);
@@ -48,7 +48,7 @@ function leader(others: readonly bigint[] = [], stalls = noStalls()) {
   const holds: string[] = [];
   const failures: string[] = [];
   const sent: Message[] = [];
-  /** How an append ends; at once and well unless a test says otherwise. */
+  /** Completes an append; immediately and successfully unless a test overrides it. */
   const disk = { end: (done: (error?: Error) => void) => done() };
   const member = { hasWaitingWriters: true, steps: [] as string[] };
   const consumer: LogConsumer = {
@@ -107,7 +107,7 @@ function leader(others: readonly bigint[] = [], stalls = noStalls()) {
   return { clock, driver, appended, applied, commits, synced, holds, failures, sent, disk, member, propose, hear };
 }
 
-test("what a turn brings is appended together at its end", () => {
+test("the proposals of one event-loop turn are appended together at its end", () => {
   const { clock, driver, appended, propose } = leader();
   for (let i = 0; i < 3; i++) driver.atEndOfTurn(propose);
   assert.deepEqual(appended, []);
@@ -147,7 +147,7 @@ test("messages that arrive after the stop are dropped", () => {
   assert.deepEqual(appended, []);
 });
 
-test("when the log fails, what the same turn would still have applied is left alone", () => {
+test("after a log failure, no more entries are applied in the same turn", () => {
   const { clock, driver, applied, failures, disk, propose } = leader();
   let finish = (): void => {};
   disk.end = (done) => {
@@ -172,7 +172,7 @@ test("a commit index that no entries follow is handed to the system with the nex
   assert.deepEqual([commits, synced], [[4], []]);
 });
 
-/** A leader of three whose entry 3 is on its way; then came a proposal of its own and one of each follower, each in a turn. */
+/** A leader of three with entry 3 in flight, then one proposal from each member, each in a separate turn. */
 function withBatchUnderWay({ isBusy, sizeBytes = 1 }: { isBusy: boolean; sizeBytes?: number }) {
   const made = leader([2n, 3n]);
   const { clock, driver, propose, hear } = made;
@@ -188,11 +188,11 @@ function withBatchUnderWay({ isBusy, sizeBytes = 1 }: { isBusy: boolean; sizeByt
   return made;
 }
 
-test("a leader with time to spare begins a batch while others are under way", () => {
+test("a leader that is not busy starts a batch while others are in flight", () => {
   assert.deepEqual(withBatchUnderWay({ isBusy: false }).appended, [1, 1, 1, 1]);
 });
 
-test("a busy leader begins one batch for all that waited when the last is committed, and tells the commit with it", () => {
+test("after a commit, a busy leader sends all queued proposals in one batch, with the commit index", () => {
   const { clock, driver, appended, sent, hear } = withBatchUnderWay({ isBusy: true });
   assert.deepEqual(appended, [1]);
   sent.length = 0;
@@ -215,7 +215,7 @@ test("proposals wait for a commit no longer than five milliseconds", () => {
   assert.deepEqual(appended, [1, 3]);
 });
 
-test("proposals that waited go to the new leader when there is one, large ones each by itself", () => {
+test("queued proposals are forwarded to a new leader, large ones individually", () => {
   const { clock, driver, sent, hear } = withBatchUnderWay({ isBusy: true, sizeBytes: 40_000 });
   driver.step([{ ...hear(3n, MessageType.heartbeat, 0), term: 9 }]);
   clock.advance(5);
@@ -225,13 +225,13 @@ test("proposals that waited go to the new leader when there is one, large ones e
   );
 });
 
-test("a driver that stops leaves no timer for proposals that waited", () => {
+test("a stopped driver leaves no timer for queued proposals", () => {
   const { clock, driver } = withBatchUnderWay({ isBusy: true });
   driver.stop();
   assert.equal(clock.pendingTimers, 0);
 });
 
-test("the log is held for the turn in which entries are applied beside new ones, and in no other", () => {
+test("the log is held only in a turn that both applies and appends entries", () => {
   const { clock, driver, holds, hear } = withBatchUnderWay({ isBusy: true });
   assert.deepEqual(holds, []);
   driver.step([hear(2n, MessageType.appResp, 3)]);
@@ -263,7 +263,7 @@ test("a leader sends heartbeats and does not step down while its silent peers ar
   assert.notEqual(roleAfter(20), Role.leader);
 });
 
-/** A leader of three that has answered four batches of four writers, of whom three are back, each in a turn. */
+/** A leader of three that has committed four batches from four writers, of which three have proposed again. */
 function withOneWriterMissing({ isBusy }: { isBusy: boolean }) {
   const made = leader([2n, 3n]);
   const { clock, driver, propose, hear } = made;
@@ -286,7 +286,7 @@ function withOneWriterMissing({ isBusy }: { isBusy: boolean }) {
   return made;
 }
 
-test("a busy leader begins the next batch when the last of its writers is back, or after five milliseconds", () => {
+test("a busy leader starts the next batch when all its writers have proposed again, or after 5 ms", () => {
   for (const isBack of [true, false]) {
     const { clock, driver, appended } = withOneWriterMissing({ isBusy: true });
     assert.deepEqual(appended, []);
@@ -306,7 +306,7 @@ test("entries for a follower that catches up do not make writers count twice", (
   assert.deepEqual(appended, [3]);
 });
 
-test("a leader with time to spare waits for no writer", () => {
+test("a leader that is not busy does not wait for writers", () => {
   assert.deepEqual(withOneWriterMissing({ isBusy: false }).appended, [1, 1, 1]);
 });
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ReturningWriters } from "./returning-writers.ts";
 
-/** The fourth batch of so many proposals has begun. */
+/** Returns a tracker that has started its fourth batch of `count` proposals. */
 function behindBatchesOf(count: number): ReturningWriters {
   const writers = new ReturningWriters();
   writers.arrived(count);
@@ -11,7 +11,7 @@ function behindBatchesOf(count: number): ReturningWriters {
   return writers;
 }
 
-/** Answers the last batch and begins one of so many; returns whether that one waited in vain. */
+/** Commits the last batch and starts one of `count` proposals. Returns whether the wait for writers timed out. */
 function waitsInVain(writers: ReturningWriters, { count, nowMs }: { count: number; nowMs: number }): boolean {
   writers.batchCommitted(nowMs);
   writers.arrived(count);
@@ -21,7 +21,7 @@ function waitsInVain(writers: ReturningWriters, { count, nowMs }: { count: numbe
   return areMissing;
 }
 
-test("as many writers are expected as the last batches had, those that wait already among them", () => {
+test("the expected number of writers is that of recent batches, including those already queued", () => {
   const writers = behindBatchesOf(8);
   writers.arrived(5);
   writers.batchCommitted(0);
@@ -31,12 +31,12 @@ test("as many writers are expected as the last batches had, those that wait alre
   assert.equal(writers.areMissing, false);
 });
 
-test("neither very few writers nor many are waited for", () => {
+test("the leader does not wait when there are very few or very many writers", () => {
   const waits = [1, 3, 4, 32, 33].map((count) => waitsInVain(behindBatchesOf(count), { count: 1, nowMs: 0 }));
   assert.deepEqual(waits, [false, false, true, true, false]);
 });
 
-test("writers that come and go cost a few waits a second", () => {
+test("intermittent writers cause only a few waits per second", () => {
   const writers = behindBatchesOf(8);
   let vain = 0;
   for (let nowMs = 0; nowMs < 10_000; nowMs++) {
@@ -53,7 +53,7 @@ test("steady writers are still waited for when some are late now and then", () =
   }
 });
 
-test("five writers are not held to the rate of a sixth that comes whenever it is waited for, and with every third batch", () => {
+test("five writers are not throttled by a sixth that arrives only when awaited and in every third batch", () => {
   const writers = behindBatchesOf(6);
   let waits = 0;
   for (let nowMs = 0; nowMs < 100; nowMs++) {

@@ -64,7 +64,7 @@ test("the survivor serves, also after its restart, and a member that caught up b
   assert.equal(leader.member!.store.currentRevision, 43);
 });
 
-test("a follower whose disk hangs is left behind like one that is down", async () => {
+test("a follower with a hung disk is treated like one that is down", async () => {
   const { cluster, leader, follower } = await start(2);
   follower.isStuck = true;
   assert.equal(await cluster.put(leader), undefined);

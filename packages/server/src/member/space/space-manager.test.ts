@@ -41,7 +41,7 @@ test("the alarm stays while the store is full, and clears itself once there is r
   assert.equal(isArmed(), false);
 });
 
-test("the alarm stays while a member is down, and the leader says why", async () => {
+test("the alarm stays while a member is down, and the leader reports the reason", async () => {
   const { cluster, warnings, isArmed, makeRoom } = await fullCluster(true);
   await cluster.kill(cluster.hosts.find((host) => host !== cluster.leader)!);
   await makeRoom();

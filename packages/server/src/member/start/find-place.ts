@@ -17,7 +17,7 @@ export interface Place {
   readonly running: RunningCluster;
 }
 
-/** Finds the unstarted member entry that matches this member. `answers` must not be empty. */
+/** Finds the unstarted member entry that matches this member. `responses` must not be empty. */
 export function findPlace(responses: readonly RunningCluster[], view: OwnView): Parsed<Place> {
   const places: Place[] = [];
   const refusals: string[] = [];

@@ -55,7 +55,7 @@ test("a v2 backup is imported with the keys of its snapshot and log, its member 
 });
 
 for (const bucket of ["key", "lease", "authUsers"])
-  test(`a bbolt file beside it with something in ${bucket} is refused: it would be lost`, async () => {
+  test(`an adjacent bbolt file with data in ${bucket} is refused: it would be lost`, async () => {
     const host = await backedUp();
     host.disk.place(database, bbolt(bucket, { keys: 0 }));
     await (await host.start()).stop();

@@ -237,7 +237,7 @@ const refusals: readonly (readonly [string, Partial<MemberOptions>, Start, strin
   ],
 ];
 for (const [name, options, start, message] of refusals) {
-  test(`refused, with no log written and the directory good for the next try: ${name}`, async () => {
+  test(`rejected without writing a log, so that the start can be retried: ${name}`, async () => {
     const host = hostOf(start);
     await assert.rejects(host.begin(flags(options)), { message });
     const left = await host.disk.readdir(`${baseOptions.dataDir}/member`);

@@ -90,7 +90,7 @@ export async function restoreMember(
       fillStore(backend, { content, members, revisionBump }),
     ]);
 
-    // A wrong checksum explains whatever else went wrong.
+    // Report a checksum mismatch first, because it explains any other failure.
     if (verified.status === "rejected") throw verified.reason;
     if (filled.status === "rejected") throw filled.reason;
 

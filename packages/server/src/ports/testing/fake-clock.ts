@@ -1,5 +1,5 @@
 /**
- * A scripted clock for tests and simulations: time passes only when `advance` says so.
+ * A scripted clock for tests and simulations: time passes only in `advance`.
  * Timers run in order of their due time, equal times in the order they were set, each seeing `nowMs()` as its own
  * due time. A turn ends after every timer and when `runTurn` is called: only then does `endOfTurn` work run, so that
  * batching behaves as on the real event loop. The same calls give the same order, always.
@@ -22,7 +22,7 @@ const turnsMax = 10_000;
 /** More timers than this in one `advance` is a timer that re-arms itself with no delay. */
 const timersMax = 10_000_000;
 
-/** A `Clock` whose time stands still until the test moves it. */
+/** A `Clock` that advances only when the test advances it. */
 export class FakeClock implements Clock {
   /** The result of `isBusy`. Nothing takes real time here, so the test sets it. */
   seemsBusy = false;

@@ -33,7 +33,7 @@ export interface FakeDiskOptions {
   readonly fault?: (operation: DiskOperation) => DiskFault | undefined;
   /** Sum of all file lengths beyond which growing fails with ENOSPC. */
   readonly capacityBytes?: number;
-  /** Whether operations leave lines in the trace, which nobody reads in a long simulation. Default true. */
+  /** Whether to record operations in the trace, which long simulations do not need. Default true. */
   readonly traced?: boolean;
 }
 
@@ -216,7 +216,7 @@ export class FakeDisk implements Disk {
       });
   }
 
-  /** Counts and traces an operation and gives its fault; the power may go off here. */
+  /** Counts and traces an operation, and returns its injected fault. The simulated power cut may happen here. */
   begin(operation: DiskOperation): DiskFault | undefined {
     if (this.#isOff) return undefined;
     this.#operationCount++;

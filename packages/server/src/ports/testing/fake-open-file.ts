@@ -143,7 +143,7 @@ export class FakeOpenFile implements DiskFile {
     return { kind: "write", path: this.path, range: { position, sizeBytes: bytes.byteLength } };
   }
 
-  /** A direct operation ends by throwing: its error, or that the power went off as it began. */
+  /** Throws a synchronous operation's error, or a power failure if the power was cut as it began. */
   #raise(error: DiskError | undefined): void {
     if (this.#disk.isOff) throw new PowerCutError(this.path);
     if (error !== undefined) throw error;

@@ -31,7 +31,7 @@ export class Alarms {
     this.reload();
   }
 
-  /** Reads everything anew: after a snapshot has replaced the backend's content. */
+  /** Reloads all alarms after a snapshot has replaced the backend's content. */
   reload(): void {
     const found: AlarmMember[] = [];
     let start: Uint8Array = new Uint8Array(0);
@@ -79,7 +79,7 @@ export class Alarms {
     return this.#active.some((one) => one.alarm === alarm);
   }
 
-  /** Says in the metrics whether an alarm is raised; an alarm that never was has no series there. */
+  /** Sets the alarm's gauge. An alarm that was never raised has no series. */
   #show({ memberId, alarm }: Readonly<AlarmMember>, value: 0 | 1): void {
     const labels = { server_id: memberId.toString(16), alarm_type: alarmName(alarm) };
     const help =

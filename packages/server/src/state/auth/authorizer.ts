@@ -48,7 +48,7 @@ export class Authorizer {
     return this.#store.isEnabled;
   }
 
-  /** Refuses everybody without the role `root`. */
+  /** Denies every user that lacks the role `root`. */
   refusalUnlessRoot({ username }: Requester): AuthRefusal {
     if (!this.#store.isEnabled) return undefined;
     if (username === "") return "userEmpty";

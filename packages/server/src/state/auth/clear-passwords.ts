@@ -14,7 +14,7 @@ export interface ClearPasswordsParts {
   hash(password: string): Promise<string>;
 }
 
-/** See the top of this file. */
+/** Hashes the plaintext passwords that members before 3.5 write to the log, outside the apply path. */
 export class ClearPasswords {
   readonly #parts: ClearPasswordsParts;
   readonly #pending = new Set<Promise<void>>();

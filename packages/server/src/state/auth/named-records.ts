@@ -22,7 +22,7 @@ interface Stored<T> {
   readonly record: T;
 }
 
-/** See the top of this file. */
+/** The records of one bucket, cached in memory and keyed by name. */
 export class NamedRecords<T extends { readonly name: Uint8Array }> {
   readonly #backend: Backend;
   readonly #bucket: Bucket;

@@ -40,7 +40,7 @@ interface Token {
   placedMs: number;
 }
 
-/** See the top of this file. */
+/** The table of "simple" tokens, which expire some time after their last use on this member. */
 export class SimpleTokens {
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #ttlMs: number;

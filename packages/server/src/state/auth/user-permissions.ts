@@ -10,7 +10,7 @@ const { READ, WRITE, READWRITE } = authpb.PermissionType;
 /** The kinds of access to keys. */
 export type Access = "read" | "write";
 
-/** See the top of this file. */
+/** The merged read and write permissions of all of one user's roles. */
 export class UserPermissions {
   /** Whether everything is allowed to this user. */
   readonly isRoot: boolean;

@@ -8,10 +8,10 @@
 import { PlacedHeap } from "../../lib/placed-heap.ts";
 import { type CheckpointItem, type DueItem, fullMs, type Lease } from "./lease.ts";
 
-/** A remaining time to live to be written into the log; 0 withdraws the last checkpoint. */
+/** A remaining TTL to write to the log; 0 clears the last checkpoint. */
 export interface DueCheckpoint {
   readonly id: bigint;
-  /** Time that is left, in seconds. */
+  /** The remaining TTL, in seconds. */
   readonly remainingTtl: number;
 }
 
@@ -74,7 +74,10 @@ export class ExpiryQueue {
     return ids;
   }
 
-  /** Returns checkpoints to be written: first withdrawals, then leases that have run down since the last look. */
+  /**
+   * Returns checkpoints to be written: first withdrawals, then leases whose remaining TTL has dropped since the last
+   * check.
+   */
   dueCheckpoints(nowMs: number, limit: number): DueCheckpoint[] {
     const due: DueCheckpoint[] = [];
     for (const id of this.#withdrawals) {

@@ -12,7 +12,7 @@ export const leaseTickMs = 100;
 const graceMs = 2 * leaseTickMs;
 const never = Number.POSITIVE_INFINITY;
 
-/** A clock that stands still while leases cannot be renewed. */
+/** A clock that pauses while leases cannot be renewed. */
 export class LeaseClock {
   readonly #clock: Pick<Clock, "nowMs" | "leaptMs">;
   #excludedMs = 0;

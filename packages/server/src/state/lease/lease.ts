@@ -44,7 +44,7 @@ export function createLease(id: bigint, { ttl, remainingTtl }: { ttl: number; re
   };
 }
 
-/** Returns the time a lease has when no leader has counted it down: that of its last checkpoint, or all of it. */
+/** Returns a lease's initial remaining time: that of its last checkpoint, or else its full TTL. */
 export function fullMs(lease: Lease): number {
   return (lease.remainingTtl > 0 ? lease.remainingTtl : lease.ttl) * 1000;
 }

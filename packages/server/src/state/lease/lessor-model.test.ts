@@ -6,7 +6,7 @@ import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { Lessor } from "./index.ts";
 
-/** Everything by search through one list; time is compared, never queued. */
+/** A naive model that scans one list for everything, and compares times instead of using queues. */
 class NaiveLeases {
   leases = new Map<bigint, { ttl: number; remaining: number; expiryMs: number; offeredMs: number }>();
   keys = new Map<string, bigint>();

@@ -42,7 +42,7 @@ export type KeepAliveOutcome =
 
 /** The times of a lease in seconds, and its keys. */
 export interface LeaseTimeToLive {
-  /** Time that is left, rounded down. */
+  /** The remaining TTL, rounded down. */
   readonly ttl: number;
   readonly grantedTtl: number;
   /** Attached keys, sorted; empty unless requested. */
@@ -74,7 +74,7 @@ const defaultExpiriesPerSecond = 750;
 const revokesPerCall = 500;
 const checkpointsPerCall = 500;
 
-/** All leases of one member; see the top of this file. */
+/** The leases of one member: their replicated state and, on the leader, their expiry times. */
 export class Lessor {
   /** The time that counts against TTLs; `expired` and `dueCheckpoints` take their `nowMs` from it. */
   readonly clock: LeaseClock;
@@ -252,7 +252,7 @@ export class Lessor {
     for (const lease of this.#leases.values()) this.#queue.add(lease, nowMs);
   }
 
-  /** Stops counting: leadership is gone, or in doubt. */
+  /** Stops tracking expiry, because leadership is lost or in doubt. */
   demote(): void {
     this.#leading = false;
     this.#queue.clear();
@@ -280,7 +280,10 @@ export class Lessor {
     return { outcome: "renewed", ttl: lease.ttl, withdrawCheckpoint: lease.remainingTtl > 0 };
   }
 
-  /** Returns ids of leases to be revoked through the log, on the leader; one that stays is named again after a pause. */
+  /**
+   * Returns the IDs of leases that the leader must revoke through the log. One that remains is returned again after a
+   * delay.
+   */
   expired(nowMs: number, limit: number = revokesPerCall): bigint[] {
     return this.#leading ? this.#queue.expired(nowMs, limit) : [];
   }
@@ -290,7 +293,7 @@ export class Lessor {
     return this.#leading ? this.#queue.dueCheckpoints(nowMs, limit) : [];
   }
 
-  /** Returns checkpoints of 0 that withdraw those which leases hold now, at most `limit`. */
+  /** Returns up to `limit` checkpoints of 0, which clear the current checkpoints of leases. */
   withdrawals(limit: number): DueCheckpoint[] {
     const due: DueCheckpoint[] = [];
     for (const id of this.#checkpointed) if (due.push({ id, remainingTtl: 0 }) === limit) break;

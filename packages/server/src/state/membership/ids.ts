@@ -1,7 +1,7 @@
 /**
- * Member and cluster ids, computed as etcd computes them, so that the same `--initial-cluster` gives the same ids here
- * and there. A member's id is the hash of its sorted peer addresses and the cluster's token (and, when it joins at run
- * time, the second it was added); the cluster's is the hash of its first members' ids.
+ * Member and cluster ids, computed as etcd computes them, so that the same `--initial-cluster` gives the same ids in
+ * both. A member's id is the hash of its sorted peer addresses and the cluster's token (and, when it joins at run time,
+ * the second it was added); the cluster's is the hash of its first members' ids.
  */
 import { sha1Prefix64 } from "./sha1.ts";
 import { compareText } from "./urls.ts";

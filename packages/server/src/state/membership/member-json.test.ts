@@ -59,7 +59,7 @@ test("corrupt values are reported, not thrown", () => {
   assert.equal(reason('{"id":1,"name":5}'), "a field has the wrong type");
 });
 
-test("every member reads back as itself", () => {
+test("every member survives an encode and decode round trip", () => {
   const member = fc.record(
     {
       id: fc.bigInt({ min: 1n, max: 2n ** 64n - 1n }),

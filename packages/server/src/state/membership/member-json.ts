@@ -14,7 +14,7 @@ export type ReadonlyMember = Readonly<Omit<Member, "peerUrls" | "clientUrls">> &
   readonly clientUrls: readonly string[];
 };
 
-/** Content of a membership change beside its type and the member's id. */
+/** The content of a membership change, other than its type and the member's ID. */
 export interface ConfigChangeContext {
   readonly member: ReadonlyMember;
   /** Adding a voter that is already there as a learner. */
@@ -28,7 +28,7 @@ export function encodeMember(member: ReadonlyMember): Uint8Array {
   return new TextEncoder().encode(`{${memberFields(member)}}`);
 }
 
-/** The context of a change as it stands in the log. */
+/** Encodes the context of a membership change as it is stored in the log. */
 export function encodeConfigChangeContext({ member, isPromote }: Omit<ConfigChangeContext, "legacy">): Uint8Array {
   return new TextEncoder().encode(`{${memberFields(member)},"isPromote":${isPromote}}`);
 }
@@ -85,7 +85,7 @@ function parseObject(text: string): Record<string, unknown> | undefined {
   }
 }
 
-/** A list of texts; Go writes `null` for none. */
+/** Parses a string array; Go encodes an empty one as `null`. */
 function texts(value: unknown): string[] | undefined {
   if (value === undefined || value === null) return [];
   return Array.isArray(value) && value.every((one) => typeof one === "string") ? value : undefined;

@@ -50,7 +50,7 @@ test("the buckets hold what etcd would write", () => {
   assert.equal(text(backend.get(buckets.cluster, bytes("downgrade"))), '{"target-version":"3.6.0","enabled":true}');
 });
 
-test("refusals are etcd's", () => {
+test("rejected changes return etcd's errors", () => {
   const { membership } = start();
   membership.apply({ type: "add", member: newMember(1n) });
   membership.apply({ type: "add", member: newMember(2n, { isLearner: true }) });
@@ -81,7 +81,7 @@ test("refusals are etcd's", () => {
   assert.throws(() => membership.apply({ type: "promote", id: 1n }), /does not hold/);
 });
 
-test("new addresses leave a learner a learner", () => {
+test("a learner stays a learner when its addresses change", () => {
   const { membership } = start();
   membership.apply({ type: "add", member: newMember(1n, { isLearner: true }) });
   membership.apply({ type: "update", id: 1n, peerUrls: ["http://x:1"] });

@@ -35,7 +35,7 @@ export type MembershipRefusal =
   | "membershipNotLearner"
   | "membershipTooManyLearners";
 
-/** Errors that clients get for a refused change; members among themselves use the refusal's own text. */
+/** Errors that clients get for a rejected change. Between members, the rejection's own message is used. */
 export const refusalForClients = {
   membershipIdRemoved: "memberNotFound",
   membershipIdExists: "memberExist",
@@ -182,7 +182,7 @@ export class Membership {
     this.#backend.put(buckets.membersRemoved, key, encodeText(formatGeneration(generation)));
   }
 
-  /** Why the change must be skipped; `undefined` when it holds. Every member checks before applying. */
+  /** Returns why the change must be skipped, or `undefined` if it is valid. Every member checks before applying. */
   validate(change: MembershipChange): MembershipRefusal | undefined {
     const id = change.type === "add" ? change.member.id : change.id;
     if (this.#removed.has(id)) return "membershipIdRemoved";

@@ -1,6 +1,6 @@
 /**
  * Member and listen addresses under etcd's rules: scheme http, https, unix or unixs; `host:port`, no path.
- * Texts of refusals are those an etcd user knows. The written form is kept, because ids are computed from it.
+ * Error messages match etcd's. The written form is kept, because ids are computed from it.
  * Source: behaviour of etcd 3.4.23 and 3.7 flags; Go's `net/url` for the few texts that come from there.
  */
 export type UrlScheme = "http" | "https" | "unix" | "unixs";
@@ -91,7 +91,7 @@ export function canConnectTo(url: MemberUrl): boolean {
   return isUnix(url) || Number(url.port) <= portMax;
 }
 
-/** Order of texts by their characters' codes, which for addresses is Go's order of bytes. */
+/** Compares strings by character code, which for addresses matches Go's byte order. */
 export function compareText(left: string, right: string): number {
   if (left === right) return 0;
   return left < right ? -1 : 1;

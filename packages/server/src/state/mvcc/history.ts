@@ -11,7 +11,7 @@ export interface HistorySource {
   readonly records: Records;
 }
 
-/** A stretch of history, both ends included. */
+/** A range of revisions, both ends included. */
 export interface HistoryRange {
   readonly fromRevision: number;
   readonly toRevision: number;

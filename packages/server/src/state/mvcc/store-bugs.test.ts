@@ -107,7 +107,7 @@ test("a transaction that reads a compacted or a future revision changes nothing,
       [write, nested],
       [nested, write],
     ]) {
-      // Done or not, the compaction decides nothing.
+      // The result must be the same whether or not the compaction has finished.
       clock.advance(10);
       assert.deepEqual(applyTxn(store, TxnRequest.create({ success }), { leases }), { error });
       assert.equal(store.newest(bytes("new")), undefined);

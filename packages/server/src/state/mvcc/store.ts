@@ -75,7 +75,7 @@ export interface RangeResult {
   readonly count: number;
 }
 
-/** The keys of one member in all their versions; see the top of this file. */
+/** The multi-version store: every change of every key by revision, until it is compacted. */
 export class MvccStore {
   readonly #parts: StoreParts;
   readonly #hashing = new Semaphore(hashLimits);
@@ -298,7 +298,7 @@ export class MvccStore {
     return { createRevision, modRevision, version, sub: found.sub, dead: false, leased: lease !== 0n, bytes };
   }
 
-  /** Returns how many keys an interval has now, without looking at them. */
+  /** Returns the current number of keys in an interval, without scanning them. */
   countKeys(interval: KeyInterval): number {
     return this.#index.count(interval);
   }
@@ -465,7 +465,7 @@ export class MvccStore {
     return hash;
   }
 
-  /** Returns events of the past, as watchers need them: see `WatchHistory`. */
+  /** Returns historical events for watchers: see `WatchHistory`. */
   history(fromRevision: number, toRevision: number, limit: number): readonly RevisionEvents[] {
     const range = { fromRevision, toRevision: Math.min(toRevision, this.#revision), limit };
     return readHistory({ backend: this.#parts.backend, records: this.#records }, range);

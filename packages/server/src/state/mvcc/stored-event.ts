@@ -8,7 +8,10 @@ export const eventTypes = { put: 0, delete: 1 } as const;
 /** One of the values of `eventTypes`. */
 export type EventType = (typeof eventTypes)[keyof typeof eventTypes];
 
-/** One change of one key. Its bytes never change, for watchers keep `kvRaw` while they wait; `key` is a view, to be copied when kept for long. */
+/**
+ * One change of one key. Its bytes are immutable, because queued watchers retain `kvRaw`. `key` is a view; copy it to
+ * keep it for long.
+ */
 export interface StoredEvent {
   readonly type: EventType;
   readonly key: Uint8Array;

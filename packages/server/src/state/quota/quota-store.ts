@@ -97,7 +97,7 @@ export class QuotaStore {
     return this.#changeCount;
   }
 
-  /** Reads everything anew, after a snapshot has replaced the backend's content and the store has been reloaded. */
+  /** Reloads all rules, after a snapshot has replaced the backend's content and the store has been reloaded. */
   reload(): void {
     const { quotas, rateLimits } = readQuotaRules(this.#backend);
     this.prefixes.clear();
@@ -116,7 +116,7 @@ export class QuotaStore {
     else if (setRateLimit !== undefined) this.#setRateLimit(setRateLimit);
     else if (deleteRateLimit !== undefined) this.#deleteRateLimit(deleteRateLimit.name);
 
-    // More would be cut off when the rules are loaded.
+    // Rules beyond the limit would be dropped on load.
     assert(this.prefixes.size <= rulesMax && this.#rateLimits.size <= rulesMax, "the number of rules is bounded");
     this.#changeCount++;
   }

@@ -13,10 +13,10 @@ export const v2Methods = {
   put: "PUT",
   post: "POST",
   delete: "DELETE",
-  /** A read that waits for its turn in the log. */
+  /** A quorum read, which is ordered through the log. */
   quorumGet: "QGET",
   sync: "SYNC",
-  /** A compare-and-swap that may have nothing to compare, as releases before 2.0 knew it. Go members do not. */
+  /** A compare-and-swap that may have no condition, as in releases before 2.0. Go members do not support it. */
   compareAndSwap: "CAS",
 } as const;
 

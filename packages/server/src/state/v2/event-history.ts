@@ -11,10 +11,10 @@ import { withoutLargeValues, withValuesOf } from "./history-values.ts";
 export const historyEventsMax = 1000;
 
 /**
- * The releases whose way to watch differs. In the history, 0.2 looks for the path as the beginning of a text, recursive or not, and never says
- * that events are gone; later releases look for paths; from 2.0 on the removal of a directory above counts; 2.3 finds a
- * recursive watch's own path only in the first event it looks at. To waiting watchers, 0.2 delivers hidden keys, and does
- * not notify watchers below a directory that it expired.
+ * The releases whose watch semantics differ. In the history, 0.2 matches the path as a string prefix, recursive or not,
+ * and never reports that events were cleared; later releases match whole paths; from 2.0 on, the removal of a parent
+ * directory matches; 2.3 matches a recursive watch's own path only in the first event it examines. For waiting
+ * watchers, 0.2 delivers hidden keys, and does not notify watchers below an expired directory.
  */
 export type WatchRules = "0.2" | "0.4" | "2.3" | "3.4";
 

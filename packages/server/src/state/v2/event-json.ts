@@ -9,9 +9,9 @@ import type { NodeView } from "./node.ts";
 
 /** Settings for the JSON of a node. */
 export interface NodeForm {
-  /** Characters to leave out at the beginning of every key: the namespace. */
+  /** The length of the namespace prefix to strip from every key. */
   readonly keyStart: number;
-  /** The key to write where nothing is left of one; no field when empty. */
+  /** The key to write if stripping leaves nothing; if empty, the field is omitted. */
   readonly rootKey: string;
   /** Whether a file without a value shows an empty one. */
   readonly emptyValues: boolean;

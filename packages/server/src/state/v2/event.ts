@@ -5,7 +5,7 @@
 import type { V2ErrorCode } from "@etcd-ts/proto";
 import type { NodeView } from "./node.ts";
 
-/** The kinds of events, in the words that clients see. */
+/** The kinds of events, as named in responses to clients. */
 export const v2Actions = {
   get: "get",
   create: "create",
@@ -25,7 +25,7 @@ export interface V2Event {
   readonly prevNode: NodeView | undefined;
   /** Whether this is a TTL refresh, which notifies no watcher. */
   readonly refresh: boolean;
-  /** A file's value stayed although it was updated: only an update in the way of 0.2 does that. Not stored. */
+  /** A file's value stayed although it was updated: only an update with 0.2 semantics does that. Not stored. */
   readonly keptValue?: boolean;
   /** Set only inside `EventHistory`, where the event's values are left in the backend. */
   readonly lacksValues?: true;

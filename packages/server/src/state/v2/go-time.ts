@@ -1,4 +1,4 @@
-/** Times as Go writes them in JSON: RFC 3339 in UTC, with as many digits of a second as there are. */
+/** Times as Go writes them in JSON: RFC 3339 in UTC, with fractional seconds as needed. */
 
 /** Go's zero time, the start of year 1, which means "none" in stored trees. */
 export const zeroTimeNs = -62_135_596_800_000_000_000n;

@@ -11,7 +11,7 @@ const sliceChars = 64 * 1024;
 const nodeChars = 60;
 const sortWork = { keysMax: 1024 };
 
-/** Returns whether a read of this node would return more than one slice. It looks at no more than that. */
+/** Returns whether a read of this node would return more than one slice. It scans at most one slice. */
 export function isLargeDirectory(node: TreeNode, recursive: boolean): boolean {
   if (node.children === undefined) return false;
   let chars = 0;

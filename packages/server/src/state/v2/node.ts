@@ -33,7 +33,7 @@ export function setValue(node: TreeNode, value: string): void {
   node.isPlain = isPlain(node.path) && isPlain(value);
 }
 
-/** A node as clients see it at a moment. */
+/** A point-in-time view of a node, as returned to clients. */
 export interface NodeView {
   /** The full path in the tree, the namespace included. */
   readonly key: string;
@@ -42,7 +42,7 @@ export interface NodeView {
   readonly dir: boolean;
   /** Unix nanoseconds; 0 for none. */
   readonly expiration: bigint;
-  /** Seconds left, rounded up; 0 for none, or when nothing is left. */
+  /** The remaining TTL in seconds, rounded up; 0 if there is none or it has expired. */
   readonly ttl: number;
   readonly nodes: readonly NodeView[] | undefined;
   readonly modifiedIndex: number;

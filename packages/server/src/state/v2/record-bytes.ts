@@ -8,7 +8,7 @@ const slabSizeBytes = 64 * 1024;
 const bytesPerUnitMax = 3;
 const encoder = new TextEncoder();
 
-/** Makes records; no byte is handed out twice. */
+/** Allocates record buffers from a slab, and never reuses memory. */
 export class RecordBytes {
   #slab = new Uint8Array(0);
   #used = 0;

@@ -82,7 +82,7 @@ export function* storedKeysPieces(view: TreeView, stats?: V2Stats): Generator<Ui
   });
 }
 
-/** The last release that knows v2. */
+/** The last release that supports v2. */
 const newestVersion = "3.4.0";
 const membersName = nameJsonOf(namespaces.members);
 const versionName = nameJsonOf("/version");

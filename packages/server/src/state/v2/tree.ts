@@ -37,7 +37,7 @@ export interface TreeWrite {
 /** A change that was made. */
 export interface TreeChange {
   readonly event: V2Event;
-  /** Every node that is gone, children before their directory; one that was replaced is not. */
+  /** Every removed node, children before their directory. Replaced nodes are not included. */
   readonly removed: readonly TreeNode[];
   readonly failure?: undefined;
 }
@@ -81,7 +81,7 @@ const readOnlyPaths: ReadonlySet<string> = new Set(["/", namespaces.members, nam
 const expirationMin = 946_684_800_000_000_000n;
 const rootId = 1;
 
-/** All nodes, and the operations on them; see the top of this file. */
+/** The nodes of the v2 tree, and the deterministic operations that change them. */
 export class V2Tree {
   /** Nodes with a TTL, the next to expire first. */
   readonly #expiring = new PlacedHeap<TreeNode>(expiresBefore);

@@ -5,7 +5,7 @@ import type { CountedOperation, V2Stats } from "./stats.ts";
 /** The counts of a key space. */
 export interface CountedV2 {
   readonly stats: V2Stats;
-  /** Reads of a node with everything below it, a part of `stats.gets…`. */
+  /** Recursive reads, which are also counted in `stats.gets…`. */
   readonly recursiveReads: { readonly success: number; readonly fail: number };
   readonly watchRequests: number;
 }

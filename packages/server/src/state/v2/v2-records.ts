@@ -105,7 +105,7 @@ export interface NodeTexts {
   readonly valueJson: string;
 }
 
-/** Returns a node's record, name and value as they stand there. */
+/** Returns a node's record, name and value as they are stored. */
 export function nodeTexts(key: Uint8Array, bytes: Uint8Array): NodeTexts & { readonly dir: boolean } {
   const parts = nodeForm.exec(decoder.decode(bytes));
   if (parts === null) throw corrupt(key, "no node");

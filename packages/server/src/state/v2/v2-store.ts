@@ -25,7 +25,7 @@ export interface ReadOptions {
   readonly path: string;
   readonly recursive: boolean;
   readonly sorted: boolean;
-  /** The moment from which remaining times are counted, in milliseconds since 1970. */
+  /** The time from which remaining TTLs are computed, in milliseconds since the Unix epoch. */
   readonly nowMs: number;
 }
 
@@ -34,7 +34,7 @@ export class UnknownV2MethodError extends Error {
   override readonly name = "UnknownV2MethodError";
 }
 
-/** The v2 key space of a member; see the top of this file. */
+/** The replicated v2 key space of a member: tree, history, watchers and statistics. */
 export class V2Store {
   readonly #backend: Backend;
   readonly #bucket: V2Bucket;
@@ -108,7 +108,7 @@ export class V2Store {
     return { ...this.#stats, watchers: this.#hub.count };
   }
 
-  /** Reads of a node with everything below it; a part of the gets in `stats`. */
+  /** Recursive reads, which are also counted in the gets of `stats`. */
   get recursiveReads(): { readonly success: number; readonly fail: number } {
     return this.#recursiveReads;
   }
@@ -143,7 +143,7 @@ export class V2Store {
     return !isV2Failure(node) && isLargeDirectory(node, recursive);
   }
 
-  /** Returns a node with what it holds, for the member's own use: nothing is counted, and its remaining time is that of the last entry. */
+  /** Returns a node and its content for internal use. It updates no statistics, and TTLs are as of the last entry. */
   peek(path: string): NodeView | undefined {
     return this.#tree.peek(path, this.#nowNs);
   }

@@ -25,7 +25,7 @@ export interface WatchOptions {
 export interface V2Watcher {
   /** The index of the tree when the watch began. */
   readonly startIndex: number;
-  /** Returns the next event; undefined when there will be none: the watcher was closed, fell behind, or has had its only one. */
+  /** Returns the next event; undefined if the watcher was closed, fell behind, or has received its single event. */
   next(): Promise<V2Event | undefined>;
   /** Ends the watch. A pending `next` resolves with undefined. */
   close(): void;
@@ -98,7 +98,7 @@ export class V2WatchHub {
     return this.#count;
   }
 
-  /** Lets a watcher wait at its path until it ends. */
+  /** Registers a watcher at its path until it ends. */
   add(watcher: HubWatcher): void {
     const { path } = watcher.options;
     const present = this.#byPath.get(path);

@@ -18,7 +18,7 @@ import {
 } from "../../ports/index.ts";
 import { readExtensionRecords } from "./extension-records.ts";
 
-/** The content of a file, all of one moment. */
+/** The content of a file, from a single point in time. */
 export interface DatabaseContent {
   readonly view: Pick<BackendView, "scan" | "get">;
   /** `3.6.0` and later; undefined for an older cluster. */
@@ -29,7 +29,7 @@ export interface DatabaseContent {
   readonly dropsLeaseCheckpoints?: boolean;
 }
 
-/** Returns the version of the store of a cluster: stores have one of their own since 3.6, and it is that of the cluster. */
+/** Returns a cluster's storage version. It exists since 3.6, and equals the cluster version. */
 export function storageVersionOf(clusterVersion: string | undefined): string | undefined {
   return clusterVersion !== undefined && compareMinor(clusterVersion, "3.6.0") >= 0 ? clusterVersion : undefined;
 }

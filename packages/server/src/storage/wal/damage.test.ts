@@ -66,7 +66,7 @@ test("lengths far beyond the file are refused and not allocated", async () => {
   }
 });
 
-test("random bytes in place of a log are refused", async () => {
+test("a log that consists of random bytes is rejected", async () => {
   const { fakes } = await closedLog();
   const noise = fc.uint8Array({ minLength: 600, maxLength: 600 });
   await fc.assert(

@@ -1,7 +1,7 @@
 /** Keeps the latencies of a WAL's last fsyncs, so that members can compare their disks. */
 
 const samplesMax = 64;
-/** Fewer samples than this say little about a disk. */
+/** The minimum number of samples needed to judge a disk. */
 const samplesMin = 5;
 
 /** A ring of the latest fsync latencies. An idle member keeps those of its last writes. */

@@ -278,7 +278,7 @@ test("a full segment is followed by the next one, and both are read", async () =
   assert.deepEqual(hardState, state(10));
 });
 
-test("no room for the next segment leaves the log usable, and it is cut once there is room", async () => {
+test("without disk space for the next segment the log stays usable, and it is cut once space is free", async () => {
   let full = true;
   const fault = ({ kind, path }: DiskOperation) =>
     full && kind === "preallocate" && sparePattern.test(path) ? "ENOSPC" : undefined;

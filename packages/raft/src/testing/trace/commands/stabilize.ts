@@ -1,4 +1,4 @@
-// `stabilize IDs…`: rounds of everything that can happen without time passing, until nothing moves.
+// `stabilize IDs…`: delivers messages and processes pending work, without ticks, until the nodes are idle.
 
 import { nodeIds } from "../arguments.ts";
 import type { TraceEnvironment } from "../environment.ts";
@@ -42,7 +42,7 @@ const phases: readonly Phase[] = [
 /** Far more than any trace needs. A core that never settles would otherwise print forever. */
 const maxRounds = 10_000;
 
-/** Runs rounds until nothing moves, optionally at another log level. */
+/** Runs rounds until the nodes are idle, optionally at another log level. */
 export const stabilize: Command = (environment, of) => {
   const level = of.args.find(({ key }) => key === "log-level")?.values[0];
   const before = environment.output.level;

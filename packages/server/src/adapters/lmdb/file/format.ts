@@ -22,7 +22,7 @@ export const nodeFlags = { plain: 0, elsewhere: 1, database: 2 } as const;
 export const pageHeadBytes = 24;
 /** Bytes of a node without its key and value. */
 export const nodeHeadBytes = 8;
-/** Bytes of the place of a node. */
+/** The size in bytes of a node's offset within a page. */
 export const placeBytes = 2;
 /** The size of a reference to a value in overflow pages. */
 export const elsewhereBytes = 24;

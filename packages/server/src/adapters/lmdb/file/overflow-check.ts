@@ -17,7 +17,7 @@ export interface CheckedFile {
   readonly transaction: number;
 }
 
-/** Returns whether this is the header of a run of so many overflow pages. */
+/** Returns whether this is the header of an overflow run with the expected page count. */
 export function isOverflowHeader(
   head: DataView,
   { number, pages, transaction }: { number: number; pages: number; transaction: number },

@@ -2,7 +2,7 @@
 import { firstTransaction, nodeHeadBytes, pageHeadBytes, placeBytes } from "./format.ts";
 
 export class PageDraft {
-  /** The page as it will be written, but for its number. */
+  /** The page as it will be written, except for its page number. */
   readonly bytes: Uint8Array;
   readonly #view: DataView;
   /** The offset of the first node from the start of the page. */

@@ -23,7 +23,7 @@ export class PageOutput {
     this.#zeros = new Uint8Array(pageBytes);
   }
 
-  /** Pages so far, those before the first one included. */
+  /** The number of pages so far, including those before the first output page. */
   get pageCount(): number {
     return this.#pageCount;
   }

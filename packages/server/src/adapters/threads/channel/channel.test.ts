@@ -62,7 +62,7 @@ test("records of any size arrive whole and in order, however small the ring", as
   }
 });
 
-test("a lent payload may be reused while it waits for room", async () => {
+test("a borrowed payload may be reused while its record is queued", async () => {
   const { near, received } = pairOf(256);
   const payload = new Uint8Array(1000);
   for (const value of [1, 2, 3]) near.sendLent(recordOf(value, payload.fill(value)));
@@ -89,7 +89,7 @@ test("one notification serves all that a callback sends", async () => {
   assert.equal(notifications.count, 1);
 });
 
-test("a window closes when it is used up, and opens with the confirmations that it asked for", async () => {
+test("a send window closes when it is exhausted, and reopens when its confirmations arrive", async () => {
   const { near, received } = pairOf(65_536);
   const window = new SendWindow(near, { confirm: recordOf(9), sizeBytes: 100 });
   assert.deepEqual(

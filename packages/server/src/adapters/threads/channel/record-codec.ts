@@ -5,7 +5,7 @@
 import { assert } from "../../../lib/assert.ts";
 import { argumentCountMax, type RingRecord } from "./ring.ts";
 
-/** Says how the fields of one kind of record are stored in a ring. */
+/** Describes how the fields of one kind of record are stored in a ring. */
 export interface Layout<Fields> {
   readonly payload: "none" | "bytes" | "json";
   /** The names of the fields that are stored in the header, as 32-bit integers. */
@@ -49,7 +49,7 @@ export function json<Fields>(): Layout<Readonly<Fields>> {
   return { payload: "json", integers: [] };
 }
 
-/** A row of the table, and the number that stands for it in a ring. */
+/** A row of the table, and its numeric code in a ring. */
 interface Entry extends Layout<unknown> {
   readonly code: number;
   readonly scope: string;

@@ -27,7 +27,7 @@ export const argumentCountMax = 3;
 
 /** A record as it is stored. `record-codec.ts` gives its fields their names and types. */
 export interface RingRecord {
-  /** Stands for the kind of the record. Never negative. */
+  /** The numeric code of the record's kind. Never negative. */
   readonly code: number;
   readonly id: number;
   readonly payload: Uint8Array;
@@ -56,7 +56,7 @@ export class Ring {
     this.#bytes = new Uint8Array(memory, 4 * controlWords);
   }
 
-  /** The largest payload. It fits into an empty ring wherever that begins. */
+  /** The maximum payload size, which fits into an empty ring at any start offset. */
   get payloadBytesMax(): number {
     return this.#bytes.length / 2 - headerBytes;
   }

@@ -47,7 +47,7 @@ async function scaled(context: TestContext, start: StartThread, options: ServeOp
   });
   context.after(() => scaler.stop());
 
-  /** Lets seconds pass, in which nothing, the main thread or all I/O threads are busy with clients. */
+  /** Advances by seconds, during which no thread, the main thread or all I/O threads are busy with clients. */
   const pass = async (seconds: number, busy?: "mainMs" | "threadMs") => {
     for (let second = 0; second < seconds; second++) {
       if (busy !== undefined) {

@@ -58,7 +58,7 @@ export async function textOf({ body }: HttpResponse): Promise<string> {
   return text;
 }
 
-/** Lets everything happen that waits for nothing but promises. */
+/** Runs pending microtasks, so that promise chains can settle. */
 export async function settled(): Promise<void> {
   for (let i = 0; i < 50; i++) await Promise.resolve();
 }

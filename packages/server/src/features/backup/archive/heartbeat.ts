@@ -32,7 +32,7 @@ export interface TimelineHeader {
   readonly parent?: TimelineParent | undefined;
   /** Undefined if the timeline began without heartbeats. */
   readonly reason?: TimelineReason | undefined;
-  /** The timelines that this one replaces, unless they go on. */
+  /** The timelines that this one replaces, unless they are still being written. */
   readonly supersedes: readonly TimelineEnd[];
   /** The timelines that began while this one's cluster was running. */
   readonly outlived: readonly string[];

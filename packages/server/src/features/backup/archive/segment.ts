@@ -10,7 +10,7 @@ import { ArchiveError } from "./archive-error.ts";
 import { decodeHeader, encodeHeader } from "./json-header.ts";
 import type { SegmentInfo } from "./object-names.ts";
 
-/** Says when the entries after the previous stamp, up to and including `index`, were applied. */
+/** Records when the entries after the previous stamp, up to and including `index`, were applied. */
 export interface Stamp {
   readonly index: number;
   readonly timeMs: number;

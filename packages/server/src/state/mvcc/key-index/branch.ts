@@ -21,7 +21,7 @@ export class Branch {
   readonly live: number[];
   /** The heads (see `headOf`) of all `bounds` except the first; empty if they must be recomputed. */
   #heads: number[] = [];
-  /** Bytes that all bounds but the first begin with. */
+  /** The length of the prefix shared by all bounds except the first. */
   #prefix = 0;
 
   constructor(children: Node[], bounds: Uint8Array[]) {

@@ -327,7 +327,7 @@ export class KeyIndex {
     return changes;
   }
 
-  /** Main revision of the change that `#markAt` found last: no object is made for it. */
+  /** The main revision last found by `#markAt`, stored here to avoid allocating an object. */
   #foundMain = 0;
 
   /** Returns `sub * 2 + tombstone` of the newest change at or before a revision, -1 if there is none. */
@@ -408,7 +408,7 @@ export class KeyIndex {
     this.#grow({ left: branch, right, bound, appending: split.appending });
   }
 
-  /** Compacts the keys of a leaf until so many changes have been dropped, and returns how many were. */
+  /** Compacts the keys of a leaf until `dropsMax` changes have been dropped, and returns the number dropped. */
   #compactLeaf(leaf: Leaf, { revision, drop }: CompactOptions, dropsMax: number): number {
     let dropped = 0;
     const gone = new Set<number>();

@@ -121,7 +121,7 @@ export class Leaf {
     return position < 0 ? ~position : position;
   }
 
-  /** Returns how many live keys stand before a position. */
+  /** Returns the number of live keys before a position. */
   liveBefore(end: number): number {
     if (this.live === this.count) return end;
     let live = 0;
@@ -285,7 +285,7 @@ export class Leaf {
     this.live = copy.live;
   }
 
-  /** Returns how many bytes the keys from one position to another have in common: as many as the first and the last. */
+  /** Returns the common prefix length of the keys between two positions, which is that of the first and the last. */
   #commonBytes(from: number, to: number): number {
     const first = this.order[from]!;
     const last = this.order[to]!;

@@ -120,7 +120,7 @@ export class RestoreBatch {
     }
   }
 
-  /** Returns how many bytes all keys of a group begin with; at least `alike`. */
+  /** Returns the length of the common prefix of a group's keys; at least `alike`. */
   #commonBytes({ from, to, alike }: Group): number {
     const arena = this.#arena;
     const first = positionOf(this.#marks[from]!);

@@ -104,7 +104,7 @@ test("an open range keeps compaction from its revision until it is read or close
   assert.equal(entries(backend), 300);
 });
 
-test("a tombstone at exactly the compacted revision stays for its watchers, an older one goes", () => {
+test("a tombstone at exactly the compacted revision is kept for its watchers, and an older one is removed", () => {
   const { clock, store } = openOn(new MemoryDisk());
   put(store, "a");
   put(store, "b");
@@ -195,7 +195,7 @@ test("records are deleted in revision order, a bounded number per commit, and no
   );
 });
 
-test("a backlog of compactions is worked off without hashes, and the store is compacting until it is gone", async () => {
+test("a backlog of compactions is processed without hashes, and the store reports compacting until it is empty", async () => {
   const { clock, backend, store } = openOn(new MemoryDisk());
   for (let n = 0; n < 8; n++) put(store, "a");
   for (let revision = 2; revision <= 9; revision++) store.compact(revision);

@@ -42,7 +42,7 @@ export interface CompactionThrottle {
   readonly isDeferred?: boolean | undefined;
 }
 
-/** Keys looked at and changes dropped per slice: well below two milliseconds. */
+/** Keys scanned and changes dropped per slice: well below two milliseconds of work. */
 const sliceWork = 500;
 /** Longest wait before the first batch, and for readers or the disk: the configured pause, which may be hours, is between batches. */
 const waitMsMax = 10;

@@ -1,6 +1,4 @@
-/**
- * A CRC32C of many small pieces. They are gathered first: a call of the native code costs more than the bytes of a record do.
- */
+/** A CRC32C of many small pieces. They are buffered first, because a native call costs more than hashing one record. */
 import { crc32c } from "@node-rs/crc32";
 
 const gatheredBytes = 64 * 1024;

@@ -65,7 +65,7 @@ class FakeMember {
     return outcome;
   }
 
-  /** Ends turns until something has settled; no timer fires. */
+  /** Runs event-loop turns until the promise settles, without firing timers. */
   async settled<T>(promise: Promise<T>): Promise<T> {
     let done = false;
     void promise.finally(() => {

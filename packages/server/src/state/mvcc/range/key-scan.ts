@@ -31,7 +31,7 @@ export class KeyScan {
     this.restart();
   }
 
-  /** True when there is nothing more to look at. */
+  /** True when no keys remain to be scanned. */
   get done(): boolean {
     return this.#from === undefined;
   }
@@ -56,7 +56,7 @@ export class KeyScan {
     if (this.#count !== undefined) this.#from = undefined;
   }
 
-  /** Looks at about `keysMax` keys and adds the versions found to a list. */
+  /** Scans about `keysMax` keys and adds the versions found to a list. */
   take(keysMax: number, found: VersionList = new VersionList()): VersionList {
     const { interval, revision } = this.#plan;
     const isCounted = this.#count !== undefined;

@@ -32,7 +32,7 @@ export type { SliceBudget };
 /** A slice without bounds, which reads the whole range at once. */
 export const wholeRange: SliceBudget = { bytesMax: Number.POSITIVE_INFINITY, keysMax: Number.POSITIVE_INFINITY };
 
-/** An open range; see the top of this file. */
+/** A cursor that reads a range in slices at one revision. Read it to the end or close it. */
 export class RangeCursor {
   readonly #records: Records;
   readonly #plan: RangePlan;
@@ -67,7 +67,7 @@ export class RangeCursor {
     return this.#plan.current;
   }
 
-  /** True when every key-value was given; `count` and `more` are final then. */
+  /** True when every key-value has been returned; `count` and `more` are then final. */
   get done(): boolean {
     return this.#isLast && this.#at === this.#versions.length;
   }

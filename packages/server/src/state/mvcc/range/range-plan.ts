@@ -42,7 +42,7 @@ export interface RangePlan {
   /** Whether the keys are requested in descending order, which the index supports directly. */
   readonly descending: boolean;
   readonly keep: ((kv: KeyValue) => boolean) | undefined;
-  /** The order by anything but keys. */
+  /** The sort order, unless the range is sorted by key. */
   readonly order: RecordOrder | undefined;
 }
 

@@ -11,7 +11,7 @@ const recordsPerClockRead = 4;
 export interface SliceBudget {
   /** Stop when records of this many bytes were read; the last one may exceed it. */
   readonly bytesMax: number;
-  /** Look at about this many keys at most. */
+  /** The approximate maximum number of keys to scan. */
   readonly keysMax: number;
 }
 

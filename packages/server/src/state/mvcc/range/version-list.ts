@@ -1,5 +1,5 @@
 /**
- * Versions in order, 16 bytes each and in blocks: a million of them cost no objects, and none is copied when more come.
+ * A list of versions, 16 bytes each, stored in blocks: it allocates no object per version, and never copies on growth.
  */
 const blockNumbers = 8192;
 

@@ -16,7 +16,7 @@ import type { SliceWork } from "./slice-work.ts";
 import { sortInSlices } from "./sort-in-slices.ts";
 import { VersionList } from "./version-list.ts";
 
-/** Versions in the order in which the range is wanted. */
+/** Versions in the requested sort order. */
 export interface Versions {
   readonly length: number;
   at(place: number): Revision | undefined;

@@ -11,7 +11,7 @@ const termName = nameOf("term");
 const scheduledCompactionName = nameOf("scheduledCompactRev");
 const finishedCompactionName = nameOf("finishedCompactRev");
 
-/** Keys that say how far the log is applied, which differs between members that hold the same. */
+/** The keys that record the applied log position, which can differ between members with identical data. */
 export const placeInLog: readonly Uint8Array[] = [consistentIndexName, termName];
 
 /** Returns the raft index of the last entry that a store, or a view of one, holds; 0 for none. */

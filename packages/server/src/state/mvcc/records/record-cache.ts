@@ -13,7 +13,7 @@ const scannedPlaces = 8192;
 /** Number of expired records that stay: watchers read the previous version of a key after its batch of writes is applied. */
 const expiringMax = 256;
 
-/** Keeps records as they are: they go in and come out without a copy. */
+/** Caches records by reference, without copying them on insertion or lookup. */
 export class RecordCache {
   readonly #bytesMax: number;
   readonly #placesMax: number;

@@ -15,8 +15,8 @@ const slabBytes = 64 * 1024;
 const slabRecordBytesMax = 1024;
 
 /**
- * Encodes small records one behind the other into shared slabs: one allocation for hundreds of records, and one memory address for
- * LMDB to look up. Large records get memory of their own, so that keeping a small record never keeps a large one.
+ * Encodes small records consecutively into shared slabs: one allocation for hundreds of records, and one memory address
+ * for LMDB to look up. Large records get memory of their own, so that keeping a small record never keeps a large one.
  */
 class RecordSlab {
   #slab = new Uint8Array(0);

@@ -1,7 +1,7 @@
 /**
- * Txn: compares decide the branch, then its operations are done in order at one revision. Everything that could fail
- * (missing leases and keys, compacted and future revisions of reads) is checked along the branches taken before the first
- * write, so that a transaction is done whole or not at all, on every member alike (etcd-io/etcd#18667, #21432).
+ * Txn: the compares select the branch, whose operations then run in order at one revision. Everything that could fail
+ * (missing leases and keys, reads at compacted or future revisions) is checked along the selected branches before the
+ * first write, so that a transaction is atomic and has the same result on every member (etcd-io/etcd#18667, #21432).
  */
 import { type RangeRequest, type RequestOp, ResponseHeader, raw, type TxnRequest } from "@etcd-ts/proto";
 import { assert } from "../../../lib/assert.ts";

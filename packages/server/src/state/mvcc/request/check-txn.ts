@@ -44,7 +44,7 @@ function checkLevel({ compare, success, failure: otherwise }: TxnRequest, level:
       else if (requestPut !== undefined) refusal = checkPut(requestPut);
       else if (requestDeleteRange !== undefined) refusal = checkDeleteRange(requestDeleteRange);
       else if (requestTxn !== undefined) refusal = checkLevel(requestTxn, below);
-      // So etcd refuses an operation without any request.
+      // etcd returns this error for an operation without a request.
       else refusal = failure("keyNotFound");
       if (refusal !== undefined) return refusal;
     }

@@ -2,7 +2,7 @@
 import { compareBytes } from "../../../lib/bytes.ts";
 import type { KeyInterval } from "../key-interval.ts";
 
-/** Intervals of keys; see the top of this file. */
+/** A set of keys, stored as sorted, disjoint intervals. */
 export class IntervalSet {
   readonly #intervals: KeyInterval[] = [];
 
@@ -44,7 +44,7 @@ export class IntervalSet {
     return interval.end === undefined || compareBytes(key, interval.end) < 0 ? interval : undefined;
   }
 
-  /** Returns the index of the first interval that ends at or behind the key. */
+  /** Returns the index of the first interval that ends at or after the key. */
   #firstEndingFrom(key: Uint8Array): number {
     let low = 0;
     let high = this.#intervals.length;

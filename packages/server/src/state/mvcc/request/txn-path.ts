@@ -1,6 +1,6 @@
 /**
- * Which branches a transaction takes, nested ones included: decided once, by the state before any write, so that everything
- * that will be done is known, and can be checked, before any of it is done.
+ * The branches that a transaction takes, including nested ones. They are evaluated once, against the state before any
+ * write, so that all operations can be validated before any is executed.
  */
 import type { RangeRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
 import { type Failure, failure } from "../failure.ts";
@@ -16,7 +16,7 @@ export interface TxnPath {
   readonly nested: readonly TxnPath[];
 }
 
-/** Evaluates the compares along the way, until one of a level does not hold; each counts as a range. */
+/** Evaluates the compares of each level until one fails; each compare counts as a range. */
 export function takePath(store: MvccStore, request: TxnRequest, tally: OperationTally): TxnPath {
   const succeeded = request.compare.every((compare) => {
     tally.range();

@@ -46,7 +46,7 @@ export interface CatchUpParts {
   synced(watcher: Watcher): void;
 }
 
-/** Holds the watchers that are behind; see the top of this file. */
+/** Brings lagging watchers up to date from the history, in bounded slices. */
 export class CatchUp {
   readonly #parts: CatchUpParts;
   readonly #index = new WatcherIndex();

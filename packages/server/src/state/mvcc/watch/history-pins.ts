@@ -13,13 +13,13 @@ const waitMsMax = 60_000;
 interface Pin {
   revision: number;
   release: () => void;
-  /** For how long a compaction has waited for it. */
+  /** The time for which a compaction has waited for this pin. */
   waitedMs: number;
   /** The stream's `resumeCount` at the last check. */
   resumeCount: number;
 }
 
-/** The pins of all watchers; see the top of this file. */
+/** Protects history from compaction while watchers catch up after a large revision. */
 export class HistoryPins {
   readonly #history: WatchHistory;
   readonly #clock: Clock;

@@ -25,7 +25,7 @@ interface Node<T> {
 
 type Tree<T> = Node<T> | undefined;
 
-/** Members by interval; see the top of this file. */
+/** Maps key intervals to their members, and finds the intervals that contain a key. */
 export class IntervalTree<T> {
   #root: Tree<T>;
   #random = 0x9e3779b9;
@@ -38,7 +38,7 @@ export class IntervalTree<T> {
       return;
     }
     const { start, end } = interval;
-    // Marsaglia's xorshift: any sequence will do that keeps the tree shallow.
+    // Marsaglia's xorshift. Any sequence that keeps the tree shallow is sufficient.
     this.#random ^= this.#random << 13;
     this.#random ^= this.#random >>> 17;
     this.#random ^= this.#random << 5;
@@ -140,7 +140,7 @@ function take<T>(tree: Tree<T>, gone: Node<T>): Tree<T> {
   return measured(tree);
 }
 
-/** Joins two trees of which all of the left one is before all of the right one. */
+/** Joins two trees, where every node of `left` sorts before every node of `right`. */
 function join<T>(left: Tree<T>, right: Tree<T>): Tree<T> {
   if (left === undefined) return right;
   if (right === undefined) return left;

@@ -60,7 +60,7 @@ class Member {
     this.#announce(applied.changes);
   }
 
-  /** Lets time pass, with backend commits. */
+  /** Advances the clock, with backend commits. */
   async pass(ms: number): Promise<void> {
     for (let step = 0; step < 50; step++) {
       this.clock.advance(ms / 50);

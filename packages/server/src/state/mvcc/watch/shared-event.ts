@@ -39,7 +39,7 @@ export class SharedEvent {
     return this.#evicted;
   }
 
-  /** About as many bytes as waiting for it costs. */
+  /** The approximate memory that the event uses while it is queued. */
   get sizeBytes(): number {
     return this.#kv.length + (this.#prevKv?.length ?? 0);
   }
@@ -86,7 +86,7 @@ export class SharedEvent {
   }
 }
 
-/** Encodes the field from its end to its beginning, so that each length is known when it is due. */
+/** Encodes the field backwards, so that each length is known when it must be written. */
 function encodeField(type: EventType, kv: Uint8Array, prevKv: Uint8Array | undefined): Uint8Array {
   const size = sizeOfEvent(type, kv, prevKv);
   const bytes = new Uint8Array(1 + sizeOfVarint32(size) + size);

@@ -182,7 +182,7 @@ describe("events", () => {
     );
   });
 
-  test("filters leave out puts or deletions, live and in the past", () => {
+  test("filters omit puts or deletions from both live and historical events", () => {
     const store = new WatchFixture();
     const early = store.client();
     const late = store.client();
@@ -254,7 +254,7 @@ describe("events", () => {
   });
 });
 
-describe("the past and the future", () => {
+describe("watches that start at a past or future revision", () => {
   test("a watch from a past revision catches up, then continues live without a gap or a duplicate", () => {
     const store = new WatchFixture({ sliceEvents: 1 });
     for (const change of ["a=1", "b=1", "a=2", "-a", "a=3", "c=1"]) store.write(change);

@@ -64,7 +64,7 @@ const flushAtEvents = 16_384;
 /** An event above the default HTTP/2 window is queued even for a prompt reader, so only this many bytes of copies are made at once. */
 const fanOut = { eventBytesMin: 64 * 1024, bytesMax: 4 * 1024 * 1024 } as const;
 
-/** Holds all watches of a member; see the top of this file. */
+/** Holds all watches of a member, and delivers each event to the watchers of its key. */
 export class WatchHub {
   readonly #history: WatchHistory;
   readonly #log: Logger;
@@ -206,7 +206,10 @@ export class WatchHub {
     this.flush();
   }
 
-  /** Returns at most `groupsMax` of the ranges that are watched, and how many watchers are left out: of others, and those that are behind. */
+  /**
+   * Returns up to `groupsMax` watched ranges, and the number of omitted watchers: those of other ranges and lagging
+   * ones.
+   */
   watchedAtMost(groupsMax: number): { readonly groups: readonly WatchedKeys[]; readonly others: number } {
     const groups: WatchedKeys[] = [];
     let others = this.#synced.size + this.#catchUp.size;

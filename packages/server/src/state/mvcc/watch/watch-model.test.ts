@@ -218,7 +218,7 @@ class Run {
     return wanted;
   }
 
-  /** A previous value is there only where there was one. */
+  /** Checks that an event has a previous value only if the key existed before it. */
   #checkPrev(watch: Expected): void {
     for (const text of watch.got) {
       const [revision = "", rest = ""] = text.split(":");

@@ -6,7 +6,7 @@
 export interface WatchRequest {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
-  /** First revision wanted; 0 for those from now on. */
+  /** The first revision to deliver; 0 to start after the current one. */
   readonly startRevision: number;
   readonly progressNotify: boolean;
   /** Kinds of events to leave out: 0 for puts, 1 for deletions. */
@@ -17,7 +17,7 @@ export interface WatchRequest {
   readonly fragment: boolean;
 }
 
-/** Texts of refusals, as etcd has them. */
+/** The error messages for rejected watches, as in etcd. */
 export const watchRefusals = {
   emptyRange: "mvcc: watcher range is empty",
   duplicateId: "mvcc: duplicate watch ID provided on the WatchStream",
@@ -30,7 +30,7 @@ export const watchRefusals = {
 
 /** Made by `WatchHub.openStream`. After `close`, calls do nothing. */
 export interface WatchStream {
-  /** Starts a watch, or sends why it is refused. */
+  /** Starts a watch, or sends the reason for rejecting it. */
   create(request: WatchRequest): void;
   /** Sends the reason why the caller rejects a watch, such as a missing permission. It uses no watch ID. */
   refuse(cancelReason: string): void;

@@ -7,7 +7,7 @@ import { IntervalTree } from "./interval-tree.ts";
 import { type WatchedRange, watchesOneKey } from "./watched-range.ts";
 import type { Watcher } from "./watcher.ts";
 
-/** Keys that are watched, and by how many. */
+/** A watched key range and its number of watchers. */
 export interface WatchedKeys extends WatchedRange {
   readonly count: number;
 }
@@ -22,7 +22,7 @@ export class WatcherIndex {
     return this.#all.size;
   }
 
-  /** Returns every watcher, in the order they came in. */
+  /** Returns every watcher, in insertion order. */
   all(): Iterable<Watcher> {
     return this.#all;
   }

@@ -12,7 +12,7 @@ import { type EventType, eventTypes } from "../stored-event.ts";
 import type { SharedEvent } from "./shared-event.ts";
 import type { WatchedRange } from "./watched-range.ts";
 
-/** The states of a watcher; see the top of this file. */
+/** A watcher is synced (receives new events), lagging (reads the history) or ended (by a compaction). */
 export const watcherStates = { synced: "synced", lagging: "lagging", ended: "ended" } as const;
 /** One of the values of `watcherStates`. */
 export type WatcherState = (typeof watcherStates)[keyof typeof watcherStates];
@@ -23,7 +23,7 @@ export interface WatcherStream {
   readonly ready: boolean;
   /** Whether the sink takes bytes. Unlike `ready`, also true inside a large revision. */
   readonly hasRoom: boolean;
-  /** How often the sink has ended a pause. */
+  /** The number of times that the sink has resumed after a pause. */
   readonly resumeCount: number;
   /** Watchers of this stream that read the history; the catch-up keeps it. */
   readonly lagging: Set<Watcher>;
@@ -71,7 +71,7 @@ export interface WatcherOptions {
   readonly progressNotify: boolean;
 }
 
-/** One watch; see the top of this file. */
+/** The state of one watch of one stream. */
 export class Watcher {
   readonly stream: WatcherStream;
   readonly id: number;
@@ -109,7 +109,7 @@ export class Watcher {
     this.progressNotify = options.progressNotify;
   }
 
-  /** Whether it reads revisions that are older than itself. Unlike falling behind, that is a finite amount of work. */
+  /** Whether it is reading revisions from before its creation. Unlike lagging, that is a finite amount of work. */
   get isReplaying(): boolean {
     return this.position <= this.#createdAt && this.large === undefined;
   }

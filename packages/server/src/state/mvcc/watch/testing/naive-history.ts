@@ -25,7 +25,7 @@ export class NaiveHistory implements WatchHistory {
   readonly #sliceEvents: number;
   currentRevision = 1;
   compactRevision = 0;
-  /** Calls of `history`, to see how often the past was read. */
+  /** The number of calls to `history`. */
   reads = 0;
   /** The revisions that are pinned. */
   readonly pins: number[] = [];
