@@ -10,7 +10,7 @@
 export const durationSteps = 120;
 const microsecondsMax = 2 ** 31 - 1;
 
-/** Durations by step; adding one costs a few instructions. */
+/** A histogram of durations. Recording one costs a few instructions. */
 export class DurationCounts {
   /** Durations in each step since the beginning. */
   readonly counts = new Float64Array(durationSteps);

@@ -28,7 +28,7 @@ export class FrameBuffer {
     return byte;
   }
 
-  /** Takes a number of eight bytes, big endian, which is exact up to 2^53; undefined while fewer have arrived. */
+  /** Consumes a big-endian 64-bit integer, exact up to 2^53; undefined if fewer than eight bytes are buffered. */
   uint64(): number | undefined {
     if (this.#length < 8) return undefined;
     let value = 0;
@@ -36,7 +36,7 @@ export class FrameBuffer {
     return value;
   }
 
-  /** Takes `size` bytes, undefined while fewer have arrived. */
+  /** Consumes `size` bytes; undefined if fewer are buffered. */
   take(size: number): Uint8Array | undefined {
     if (size > this.#length) return undefined;
     const first = this.#chunks[0];

@@ -3,7 +3,7 @@
  * byte a character in V8, and compare with `<` exactly as etcd orders the bytes. They are never shown or decoded as text.
  */
 
-/** `String.fromCharCode` takes its characters as arguments, and the stack bounds those. */
+/** `String.fromCharCode` takes one argument per character, and the stack size limits the number of arguments. */
 const chunkBytes = 4096;
 
 /** Returns the string for these bytes; the array is not kept. */

@@ -18,7 +18,7 @@ const wholeId = new BigUint64Array(1);
 const halvesOfId = new Uint32Array(wholeId.buffer);
 const lowHalf = new Uint8Array(Uint32Array.of(1).buffer)[0] === 1 ? 0 : 1;
 
-/** Entries by id, in the order in which they came. */
+/** A map of entries by ID, in insertion order. */
 export class QueueMap<Entry extends Queued<Entry>> {
   #buckets = bucketsOf<Entry>(bucketsMin);
   readonly #order = new Chain<Entry>();
@@ -39,7 +39,7 @@ export class QueueMap<Entry extends Queued<Entry>> {
     return entry;
   }
 
-  /** Adds an entry as the newest; its id must not be here. */
+  /** Appends an entry. Its ID must not be in the map yet. */
   add(entry: Entry): void {
     if (this.#size === this.#buckets.length) this.#grow();
     this.#hang(entry);

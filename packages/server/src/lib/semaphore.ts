@@ -1,6 +1,6 @@
 /** Limits how many pieces of asynchronous work run at once; the others wait in order, up to a bound. */
 
-/** The two bounds, and the error for work beyond both. */
+/** The concurrency limit, the queue limit, and the error when both are reached. */
 export interface SemaphoreOptions {
   readonly runningMax: number;
   readonly waitingMax: number;

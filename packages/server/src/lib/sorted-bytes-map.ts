@@ -11,7 +11,7 @@ import { compareBytes } from "./bytes.ts";
 const chunkLengthMax = 512;
 
 interface Chunk<V> {
-  /** The mark of the map that may change it. */
+  /** Identifies the map that may modify this chunk without copying it. */
   readonly owner: object;
   keys: Uint8Array[];
   values: V[];

@@ -7,7 +7,7 @@ import { assert } from "./assert.ts";
 /** Size of a page, the smallest possible hole. */
 export const pageBytes = 4096;
 
-/** A growable run of bytes with holes. */
+/** A growable, sparse array of bytes. */
 export class SparseBytes {
   #sizeBytes = 0;
   readonly #pages = new Map<number, Uint8Array>();
@@ -24,14 +24,14 @@ export class SparseBytes {
     return copy;
   }
 
-  /** Cuts, or extends with zeros. */
+  /** Truncates the content, or extends it with zeros. */
   resize(sizeBytes: number): void {
     assert(sizeBytes >= 0 && Number.isSafeInteger(sizeBytes), "a size is a whole number of bytes");
     if (sizeBytes < this.#sizeBytes) this.#zeroFrom(sizeBytes);
     this.#sizeBytes = sizeBytes;
   }
 
-  /** Writes at a position, and extends the run when needed. */
+  /** Writes at a position, and extends the content if needed. */
   write(bytes: Uint8Array, position: number): void {
     assert(position >= 0 && Number.isSafeInteger(position), "a position is a whole number of bytes");
     for (let done = 0; done < bytes.byteLength; ) {
@@ -57,7 +57,7 @@ export class SparseBytes {
     return count;
   }
 
-  /** Returns the whole run as one array, zeros in its holes. */
+  /** Returns the whole content as one array, with zeros in the holes. */
   toBytes(): Uint8Array {
     const bytes = new Uint8Array(this.#sizeBytes);
     this.read(bytes, 0);

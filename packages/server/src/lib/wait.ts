@@ -8,7 +8,7 @@ export function waitMs(clock: { setTimer(delayMs: number, run: () => void): unkn
   return new Promise((resolve) => void clock.setTimer(delayMs, resolve));
 }
 
-/** Resolves when the event loop has handled its present input: between two slices of long work. */
+/** Resolves when the event loop has handled its pending input. Use it between two slices of long work. */
 export function endOfTurn(clock: { endOfTurn(run: () => void): void }): Promise<void> {
   return new Promise((resolve) => clock.endOfTurn(resolve));
 }

@@ -19,7 +19,7 @@ function follow(t: TestContext, store: WatchFixture, fromRevision = 0) {
     store.clock.advance(pauseMs);
     return (await coming).value ?? assert.fail("the stream ended");
   };
-  /** Revision, kind, key and value of each change, and a mark where others are left out. */
+  /** Returns the revision, kind, key and value of each change, followed by "cut" if changes were omitted. */
   const told = async () => {
     const { changes, isCut } = await next();
     const texts = changes.map(
@@ -56,7 +56,7 @@ test("a client that reconnects gets the changes that it missed", async (t) => {
   assert.deepEqual(await follow(t, store, 3).told(), ["4 put a=2"]);
 });
 
-test("a burst is sent completely, and of a flood only the newest changes", async (t) => {
+test("a burst of 450 changes is sent completely; a burst of 10,000 is truncated to the newest changes", async (t) => {
   const store = new WatchFixture({ answerBytes: 1_000 });
   const { next } = follow(t, store, 2);
   const readUntil = async (revision: number) => {
@@ -80,7 +80,7 @@ test("a burst is sent completely, and of a flood only the newest changes", async
   assert.deepEqual([after.isCut, after.changes.map(({ revision }) => revision)], [false, [10_452]]);
 });
 
-test("changes of one revision stay together, up to a bound", async (t) => {
+test("the changes of one revision are sent in one batch, up to a size limit", async (t) => {
   const store = new WatchFixture();
   const { next } = follow(t, store, 2);
   const many = (count: number) => Array.from({ length: count }, (_, at) => `a${at}=1`);
@@ -123,7 +123,7 @@ test("streams end when the member stops, whether they are waiting or pausing", a
   assert.equal(store.clock.pendingTimers, 0);
 });
 
-test("a revision of several fragments is cut once enough of it is held, and later changes follow", async (t) => {
+test("a fragmented revision is truncated when the buffer is full, and later changes are still sent", async (t) => {
   const store = new WatchFixture();
   const { next, told, hasBegun } = follow(t, store);
   await hasBegun;

@@ -78,7 +78,7 @@ export class ChangeStreams {
   }
 }
 
-/** A watch whose events wait here until they are read. */
+/** A watch whose events are buffered until they are read. */
 class Follower {
   readonly #hub: Hub;
   readonly #keys: KeyRange;

@@ -23,7 +23,7 @@ export interface Child {
   /** Includes the separator at its end, if there is one. */
   readonly name: Uint8Array;
   readonly count: number;
-  /** Whether the prefix and the name are a key. */
+  /** Whether the prefix followed by the name is itself a key. */
   readonly isKey: boolean;
 }
 

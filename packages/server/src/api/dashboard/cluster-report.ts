@@ -8,7 +8,7 @@ import { type MemberReport, reportOf } from "./member-report.ts";
 import type { ReportCollector } from "./report-collector.ts";
 import type { ClusterReport, MemberSummary } from "./reports.ts";
 
-/** The member, and what is known of the others. */
+/** This member, and the sources of information about the other members. */
 export interface ClusterReportParts {
   readonly member: FullMember;
   readonly reports: Pick<ReportCollector, "reportOf">;
@@ -18,7 +18,7 @@ export interface ClusterReportParts {
   readonly auditFailure?: string | undefined;
 }
 
-/** Puts together the response of `api/cluster`. */
+/** Builds the response of `api/cluster`. */
 export function clusterReport(parts: ClusterReportParts): ClusterReport {
   const { member, reports, watch, now, isReadOnly } = parts;
   const { memberId, leaderId, membership } = member;

@@ -24,7 +24,7 @@ interface Known extends Contact {
   readonly state: "awaited" | "reached" | "lost";
 }
 
-/** The member that is looked at, and the source of other members' reachability. */
+/** The member to monitor, and the source of other members' reachability. */
 export interface ClusterWatchParts {
   readonly member: FullMember;
   readonly clock: Clock;
@@ -52,7 +52,7 @@ export class ClusterWatch {
     this.look();
   }
 
-  /** The changes that were noticed, the latest first. */
+  /** The recorded cluster events, newest first. */
   get events(): readonly ClusterEvent[] {
     return this.#events.toReversed();
   }

@@ -40,7 +40,7 @@ export function createDashboardPages({ files, api, others }: DashboardPagesParts
   };
 }
 
-/** Returns the same request at another path; costly properties are read from the original on demand. */
+/** Returns a copy of the request with another path. Expensive properties are read from the original on demand. */
 function moved(request: HttpRequest, path: string): HttpRequest {
   const { method, query, headers, body } = request;
   return {
@@ -64,7 +64,7 @@ function moved(request: HttpRequest, path: string): HttpRequest {
   };
 }
 
-/** Returns the redirect from the address without its last slash, which works behind every proxy. */
+/** Returns the redirect that adds the missing trailing slash. It works behind any proxy. */
 export function dashboardRedirect(): HttpResponse {
   return { status: 302, headers: { Location: "dashboard/", "Cache-Control": "no-cache" }, body: "" };
 }
@@ -86,7 +86,7 @@ const guards = {
   "Referrer-Policy": "no-referrer",
   "Cross-Origin-Resource-Policy": "same-origin",
 };
-/** Forms to choose from, the smallest first. */
+/** The supported content encodings, best compression first. */
 const encodings = ["br", "gzip"];
 /** The folder of files whose names contain a hash of their content. */
 const hashedFolder = "assets/";

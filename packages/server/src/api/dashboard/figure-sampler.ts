@@ -6,7 +6,7 @@ import { durationSteps, quantileMs } from "../../lib/duration-counts.ts";
 import type { MetricsReader, ReadableSeries } from "../../ports/index.ts";
 import { type FigureName, figureNames } from "./reports.ts";
 
-/** Figures that no metric holds, as of now. */
+/** Current values that are not available as metrics. */
 export interface Levels {
   readonly leases: number;
   readonly clients: number;
@@ -102,7 +102,7 @@ export class FigureSampler {
     this.take(1);
   }
 
-  /** Returns the figures in the order of `figureNames`, for these seconds since the last call; `NaN` where nothing was measured. */
+  /** Returns the values for the `seconds` since the last call, in the order of `figureNames`; `NaN` where nothing was measured. */
   take(seconds: number): Float32Array {
     const values = new Float32Array(figureNames.length);
 
@@ -171,7 +171,7 @@ class SeriesGroup {
     return sum;
   }
 
-  /** Adds the durations that were counted so far, step by step. */
+  /** Adds the current count of each histogram bucket to `sums`. */
   addDurations(sums: Float64Array): void {
     for (const { durations } of this.#series()) {
       if (durations === undefined || durations.total === 0) continue;

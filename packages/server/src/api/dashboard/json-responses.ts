@@ -1,4 +1,4 @@
-/** Responses in JSON that no cache keeps, and errors in the gateway's form. */
+/** Uncacheable JSON responses, and errors in the gateway's format. */
 import type { HttpResponse } from "../../ports/index.ts";
 
 const encoder = new TextEncoder();
@@ -9,7 +9,7 @@ const headers = {
   "Cross-Origin-Resource-Policy": "same-origin",
 } as const;
 
-/** Returns a response that holds a value, or JSON that was written before. */
+/** Returns a JSON response for a value, or for JSON that is already encoded. */
 export function jsonResponse(value: object): HttpResponse {
   return { status: 200, headers, body: value instanceof Uint8Array ? value : JSON.stringify(value) };
 }

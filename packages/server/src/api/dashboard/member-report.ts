@@ -24,7 +24,7 @@ export interface MemberReport {
   readonly witness?: WitnessHealth;
   /** The round-trip time to each other member, keyed by ID. */
   readonly latenciesMs: Readonly<Record<string, number>>;
-  /** Last entry of the log that each member holds, by id; only the leader knows. */
+  /** The last log index of each member, by ID. Only the leader reports it. */
   readonly heldIndexes: Readonly<Record<string, number>>;
 }
 

@@ -1,4 +1,4 @@
-/** The pages that members have for each other's dashboards, on the peer port. Any client that reaches that port is trusted as a member is. */
+/** The endpoints that serve other members' dashboards, on the peer port. Any client of that port is trusted like a member. */
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import type { FigureHistory } from "./figure-history.ts";
 import { jsonResponse } from "./json-responses.ts";

@@ -24,7 +24,7 @@ export interface DashboardPeers extends PeerClient {
 }
 
 interface PollState {
-  /** Which of its addresses is polled. */
+  /** The index of the member's address that is polled. */
   urlAt: number;
   askedMs: number;
   isWaiting: boolean;

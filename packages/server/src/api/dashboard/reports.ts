@@ -59,7 +59,7 @@ export interface MemberSummary {
   readonly clientUrls: readonly string[];
   readonly role: "leader" | "follower" | "learner";
   readonly isReachable: boolean;
-  /** Moment at which `isReachable` last changed; at the earliest the start of the member that responds. */
+  /** When `isReachable` last changed; never earlier than the start of the responding member. */
   readonly since: number;
   /** Index of the last entry that this member knows to be committed. */
   readonly raftIndex: number | null;
@@ -71,7 +71,7 @@ export interface MemberSummary {
   readonly revision: number | null;
   /** Round-trip time from the responding member to this one; 0 for itself. */
   readonly latencyMs: number | null;
-  /** The same from this member to each other, by id. */
+  /** Round-trip times from this member to each other member, by ID. */
   readonly latenciesMs: Readonly<Record<string, number>>;
   /** Names of its alarms: NOSPACE, CORRUPT. */
   readonly alarms: readonly string[];
@@ -98,7 +98,7 @@ export interface MemberResources {
   readonly quotaUsedBytes: number;
   readonly isNearQuota: boolean;
   readonly isDefragmenting: boolean;
-  /** Why a due automatic defragmentation does not run. */
+  /** The reason why an automatic defragmentation that is due does not run. */
   readonly defragObstacle: string | null;
   readonly memoryLimitBytes: number | null;
   /** Measured only if there is a limit. */
@@ -113,7 +113,7 @@ export interface AlarmReport {
   readonly kind: string;
 }
 
-/** A change of the cluster that was noticed. */
+/** A cluster change that the responding member observed. */
 export interface ClusterEvent {
   readonly at: number;
   /** A short sentence that describes the event. */
@@ -124,38 +124,38 @@ export interface ClusterEvent {
 
 /** Names of the series in `api/history`, in this order. */
 export const figureNames = [
-  // A second, by kind. Changes count where they were requested, watch events where they are sent.
+  // Rates per second, by kind. Writes count on the member that received them, watch events on the one that sends them.
   ...["put", "range", "txn", "delete", "watchEvents", "lease", "v2Get", "v2Set", "refused"],
-  // Milliseconds that half of the requests, and 99 of 100, stayed below: of all reads and all writes, then by kind.
+  // Median and 99th percentile latency in milliseconds: of all reads and all writes, then by kind.
   ...["readP50", "readP99", "writeP50", "writeP99", "putP50", "putP99", "rangeP50", "rangeP99", "txnP50", "txnP99"],
   ...["deleteP50", "deleteP99", "v2GetP50", "v2GetP99", "v2SetP50", "v2SetP99"],
-  // Milliseconds that a sync of the log took.
+  // WAL fsync latency in milliseconds.
   ...["syncP50", "syncP99"],
-  // As of the end of the step.
+  // Values at the end of the sampling interval.
   ...["dbBytes", "dbInUseBytes", "watchers", "leases", "clients", "heapBytes", "rssBytes"],
-  // Bytes a second between this member and the others.
+  // Peer traffic in bytes per second.
   ...["peerSentBytes", "peerReceivedBytes"],
   // CPU use as a share of one core.
   "cpu",
   // Proposals in flight, failed proposals per second, and leader changes since the member started.
   ...["proposalsPending", "proposalsFailed", "leaderChanges"],
-  // Milliseconds that a backend commit took.
+  // Backend commit latency in milliseconds.
   ...["commitP50", "commitP99"],
 ] as const;
 
 /** The name of one series. */
 export type FigureName = (typeof figureNames)[number];
 
-/** The response of `api/history`: figures of one member, a value a step. */
+/** The response of `api/history`: the time series of one member, with one value per sampling interval. */
 export interface HistoryReport {
   /** Beginning of the first step. */
   readonly startMs: number;
   readonly stepMs: number;
-  /** All of one length. `null` where there was nothing to measure, as in a second without a request. */
+  /** All series have the same length. A value is `null` if there was nothing to measure, as in a second without requests. */
   readonly series: Readonly<Record<FigureName, readonly (number | null)[]>>;
 }
 
-/** One of the slowest requests of the last quarter of an hour, in `api/slow`. */
+/** One of the slowest requests of the last 15 minutes, in `api/slow`. */
 export interface SlowRequest {
   /** The method name as in etcd: `Range`, `Put`, `Txn`, `MemberAdd`; for v2 `GET`, `PUT`, …. */
   readonly kind: string;
@@ -181,7 +181,7 @@ export interface ChildReport {
   readonly name: string;
   /** Keys that begin with the prefix and this name. */
   readonly count: number;
-  /** Whether the prefix and this name are a key themselves. */
+  /** Whether the prefix followed by this name is itself a key. */
   readonly isKey: boolean;
 }
 

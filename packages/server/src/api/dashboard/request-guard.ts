@@ -8,7 +8,7 @@ import type { Auth } from "../../state/auth/index.ts";
 import { bytesToBase64 } from "./base64.ts";
 import { errorResponse } from "./json-responses.ts";
 
-/** Keys as requests of v3 name them. */
+/** A key or key range, in the form that v3 requests use. */
 export interface KeyRange {
   readonly key: Uint8Array;
   /** Empty for the key alone. */

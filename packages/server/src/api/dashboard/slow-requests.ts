@@ -18,7 +18,7 @@ import type { NamedKeys } from "../../state/auth/index.ts";
 const minuteMs = 60_000;
 const minutesKept = 15;
 const perMinuteMax = 10;
-/** Requests that take less are not slow. */
+/** The minimum duration of a request that counts as slow. */
 const leastMs = 1;
 const keyBytesMax = 4_096;
 

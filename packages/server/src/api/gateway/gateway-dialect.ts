@@ -15,7 +15,7 @@ import { JsonSyntaxError, jsonValues } from "./json-values.ts";
 import { rawValues } from "./json-values-of-34.ts";
 import type { BytesForm } from "./json-writer.ts";
 
-/** The paths and requests of a release. */
+/** The gateway's paths, request parsing and status codes in one etcd release. */
 export interface GatewayDialect {
   /** Paths of methods that the release does not have. */
   readonly missingPaths: readonly string[];

@@ -206,7 +206,7 @@ test("the gateway of 3.4 has that release's paths, messages and codes", async ()
   assert.equal((await json("/v3/kv/put?encoding=utf8", { key: "a" })).status, 200);
 });
 
-test("the caller of a write reports that its client has left, so that the write is not repeated", async (t) => {
+test("the gateway reports that the client of a write has disconnected, so that the write is not retried", async (t) => {
   const { calls, post } = await fixture();
   const call = t.mock.method(calls, "call");
   const client = new AbortController();

@@ -29,7 +29,7 @@ type Method = MethodInfo<unknown, unknown>;
 
 const jsonHeaders = { "Content-Type": "application/json" } as const;
 const textHeaders = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" } as const;
-/** Requests that one body may open a stream with. */
+/** Maximum number of requests in the body of a streaming call. */
 const requestsMax = 10_000;
 const encoder = new TextEncoder();
 // A byte order mark is not valid JSON, so it must not be stripped.
@@ -109,7 +109,7 @@ async function answer(method: Method, { calls, dialect, query, input, caller }: 
   if (laterBodies === undefined) stream.halfClose();
   else void sendLater(stream, { laterBodies, parse });
 
-  // Only with the first message is it known whether the call went well.
+  // The HTTP status depends on whether the first message arrives, so wait for it.
   const first = await responses.next();
   return { status: 200, headers: jsonHeaders, body: lines(first, responses, { method, form, dialect }) };
 }
@@ -172,7 +172,7 @@ async function* lines(
     if (code === grpcCodes.canceled) return;
     // No error line can follow an incomplete line, so the response is aborted.
     if (transcoder !== undefined) throw error;
-    // The names of old and new releases.
+    // Include the field names of both old and new etcd releases.
     const last = { code, grpc_code: code, http_code: dialect.httpStatusOf(code), message };
     yield encoder.encode(`${JSON.stringify({ error: last })}\n`);
   } finally {

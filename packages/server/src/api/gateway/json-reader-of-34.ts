@@ -7,10 +7,10 @@ import { etcdError, type FieldInfo, type MessageType } from "@etcd-ts/proto";
 import { fieldInteger, fromBase64, JsonFieldError, jsonNameOf } from "./json-reader.ts";
 import { loneRawValue, type RawValue } from "./json-values-of-34.ts";
 
-/** Only transactions nest, and those that nest deeper have too many operations. */
+/** Maximum nesting depth. Only transactions nest, and deeper ones would exceed the limit on operations. */
 const depthMax = 256;
 
-/** Makes a message of a value; throws `JsonFieldError`, and `JsonSyntaxError` for a text that should be a number. */
+/** Converts a parsed value to a message. Throws `JsonFieldError`, or `JsonSyntaxError` for a string that should be a number. */
 export function messageFromRaw<T>(type: MessageType<T>, value: RawValue, depth = 0): T {
   if (value.kind === "null") return type.create();
   if (value.kind !== "object") throw misfit(value.kind, "map[string]json.RawMessage");
@@ -34,7 +34,7 @@ function readList(field: FieldInfo, value: RawValue, depth: number): unknown[] {
   throw new JsonFieldError(`invalid target "slice" for enum ${field.enumName}`);
 }
 
-/** Reads one value; `null`, which only an element can be here, is the default. */
+/** Reads one value. `null` can occur here only as an array element, and yields the default value. */
 function readValue(field: FieldInfo, value: RawValue, depth: number): unknown {
   switch (field.type) {
     case "message":

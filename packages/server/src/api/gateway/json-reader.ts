@@ -11,7 +11,7 @@ export class JsonFieldError extends Error {
   override readonly name = "JsonFieldError";
 }
 
-/** Deeper than transactions may nest. */
+/** Maximum nesting depth, which is more than any valid transaction needs. */
 const depthMax = 256;
 const encoder = new TextEncoder();
 const ranges = {
@@ -110,7 +110,7 @@ function readValue(field: FieldInfo, value: unknown, place: Place): unknown {
   }
 }
 
-/** Returns an integer as the field holds it in memory. */
+/** Converts an integer to the field's in-memory representation. */
 export function fieldInteger({ integer64 }: FieldInfo, whole: bigint): bigint | number {
   if (integer64 === "bigint") return whole;
   return Math.max(Math.min(Number(whole), Number.MAX_SAFE_INTEGER), Number.MIN_SAFE_INTEGER);

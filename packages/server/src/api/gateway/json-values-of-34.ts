@@ -178,7 +178,7 @@ class Scanner {
     if (!this.#maybe(chars)) throw this.unexpected(context);
   }
 
-  /** The error of the next character. */
+  /** Returns the syntax error for an unexpected next character. */
   unexpected(context: string): JsonSyntaxError {
     const code = this.#text.codePointAt(this.#at);
     return new JsonSyntaxError(code === undefined ? this.#endText : `invalid character ${quoted(code)} ${context}`);

@@ -56,7 +56,7 @@ export function isLeftOut(field: FieldInfo, value: unknown): boolean {
   return value === 0 || value === 0n || value === false || value === "" || (value as Uint8Array).length === 0;
 }
 
-/** A growing text of JSON in UTF-8. */
+/** A growable buffer of UTF-8 encoded JSON. */
 export class JsonBytes {
   readonly #form: BytesForm;
   #bytes = new Uint8Array(1024);

@@ -22,14 +22,14 @@ export interface AccessControlOptions extends HostWhitelistOptions {
   readonly refusesCommonNames: (tls: HttpTls) => boolean;
 }
 
-/** Returns the handler behind the check of hosts alone: for releases that knew no other, but are as open to DNS rebinding. */
+/** Wraps a handler in the host whitelist only, for releases that had no other checks but are equally open to DNS rebinding. */
 export function withHostWhitelist(handler: HttpHandler, options: HostWhitelistOptions): HttpHandler {
   if (allowAll(options.hostWhitelist)) return handler;
   const hosts = new Set(options.hostWhitelist);
   return (request) => refuseHost(request, { hosts, ...options }) ?? handler(request);
 }
 
-/** Returns the handler behind all checks; its responses get the headers of the origin. */
+/** Wraps a handler in all checks, and adds the CORS headers for the request's origin to its responses. */
 export function withAccessControl(handler: HttpHandler, options: AccessControlOptions): HttpHandler {
   const hosts = allowAll(options.hostWhitelist) ? undefined : new Set(options.hostWhitelist);
   const everywhere = allowAll(options.cors) ? corsHeaders("*") : undefined;
@@ -95,7 +95,7 @@ function corsHeaders(origin: string): Headers {
   };
 }
 
-/** On the path of every request: to put them among the others costs as much as all the rest of a response's head. */
+/** Runs for every request. The headers stay separate, because merging them would double the cost of the response head. */
 function addHeaders(response: HttpResponse, commonHeaders: Headers | undefined): HttpResponse {
   const { status, headers, body, isAscii = false } = response;
   return { status, headers, commonHeaders, body, isAscii };

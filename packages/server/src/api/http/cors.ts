@@ -29,7 +29,7 @@ export const corsForms: Readonly<Record<"0.2" | "0.3" | "0.4" | "2.3", CorsForm>
   },
 };
 
-/** Returns the handler with these headers on its responses. `origins` may hold `*`; empty, nothing is added. */
+/** Wraps a handler to add these CORS headers to its responses. `origins` may contain `*`; if it is empty, nothing is added. */
 export function withCors(
   handler: HttpHandler,
   { origins, form }: { origins: readonly string[]; form: CorsForm },

@@ -22,7 +22,7 @@ export interface ForeignSitesOptions {
   onRefused(site: string): void;
 }
 
-/** Returns the handler behind both checks. */
+/** Wraps a handler in the origin check and the host check. */
 export function withoutForeignSites(handler: HttpHandler, options: ForeignSitesOptions): HttpHandler {
   const { cors, takesAllHosts, onRefused } = options;
   const isOpen = cors.includes("*");

@@ -71,7 +71,7 @@ function brokenEscape(text: string): string | undefined {
   return at < 0 ? undefined : text.slice(at, at + 3);
 }
 
-/** Decodes a name or value in which no escape is broken. */
+/** Decodes a name or value whose percent escapes are all valid. */
 function unescapeText(text: string): string {
   const spaced = text.includes("+") ? text.replaceAll("+", " ") : text;
   if (!spaced.includes("%")) return spaced;

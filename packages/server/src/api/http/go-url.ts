@@ -60,7 +60,7 @@ export function escapePath(path: string): string {
 /** Returns the redirect to a normalized path, in the format of a release. */
 export type RedirectForm = (location: string, method: string) => HttpResponse;
 
-/** Go's own page, which releases from 2.0 on send. */
+/** Go's standard redirect page, which etcd 2.0 and later send. */
 export const goRedirect: RedirectForm = (location, method) => {
   const isRead = method === "GET" || method === "HEAD";
   if (!isRead) return { status: 301, headers: { Location: location }, body: "" };
@@ -73,7 +73,7 @@ export function withDecodablePaths(handler: HttpHandler): HttpHandler {
   return (request) => (decodePath(request.path) === undefined ? brokenEscape : handler(request));
 }
 
-/** Returns the handler behind a redirect of paths that are not clean; they must be decodable. */
+/** Wraps a handler to redirect paths that are not canonical. Paths must be decodable. */
 export function withCleanPaths(handler: HttpHandler, redirect: RedirectForm): HttpHandler {
   return (request) => {
     const path = decodePath(request.path) ?? request.path;

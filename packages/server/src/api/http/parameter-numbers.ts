@@ -3,7 +3,7 @@ import { nanosOf } from "../../state/v2/index.ts";
 
 const unsignedMax = 18_446_744_073_709_551_615n;
 
-/** Returns the moment `ttl` seconds from now in nanoseconds, at most the last that 64 bits can count. */
+/** Returns the time `ttl` seconds from now in nanoseconds, capped at the 64-bit maximum. */
 export function expirationAfter(ttl: bigint, nowMs: number): bigint {
   const at = nanosOf(nowMs) + ttl * 1_000_000_000n;
   const latest = 9_223_372_036_854_775_807n;

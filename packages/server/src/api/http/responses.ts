@@ -24,7 +24,7 @@ export function refuseMethod(method: string, allowed: readonly string[]): HttpRe
   return plainError(405, "Method Not Allowed", { Allow: allowed.join(",") });
 }
 
-/** Returns a response whose body is JSON already. */
+/** Returns a response whose body is already encoded as JSON. */
 export function jsonResponse(
   status: number,
   body: string,
@@ -42,7 +42,7 @@ export function messageResponse(
   return jsonResponse(status, `{"message":${quote(message)}}`, headers);
 }
 
-/** Returns the body of a numbered error; an empty cause is left out. */
+/** Returns the body of a v2 error with its error code. An empty cause is omitted. */
 export function failureBody(
   { code, cause, index }: Pick<V2Failure, "code" | "cause" | "index">,
   message: string,
@@ -51,7 +51,7 @@ export function failureBody(
   return `{"errorCode":${code},"message":${quote(message)}${causeField},"index":${index}}\n`;
 }
 
-/** Returns a numbered error as releases from 2.0 on send it. */
+/** Returns a v2 error response in the format of etcd 2.0 and later. */
 export function failureResponse(failure: V2Failure, headers: Readonly<Record<string, string>>): HttpResponse {
   const { message, http } = v2Errors[failure.code];
   return jsonResponse(http, failureBody(failure, message), { ...headers, "X-Etcd-Index": String(failure.index) });

@@ -2,7 +2,7 @@
 import type { ClientSignal } from "../../ports/index.ts";
 import type { V2Event, V2Watcher } from "../../state/v2/index.ts";
 
-/** The form of a body of events, and its end. */
+/** The format of a streamed body of events, and when it ends. */
 export interface EventStreamOptions {
   readonly encode: (event: V2Event) => Uint8Array;
   /** Whether to continue after the first event. */

@@ -38,7 +38,7 @@ export function changedConfig(config: ClusterConfig, fields: Readonly<Record<str
   };
 }
 
-/** Returns the request that puts a configuration into the log. */
+/** Returns the request to propose in order to store a configuration. */
 export function recordClusterConfig(config: ClusterConfig): Request {
   return Request.create({ method: "PUT", path: clusterConfigPath, val: JSON.stringify(config) });
 }

@@ -1,4 +1,4 @@
-/** The releases before 2.0, and their differences beyond the rules of the tree: one line a trait. */
+/** The releases before 2.0, and how they differ apart from the tree rules, with one line per trait. */
 import type { HttpRequest } from "../../ports/index.ts";
 import type { WatchRules } from "../../state/v2/index.ts";
 import type { V2AuthGuard, V2Member } from "../v2/index.ts";
@@ -21,13 +21,13 @@ export interface LegacyTraits {
   readonly flatEvents: boolean;
   /** Booleans are case-insensitive, and every value that spells one is converted to lower case. */
   readonly foldsBooleans: boolean;
-  /** `dir=true`, compare-and-delete and `stream=true` are known. */
+  /** Whether `dir=true`, compare-and-delete and `stream=true` are supported. */
   readonly knowsDirectories: boolean;
   /** Whether `quorum=true` is supported, which reads through the log. */
   readonly knowsQuorum: boolean;
   /** Headers of a watch are sent before there is an event. */
   readonly watchSendsHeaders: boolean;
-  /** Failed comparisons report both halves, whether compared or not. */
+  /** Whether a failed comparison reports both value and index, even if only one was compared. */
   readonly reportsWholeComparison: boolean;
   /** Files without a value show an empty one. */
   readonly showsEmptyValues: boolean;

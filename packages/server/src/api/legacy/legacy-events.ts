@@ -31,7 +31,7 @@ function asShown(event: V2Event, traits: LegacyTraits): V2Event {
   return {
     ...event,
     node: hidesDirectory ? { ...node, dir: false } : node,
-    // The old state was shown with the expiration that the node had when the response was written: the new one.
+    // These releases showed the previous node with the new expiration, which they read when writing the response.
     prevNode:
       isRewrite && prevNode !== undefined && prevNode.expiration !== 0n ? { ...prevNode, expiration } : prevNode,
   };

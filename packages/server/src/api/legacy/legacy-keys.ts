@@ -127,7 +127,7 @@ function remove(call: KeysCall): HttpResponse | Promise<HttpResponse> {
   return dispatch(Request.create({ method: "DELETE", path, ...condition, dialect }), parts);
 }
 
-/** Returns the condition of a write, or the refusal of one that cannot be compared. */
+/** Returns the precondition of a write, or an error if it is invalid. */
 function conditionOf(
   call: KeysCall,
   cause: "CompareAndSwap" | "CompareAndDelete",
@@ -159,7 +159,7 @@ export function inTheirWay(init: Partial<Request>, { dialect }: LegacyParts): Re
   return Request.create(isParticular ? { ...init, dialect } : init);
 }
 
-/** Puts a request into the log of the leader; resolves with the response. */
+/** Proposes a request on the leader, and resolves with the response. */
 async function dispatch(request: Request, call: KeysCall & { makesNode: boolean }): Promise<HttpResponse> {
   const redirect = redirectToLeader(call.request, call);
   if (redirect !== undefined) return redirect;

@@ -30,14 +30,14 @@ export function machineUrls(parts: LegacyParts): string[] {
   return all.flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
 }
 
-/** Returns counts of operations; 0.2 knew no compare-and-delete. */
+/** Returns the operation counts. 0.2 had no compare-and-delete. */
 export function showStoreStats(parts: LegacyParts): HttpResponse {
   const { compareAndDeleteSuccess, compareAndDeleteFail, expireCount, watchers, ...counts } = parts.member.storeStats();
   const added = parts.traits.knowsDirectories ? { compareAndDeleteSuccess, compareAndDeleteFail } : {};
   return statsResponse(JSON.stringify({ ...counts, ...added, expireCount, watchers }), parts);
 }
 
-/** Returns figures of this member. A lone server never changed its role, so it showed none. */
+/** Returns this member's statistics. A standalone server never changed its role, so it reported no role. */
 export function showSelfStats(parts: LegacyParts): HttpResponse {
   const { member, traits } = parts;
   const stats = member.selfStats();
@@ -58,7 +58,7 @@ export function showSelfStats(parts: LegacyParts): HttpResponse {
   return statsResponse(JSON.stringify(body), parts);
 }
 
-/** Returns the leader's figures of its followers, by their names; 403 on other members. */
+/** Returns the leader's statistics of its followers, by name; 403 on other members. */
 export function showLeaderStats(parts: LegacyParts): HttpResponse {
   const followers = parts.member.followerStats();
   if (followers === undefined) return { ...textResponse("not current leader"), status: 403 };

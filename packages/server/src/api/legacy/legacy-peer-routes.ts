@@ -24,7 +24,7 @@ import { dismiss, machineName, takeIn } from "./machine-changes.ts";
 /** The store version that these releases exchanged. They refused peers with any other. */
 const storeVersion = "2";
 
-/** The member with its guard, and the release to show. */
+/** The member, its auth guard, and the release to emulate. */
 export interface LegacyPeerOptions extends Pick<LegacyOptions, "member" | "dialect" | "guard" | "protect"> {
   /** The number of active machines, used if the cluster does not store its own setting. */
   readonly activeSize: number;
@@ -92,7 +92,7 @@ interface AdminCall extends LegacyParts {
   readonly path: string;
 }
 
-/** Reading needs no rights, as with members elsewhere. */
+/** Reads need no permission, like the member lists of the other APIs. */
 function guardedAdmin(request: HttpRequest, call: AdminCall): HttpResponse | Promise<HttpResponse> | undefined {
   if (request.method === "GET" || !call.path.startsWith("/v2/admin/")) return serveAdmin(request, call);
   const serve = (): HttpResponse | Promise<HttpResponse> => serveAdmin(request, call) ?? pageNotFound();

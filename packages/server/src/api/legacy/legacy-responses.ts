@@ -20,7 +20,7 @@ export function keysHeaders({ member, traits }: LegacyParts, index: number): Rec
   };
 }
 
-/** Returns a problem with a parameter, which carries the present index. */
+/** Returns the error for an invalid parameter, with the current index. */
 export function parameterError(code: V2ErrorCode, cause: string, parts: LegacyParts): HttpResponse {
   return numberedError({ code, cause, index: parts.member.index() }, parts);
 }

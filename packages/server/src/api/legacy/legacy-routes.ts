@@ -22,7 +22,7 @@ import { showLeader, showLeaderStats, showMachines, showSelfStats, showStoreStat
 import { accessError, bareRedirect, textResponse, whenAllowed } from "./legacy-responses.ts";
 import { serveV1Keys, serveV1Watch } from "./v1-keys.ts";
 
-/** The member with its guard, and the release to serve its clients as. */
+/** The member, its auth guard, and the release to emulate for clients. */
 export interface LegacyOptions {
   readonly member: V2Member;
   readonly dialect: LegacyDialect;
@@ -31,11 +31,11 @@ export interface LegacyOptions {
   readonly cors: readonly string[];
   /** Further pages, tried after the API's own. */
   readonly others?: readonly LegacyRoute[];
-  /** Puts authentication before all routes; it sees clean paths only, and its responses get the CORS headers. */
+  /** Wraps all routes in authentication. It sees only canonical paths, and its responses get the CORS headers. */
   readonly protect?: (routes: HttpHandler) => HttpHandler;
 }
 
-/** Serves paths of its own, decoded; returns undefined for others. */
+/** Serves the decoded paths that it recognizes, and returns undefined for others. */
 export type LegacyRoute = (request: HttpRequest, path: string) => HttpResponse | Promise<HttpResponse> | undefined;
 
 /** Returns the handler of a client port. */

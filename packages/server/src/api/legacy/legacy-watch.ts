@@ -6,7 +6,7 @@ import type { KeysCall, LegacyParts } from "./legacy-dialect.ts";
 import { legacyEvent } from "./legacy-events.ts";
 import { keysHeaders, parameterError, treeError } from "./legacy-responses.ts";
 
-/** Resolves with the response to a watch on a key, which goes on where the client requests a stream. */
+/** Resolves with the response to a watch on a key. The watch continues after an event if the client requests a stream. */
 export async function watchKeys(call: KeysCall): Promise<HttpResponse> {
   const { values, traits, member, path, request } = call;
   const waitIndex = values.get("waitIndex") ?? "";

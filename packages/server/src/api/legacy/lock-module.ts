@@ -292,7 +292,7 @@ export class LockModule {
   }
 }
 
-/** Renewals that go on until they are stopped. */
+/** A periodic renewal that runs until it is stopped. */
 interface KeepAlive {
   /** Aborted when a renewal fails unexpectedly. */
   readonly broken: AbortSignal;
@@ -303,7 +303,7 @@ const leastRenewalMs = 250;
 /** Timer delays are limited to 31 bits of milliseconds. */
 const longestRenewalMs = 2_000_000_000;
 
-/** Returns a problem that the module names itself. */
+/** Returns an error that originates in the lock module itself. */
 export function moduleError(code: V2ErrorCode, cause: string): HttpResponse {
   const { message, http } = v2Errors[code];
   const headers = { "Content-Type": guessedType, "X-Content-Type-Options": "nosniff", "X-Etcd-Index": "0" };

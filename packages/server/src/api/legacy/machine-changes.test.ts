@@ -66,7 +66,7 @@ const refused = [
 ] as const;
 
 for (const [what, fields, status, text] of refused) {
-  test(`a machine with ${what} does not join, and nothing is changed`, async () => {
+  test(`a machine with ${what} cannot join, and nothing is changed`, async () => {
     const { member, join } = joining();
     const members = member.members();
     const index = member.index();

@@ -19,7 +19,7 @@ export interface MachineMonitorParts {
 
 const roundMs = 1_000;
 
-/** Removes machines from `start()` to `stop()`, while this one leads. */
+/** Removes unreachable machines between `start()` and `stop()`, while this member is the leader. */
 export class MachineMonitor {
   readonly #parts: MachineMonitorParts;
   /** When each other machine was last reached, or when this one became leader. */

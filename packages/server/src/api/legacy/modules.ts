@@ -11,7 +11,7 @@ import type { LegacyRoute } from "./legacy-routes.ts";
 import { LockModule, lockKeys, moduleError } from "./lock-module.ts";
 import { anyFormValues } from "./multipart-form.ts";
 
-/** The member with its guard, and the release whose modules to serve. */
+/** The member, its auth guard, and the release whose modules to serve. */
 export interface ModulesOptions {
   readonly member: V2Member;
   readonly clock: Clock;
@@ -41,7 +41,7 @@ export function createModules({ member, clock, guard, generation, onLoginRequire
 
 type ModuleHandler = (request: HttpRequest, key: string) => HttpResponse | Promise<HttpResponse> | undefined;
 
-/** Returns the handler behind the guard: locks are keys, and guarded like them. */
+/** Wraps a handler in the auth guard. Locks are keys, and need the same permissions. */
 function withGuard(serve: ModuleHandler, guard: V2AuthGuard): ModuleHandler {
   return (request, key) => {
     const allowed = guard.mayAccess(request, { path: `${lockKeys}${key}`, recursive: false });

@@ -17,7 +17,7 @@ export interface OpsProcess {
   vars(): Readonly<Record<string, unknown>>;
 }
 
-/** Returns a view of the member and its process; it holds nothing of its own. */
+/** Returns a stateless view of the member and its process. */
 export function createOpsMember(member: Member, process: OpsProcess): OpsMember {
   return {
     alarms: () => member.alarms.get(AlarmType.NONE).map((one) => alarmName(one.alarm)),
@@ -30,7 +30,7 @@ export function createOpsMember(member: Member, process: OpsProcess): OpsMember 
         // A probe would time out before the read does.
         if (member.cluster.isolation.isActive) return etcdError("noLeader").text;
         if (member.applyMonitor.isStalled) return "this member cannot apply committed entries; check its disk";
-        // A read needs no disk here, whereas in etcd a disk that hangs fails it too.
+        // A read needs no disk I/O here, whereas in etcd a stalled disk also makes it fail.
         const { stall } = member.commitMonitor;
         if (stall !== undefined) return stall;
 

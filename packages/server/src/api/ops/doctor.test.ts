@@ -39,7 +39,7 @@ test("an idle cluster is ready and ok, and the diagnosis changes no revision", a
   assert.deepEqual([status, failuresTolerated, cluster.leader!.member!.store.currentRevision], ["ok", 1, 1]);
 });
 
-test("any disks that hang in an idle cluster are found from any endpoint, and leave no margin", async () => {
+test("stalled disks in an idle cluster are detected from any endpoint, and no further failure is tolerated", async () => {
   for (const stuck of [[0], [1], [2], [0, 1], [0, 2], [1, 2]])
     for (const asked of [0, 1, 2]) {
       const cluster = await FakeCluster.start(3);
@@ -53,7 +53,7 @@ test("any disks that hang in an idle cluster are found from any endpoint, and le
 });
 
 for (const size of [1, 3])
-  test(`no member of ${size} is ready while a write cannot commit, and all are once it has`, async () => {
+  test(`no member of ${size} is ready while a write cannot commit, and all are ready once it commits`, async () => {
     const cluster = await FakeCluster.start(size);
     await idle(cluster, 1_000);
     const leader = cluster.leader!;

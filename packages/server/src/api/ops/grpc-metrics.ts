@@ -9,7 +9,7 @@ import type { Counter, Metrics } from "../../ports/index.ts";
 /** The kind of a method, as a value of the label `grpc_type`. */
 export type GrpcType = "unary" | "client_stream" | "server_stream" | "bidi_stream";
 
-/** Counts of one method; the caller keeps it, so that counting needs no look-up. */
+/** The counters of one method. The caller retains them, so that counting needs no lookup. */
 export interface GrpcMethodMetrics {
   readonly started: Counter;
   readonly received: Counter;

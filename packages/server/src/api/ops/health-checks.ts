@@ -11,7 +11,7 @@ import type { OpsMember } from "./ops-member.ts";
 type Check = () => Promise<string | undefined> | string | undefined;
 type Checks = ReadonlyMap<string, Check>;
 
-/** The member that health pages check, and where failures go. */
+/** The member to check, and where failures are reported. */
 export interface HealthCheckOptions {
   readonly member: OpsMember;
   readonly metrics: Metrics;

@@ -217,7 +217,7 @@ test("routes accept only GET where etcd does, and /metrics accepts every method"
   );
 });
 
-test("/debug/vars has Go's form", async () => {
+test("/debug/vars has the format of Go's expvar", async () => {
   await expect("/debug/vars", {
     status: 200,
     body: '{\n"cmdline": ["etcd"],\n"raft.status": {"id":"1"}\n}\n',

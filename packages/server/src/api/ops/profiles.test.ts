@@ -40,7 +40,7 @@ for (const [target, status, text] of refusals)
     assert.deepEqual([response?.status, response?.body], [status, text]);
   });
 
-test("while a profile is taken, others are refused", async () => {
+test("a profile request is refused while another profile is in progress", async () => {
   const response = await fixture(() => Promise.resolve(undefined))("/debug/pprof/heap");
   assert.equal(response?.status, 503);
 });

@@ -62,7 +62,7 @@ export class AccessGate {
     this.#parts = parts;
   }
 
-  /** Returns the handler behind the gate. Paths must arrive decodable and clean. */
+  /** Wraps a handler in the gate's checks. Paths must be decodable and canonical. */
   protect(handler: HttpHandler, { rules, redirects }: GatedRoutes): HttpHandler {
     return (request) => {
       const route = routeRuleOf(rules, decodePath(request.path) ?? request.path);
@@ -117,7 +117,7 @@ export class AccessGate {
     });
   }
 
-  /** Returns the response with a body that ends before the first piece which its client may no longer read. */
+  /** Wraps a streamed response so that its body ends as soon as the client is no longer authorized to read it. */
   #watched(response: HttpResponse, { gated, state }: { gated: Gated; state: number }): HttpResponse {
     if (!isStream(response.body)) return response;
 

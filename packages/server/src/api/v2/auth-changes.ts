@@ -17,7 +17,7 @@ export function isAuthProblem(outcome: object): outcome is AuthProblem {
   return "problem" in outcome;
 }
 
-/** Returns the user with what a request grants and revokes; `password` is the new hash, empty to keep the old. */
+/** Returns the user after a request's grants and revocations. `password` is the new hash, or empty to keep the old one. */
 export function changedUser(old: V2User, change: V2User, password: string): V2User | AuthProblem {
   const roles = new Set(old.roles);
   for (const role of change.grant ?? []) {

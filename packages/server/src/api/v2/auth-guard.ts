@@ -42,7 +42,7 @@ export class V2AuthGuard {
     return this.#store.isEnabled;
   }
 
-  /** Returns whether a request may touch a key; at once while auth is off. */
+  /** Returns whether a request may access a key; synchronously while authentication is disabled. */
   mayAccess(request: HttpRequest, access: KeyAccess): boolean | Promise<boolean> {
     return this.#store.isEnabled ? this.#mayAccess(request, access) : true;
   }
@@ -96,7 +96,7 @@ export class V2AuthGuard {
   }
 
   async #isRight(password: string, hash: string): Promise<boolean> {
-    // A changed password has another hash, so what is remembered of the old one is never looked up again.
+    // A changed password has a different hash, so the cache entry of the old one is never used again.
     const key = `${hash}\n${password}`;
     if (this.#remembered.has(key)) return true;
     if (!(await this.#passwords.matches(password, hash))) return false;

@@ -40,7 +40,7 @@ export const rootRole: V2Role = {
   revoke: noPermissions,
 };
 
-/** The role of unauthenticated clients, as it is made when auth is turned on. */
+/** The role of unauthenticated clients, as it is created when authentication is enabled. */
 export const guestRole: V2Role = { ...rootRole, role: "guest" };
 
 /** Returns whether permissions allow nothing at all. */
@@ -96,7 +96,7 @@ export function parseUser(text: string): V2User | undefined {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** A field of the wrong type; never leaves this file. */
+/** Thrown for a field of the wrong type, and always caught in this file. */
 class FieldTypeError extends Error {}
 
 function parse<T>(text: string, read: (fields: Fields) => T): T | undefined {

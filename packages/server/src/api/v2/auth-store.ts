@@ -48,7 +48,7 @@ export class V2AuthStore {
     this.#passwords = passwords;
   }
 
-  /** Whether requests are checked at all. */
+  /** Whether v2 authentication is enabled. */
   get isEnabled(): boolean {
     return this.#member.peek(enabledPath)?.value === "true";
   }

@@ -49,7 +49,7 @@ export function createAuth(
   };
 }
 
-/** Checks method and rights, then serves. */
+/** Checks the HTTP method and the caller's permission, then serves the request. */
 async function asRoot(
   call: Call,
   { methods, serve }: { methods: readonly string[]; serve: () => Promise<HttpResponse> | HttpResponse },

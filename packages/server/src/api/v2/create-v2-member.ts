@@ -13,7 +13,7 @@ export interface V2MemberParts {
   readonly stats: PeerStats | undefined;
 }
 
-/** Bytes of a node in the live store beyond its path and value. */
+/** Bytes of a node in the backend beyond its path and value. */
 const nodeOverheadBytes = 256;
 const noAppends = { sendAppendRequestCount: 0, recvAppendRequestCount: 0 };
 

@@ -1,4 +1,4 @@
-/** Brings the requests of the v2 and 0.x APIs and of the operational endpoints to `Admission`. The JSON gateway's pass the v3 gate. */
+/** Passes v2, 0.x and operational HTTP requests to `Admission`. JSON gateway requests go through the v3 call gate instead. */
 import { type GrpcCode, gatewayStatusOf, grpcCodes, type RequestKind } from "@etcd-ts/proto";
 import type { ClientTraffic } from "../../features/limits/index.ts";
 import { type Admission, type ClientRequest, clientAddressOf, isDelay, type Refusal } from "../../member/index.ts";
@@ -50,7 +50,7 @@ export function withAdmission(handler: HttpHandler, parts: HttpAdmissionParts): 
       const { code, message } = refusal ?? { code: grpcCodes.ok, message: "" };
       const recorded = admission.finish(request, { code, message, responseBytes, http: response });
       if (kind === "watch") return countedAsWatch(response, { request, http, ...parts });
-      // A stream that was replaced would never be closed.
+      // Never replace a streamed response with an error, because the stream would not be closed.
       const isWhole = typeof body === "string" || body instanceof Uint8Array;
       if (recorded === undefined || !isWhole || response.status >= 300) return response;
       return recorded.then((failure) => (failure === undefined ? response : refusalResponse(failure, route)));

@@ -7,7 +7,7 @@ import { atMostSafe, expirationAfter, type Form, parseUnsigned, pathProblem } fr
 export interface KeysRequest {
   readonly request: Request;
   readonly noValueOnSuccess: boolean;
-  /** `prevIndex` as it was sent: it may be larger than what the log can hold exactly, and errors repeat it. */
+  /** `prevIndex` as it was sent. Errors quote it, and it may be too large to represent exactly in the log. */
   readonly prevIndexText: string;
 }
 
@@ -37,7 +37,7 @@ export function parseKeysRequest(input: KeysInput): KeysRequest | V2Failure {
   if (tooLarge !== undefined) return problem(210, tooLarge);
 
   if (form.values.size === 0 || (form.values.size === 1 && form.values.has("value"))) {
-    // Most requests have no conditions: there is nothing to check. Plain reads need no time in the form of the log.
+    // Fast path: most requests have no conditions to validate. Plain reads are not proposed, and need no timestamp.
     const time = method === "GET" ? 0n : nanosOf(input.nowMs);
     const val = form.values.get("value") ?? "";
     return { request: Request.create({ method, path, val, time }), noValueOnSuccess: false, prevIndexText: "" };

@@ -27,16 +27,16 @@ import type { EndRequest, RequestMeter } from "./request-meter.ts";
 import type { V2Member } from "./v2-member.ts";
 import { waitFor } from "./wait-for.ts";
 
-/** Differences between the releases that serve the keys this way. */
+/** Differences in `/v2/keys` between the releases from 2.0 on. */
 export interface KeysDialect {
-  /** Whether `noValueOnSuccess` is known: 3.3 brought it. */
+  /** Whether `noValueOnSuccess` is supported. It was added in etcd 3.3. */
   readonly knowsNoValue: boolean;
   /** Whether the event of an expired directory marks it as a directory. */
   readonly marksExpiredDirectories: boolean;
   readonly watchRules: WatchRules;
 }
 
-/** The member with its guard, and the release to serve the keys as. */
+/** The member, its auth guard, and the release to emulate. */
 export interface KeysParts {
   readonly member: V2Member;
   readonly dialect: KeysDialect;

@@ -1,4 +1,4 @@
-/** `/v2/members`: the members of the cluster, one added, removed or given other peer URLs. */
+/** `/v2/members`: lists, adds and removes members, and updates their peer URLs. */
 import { EtcdError } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
@@ -15,7 +15,7 @@ export interface MembersDialect extends PeerUrlRules {
   readonly removesLastMember: boolean;
 }
 
-/** The member with its guard, and the release to serve members as. */
+/** The member, its auth guard, and the release to emulate. */
 export interface MembersParts {
   readonly member: V2Member;
   readonly dialect: MembersDialect;
@@ -86,7 +86,7 @@ async function remove(call: Call): Promise<HttpResponse> {
   return settle(await call.member.removeMember(id), { ...call, id });
 }
 
-/** Returns the response to a change of membership that needs no content, or the refusal. */
+/** Returns the empty response to a successful membership change, or the error response. */
 function settle(outcome: MembershipOutcome, { id, dialect, headers }: Call & { id: bigint }): HttpResponse {
   switch (outcome) {
     case "idExists":
@@ -148,7 +148,7 @@ export function formatMember({ id, name, peerUrls, clientUrls }: ClusterMember):
   return `{"id":"${id.toString(16)}","name":${quote(name)},${urls}}`;
 }
 
-/** The peer URLs that a release takes. */
+/** The rules by which a release validates peer URLs. */
 interface PeerUrlRules {
   /** Schemes that a peer URL may have, as error texts list them. */
   readonly schemes: string;

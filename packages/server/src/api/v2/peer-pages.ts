@@ -1,4 +1,4 @@
-/** The list of members that the peer port of 2.3 and 3.4 shows besides their traffic. */
+/** The member list that etcd 2.3 and 3.4 serve on the peer port. */
 
 import { quote } from "../../lib/go-json.ts";
 import type { HttpRoute } from "../../ports/index.ts";

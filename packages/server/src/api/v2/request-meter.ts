@@ -28,7 +28,7 @@ const helps = {
     "Bucketed histogram of processing time (s) of successfully handled requests (non-watches), by method (GET/PUT etc.).",
 };
 
-/** Counts for all listeners of a member; series appear with their first request. */
+/** Counts the requests of all listeners of a member. A series is created by its first request. */
 export class RequestMeter {
   readonly #parts: RequestMeterParts;
   readonly #methods = new Map<string, MethodSeries>();

@@ -1,4 +1,4 @@
-/** The figures of `/v2/stats`, as releases from 2.0 on write them. */
+/** The statistics of `/v2/stats`, in the format of etcd 2.0 and later. */
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import type { FollowerStats, HttpResponse } from "../../ports/index.ts";
 import { formatTime, nanosOf } from "../../state/v2/index.ts";
@@ -46,7 +46,7 @@ function rates(figures: Record<string, number | undefined>): Record<string, numb
   );
 }
 
-/** Returns the leader's figures of its followers; 403 on other members. */
+/** Returns the leader's statistics of its followers; 403 on other members. */
 export function leaderStats(member: V2Member): HttpResponse {
   const followers = member.followerStats();
   if (followers === undefined) return messageResponse(403, "not current leader");
@@ -54,7 +54,7 @@ export function leaderStats(member: V2Member): HttpResponse {
   return jsonResponse(200, `{"leader":"${member.id.toString(16)}","followers":{${body}}}`);
 }
 
-/** Returns the figures of one follower as JSON. */
+/** Returns the statistics of one follower as JSON. */
 export function formatFollower({ latencyMs, failCount, successCount }: FollowerStats): string {
   return JSON.stringify({ latency: latencyMs, counts: { fail: failCount, success: successCount } });
 }

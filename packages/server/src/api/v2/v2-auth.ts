@@ -10,7 +10,7 @@ export interface V2Auth {
   readonly guard: V2AuthGuard;
 }
 
-/** Returns the users of a member's tree behind a guard. */
+/** Creates the store of v2 users and roles for a member, and its auth guard. */
 export function createV2Auth(
   member: V2Member,
   options: {

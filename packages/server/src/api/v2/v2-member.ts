@@ -23,7 +23,7 @@ export interface ClusterMember {
   readonly clientUrls: readonly string[];
 }
 
-/** Figures of `/v2/stats/self`. Rates are left out while there are none. */
+/** The statistics of `/v2/stats/self`. Rates are omitted while there are none. */
 export interface SelfStats extends AppendCounts, Partial<AppendRates> {
   readonly isLeader: boolean;
   readonly startTimeMs: number;
@@ -44,7 +44,7 @@ export interface V2Member {
   raftTerm(): number;
   /** Returns the milliseconds since 1970. */
   nowMs(): number;
-  /** Puts a request into the log; resolves with the result of applying it. `isAwaited` returns false once the client has left. */
+  /** Proposes a request; resolves with the result of applying it. `isAwaited` returns false once the client has left. */
   propose(request: Request, isAwaited?: () => boolean): Promise<V2Result>;
   read(options: ReadOptions): V2Result;
   /** Schedules large listings. If absent, they are served at once. */

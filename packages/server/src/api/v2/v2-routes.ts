@@ -12,7 +12,7 @@ import { leaderStats, selfStats, storeStats } from "./stats.ts";
 import type { V2Auth } from "./v2-auth.ts";
 import type { V2Member } from "./v2-member.ts";
 
-/** A release that serves v2 this way. */
+/** A release from 2.0 on whose v2 API can be emulated. */
 export type V2Dialect = "2.3" | "3.4";
 
 /** The differences between the two releases. */
@@ -66,7 +66,7 @@ export function createV2Routes({ member, dialect: name, auth, meter }: V2RoutesO
   };
 }
 
-/** Returns the rest of a path after a prefix that ends with a whole name; undefined for other paths. */
+/** Returns the rest of a path after a prefix of whole path segments; undefined if the path lacks that prefix. */
 function below(prefix: string, path: string): string | undefined {
   if (!path.startsWith(prefix)) return undefined;
   return path.length === prefix.length || path[prefix.length] === "/" ? path.slice(prefix.length) : undefined;

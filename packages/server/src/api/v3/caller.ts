@@ -8,7 +8,7 @@ export interface CallObserver {
   readonly clock: Clock;
 }
 
-/** The connection of a call, and how an in-process call came about. */
+/** The connection of a call, and the origin of an in-process call. */
 export interface CallPeer extends PeerInfo {
   /** Set for a call from the JSON gateway. A common name does not authenticate there, so the certificate is passed here and not in `tls`. */
   readonly gateway?: {

@@ -9,7 +9,7 @@ import type { Caller } from "./caller.ts";
 import type { CallEnded } from "./observed-call.ts";
 
 const waitingBytesMax = 1 << 20;
-/** The same for the pieces of a response. The caller converts all that wait in one turn of the event loop. */
+/** The buffer limit for the pieces of a response. The caller converts all buffered pieces in one event loop turn. */
 const waitingPieceBytesMax = 64 << 10;
 const framePrefixBytes = 5;
 /** A message that is sent in pieces is gathered up to this size, which holds the largest default put with its previous value. */

@@ -78,7 +78,7 @@ for (const share of [0.75, 0.9]) {
   });
 }
 
-test("probes, leases and releases pass the writes that wait for memory", async () => {
+test("health probes, lease requests and deletes are served while puts wait for memory", async () => {
   const { cluster, pass, call, use } = await fixture();
   await use(0.9);
   const { id } = await cluster.finish(call(Lease.LeaseGrant, { ttl: 60 }));

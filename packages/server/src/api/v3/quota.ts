@@ -20,7 +20,7 @@ export function quotaHandlers(router: V3Router, member: V3Member): Handlers<"Quo
   const change = (call: UnaryCall, asked: Partial<quotapb.QuotaChange>, done: Reply<never>) =>
     propose(member, { change: quotapb.QuotaChange.create(asked), call, router }, done);
   const whenCurrent = (call: UnaryCall, reply: Reply<never>, run: () => void) => {
-    // Without a leader the local state is the best there is, and an operator may need it most then.
+    // Without a leader, serve the local state: nothing newer is available, and an operator may need it most then.
     if (member.leaderId === 0n) run();
     else member.linearizableRead((error) => (error === undefined ? guard(router, call, run) : reply(error)));
   };

@@ -17,9 +17,9 @@ interface PendingTimer {
 }
 
 const startOf2020Ms = 1_577_836_800_000;
-/** Work that keeps scheduling another turn is a loop, not a batch. */
+/** Maximum number of consecutive turns. Work that keeps scheduling another turn is an infinite loop. */
 const turnsMax = 10_000;
-/** More timers than this in one `advance` is a timer that re-arms itself with no delay. */
+/** Maximum number of timers in one `advance`. More indicate a timer that re-arms itself with no delay. */
 const timersMax = 10_000_000;
 
 /** A `Clock` that advances only when the test advances it. */
@@ -100,7 +100,7 @@ export class FakeClock implements Clock {
     return this.#turn.length > 0;
   }
 
-  /** Timers set, not yet run and not cancelled: a test can show that nothing was left behind. */
+  /** The number of timers that have neither run nor been cancelled, so that tests can detect leaks. */
   get pendingTimers(): number {
     return this.#pending;
   }

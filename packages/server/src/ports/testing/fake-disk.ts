@@ -105,7 +105,7 @@ export class FakeDisk implements Disk {
     this.#file(path, "flip").flip(at.position, at.mask);
   }
 
-  /** A file's contents as the system shows them; not traced. */
+  /** Returns a file's current contents, including unsynced writes; not traced. */
   contents(path: string): Uint8Array {
     return this.#file(path, "read").toBytes();
   }

@@ -1,7 +1,7 @@
 /** A network without peers, for tests of a single member: sent messages are lost, and nothing arrives. */
 import type { PeerNetwork, PeerResponse } from "../index.ts";
 
-/** Loses everything; every request fails. */
+/** A network without peers: it drops every message, and every request fails. */
 export class LonelyNetwork implements PeerNetwork {
   start(): void {}
   send(): void {}

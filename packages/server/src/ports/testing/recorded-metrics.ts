@@ -1,7 +1,7 @@
 /** Metrics that a test can read back: counters and gauges by name, histograms as the number of their observations. */
 import type { Counter, Gauge, Histogram, MetricOptions, Metrics } from "../index.ts";
 
-/** A `Metrics` that keeps its figures in memory; series of one name differ by their labels. */
+/** An in-memory `Metrics` for tests. Series of the same name are distinguished by their labels. */
 export class RecordedMetrics implements Metrics {
   readonly #values = new Map<string, number>();
   readonly #reads = new Map<string, () => number>();

@@ -6,14 +6,14 @@
 import { AlarmMember, AlarmType } from "@etcd-ts/proto";
 import { type Backend, buckets, type Metrics } from "../../ports/index.ts";
 
-/** An alarm as logs, pages and errors name it. */
+/** Returns the name of an alarm as it appears in logs, pages and errors. */
 export function alarmName(alarm: AlarmType): string {
   return alarmNames[alarm] ?? String(alarm);
 }
 
 const alarmNames: Readonly<Record<number, string>> = { [AlarmType.NOSPACE]: "NOSPACE", [AlarmType.CORRUPT]: "CORRUPT" };
 
-/** Alarms read at once when loading. */
+/** The number of alarms read per page when loading. */
 const pageEntries = 1000;
 
 type AlarmBackend = Pick<Backend, "put" | "delete" | "slice">;
@@ -47,7 +47,7 @@ export class Alarms {
     for (const alarm of this.#active) this.#show(alarm, 1);
   }
 
-  /** Raises an alarm for a member and returns it, raised now or before; NONE cannot be raised. */
+  /** Raises an alarm for a member and returns it, also if it was already active. NONE cannot be raised. */
   activate(memberId: bigint, alarm: AlarmType): Readonly<AlarmMember> | undefined {
     if (alarm === AlarmType.NONE) return undefined;
     const raised = this.#find(memberId, alarm);

@@ -19,7 +19,7 @@ function fixture() {
 test("an entry from a future release is rejected with its field number, a malformed one as malformed, and neither is skipped", () => {
   const { machine } = fixture();
   for (const [digits, kind] of [
-    // The next number that etcd may give to a request about the cluster, and one of a single byte.
+    // The next field number that etcd may assign to a cluster request, and one with a single-byte tag.
     ["a2060b0881da9584f7d0e8b9a001ba51020801", "request 1303 of InternalRaftRequest"],
     ["62020801a2060b0881da9584f7d0e8b9a001", "request 12 of InternalRaftRequest"],
     ["a2060b0881da9584f7d0e8b9a001", "no request"],
@@ -32,7 +32,7 @@ test("an entry from a future release is rejected with its field number, a malfor
     );
 });
 
-test("reads and tests that etcd may put into the log change nothing", () => {
+test("range and downgradeVersionTest entries, which etcd may propose, change nothing", () => {
   const { machine } = fixture();
   for (const field of ["range", "downgradeVersionTest"] as const) {
     const [id, outcome] = machine.apply({

@@ -21,14 +21,14 @@ const revisionKey = (): Uint8Array => bytesOf("authRevision");
 /** Why a change was rejected; undefined if it was made or was a no-op. */
 export type AuthRefusal = EtcdErrorCode | undefined;
 
-/** The hash of a password; undefined where a request carried something else. */
+/** A password hash; undefined if the request did not contain a valid one. */
 export type StoredPassword = Uint8Array | undefined;
 
 export class AuthStore {
   readonly #backend: Backend;
   readonly #users: NamedRecords<authpb.User>;
   readonly #roles: NamedRecords<authpb.Role>;
-  /** Permissions of users, worked out on first use after a change. */
+  /** A cache of each user's permissions, computed on first use after a change. */
   readonly #permissions = new Map<string, UserPermissions>();
   readonly #onEnabled: (() => void)[] = [];
   #isEnabled = false;
@@ -188,7 +188,7 @@ export class AuthStore {
     return this.#changed();
   }
 
-  /** Grants a permission. One for the same keys changes its type, if it is the first that begins with that key. */
+  /** Grants a permission. An existing one for the same range is replaced if it is the role's first with that start key. */
   grantPermission(name: string, permission: authpb.Permission | undefined): AuthRefusal {
     if (permission === undefined) return "permissionNotGiven";
     if (!isGrantable(permission)) return "invalidAuthMgmt";

@@ -20,10 +20,10 @@ export interface Requester {
   readonly authRevision: number;
 }
 
-/** The requester without token and certificate. */
+/** The requester that has neither a token nor a certificate. */
 export const nobody: Requester = { username: "", authRevision: 0 };
 
-/** Keys as requests name them. */
+/** A key or key range, in the form that requests use. */
 export interface NamedKeys {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
@@ -57,7 +57,7 @@ export class Authorizer {
     return permissions.isRoot ? undefined : "permissionDenied";
   }
 
-  /** Reads of a range: gets, compares, watches. */
+  /** Authorizes reading a range, for gets, compares and watches. */
   refusalOfRead(by: Requester, keys: NamedKeys): AuthRefusal {
     return this.#access("read", by, keys);
   }

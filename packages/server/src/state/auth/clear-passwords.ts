@@ -6,7 +6,7 @@
 import type { Backend, Logger } from "../../ports/index.ts";
 import type { AuthStore } from "./auth-store.ts";
 
-/** The parts that hash passwords and keep them. */
+/** The components that hash and store passwords. */
 export interface ClearPasswordsParts {
   readonly backend: Backend;
   readonly auth: AuthStore;
@@ -33,7 +33,7 @@ export class ClearPasswords {
     return place;
   }
 
-  /** Resolves when no password waits for its hash; undefined: none does. */
+  /** Resolves when all pending passwords are hashed. Returns undefined if none is pending. */
   settled(): Promise<unknown> | undefined {
     return this.#pending.size === 0 ? undefined : Promise.all(this.#pending);
   }

@@ -2,7 +2,7 @@
  * The records of one bucket, keyed by the name in each record. All are in memory, because every request is authorized against them,
  * and changes are staged in the store.
  *
- * As in etcd, a record's key is its name. The live store cannot hold the longest keys that etcd's can, so such a record is stored
+ * As in etcd, a record's key is its name. The backend cannot hold the longest keys that etcd's can, so such a record is stored
  * under a prefix of its name plus a number. Readers of the bucket must therefore use the name inside the record.
  */
 import type { MessageType } from "@etcd-ts/proto";

@@ -1,4 +1,4 @@
-/** The hash of a password as requests carry it since 3.5: in base64. */
+/** The base64 password hash that requests carry since etcd 3.5. */
 import { EMPTY_BYTES } from "@etcd-ts/proto";
 
 /** Decodes the hash to store; undefined if it is not base64. An empty hash matches no password. */

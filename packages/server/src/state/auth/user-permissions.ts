@@ -21,7 +21,7 @@ export class UserPermissions {
     for (const role of roles) for (const permission of permissionsOf(role)) this.#add(permission);
   }
 
-  /** Whether every key that a request names by `key` and `rangeEnd` may be touched. */
+  /** Returns whether this access is allowed to every key in the range of `key` and `rangeEnd`. */
   allows(access: Access, { key, rangeEnd }: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array }): boolean {
     if (this.isRoot) return true;
     const allowed = this.#allowed[access];

@@ -33,7 +33,7 @@ export class ExpiryQueue {
     this.#checkpointIntervalMs = checkpointIntervalMs;
   }
 
-  /** Starts counting a lease down; its `expiryMs` is set. */
+  /** Starts tracking the expiry of a lease. Its `expiryMs` must be set. */
   add(lease: Lease, nowMs: number): void {
     schedule(this.#expiries, lease, lease.expiryMs);
     if (this.#checkpointIntervalMs === 0 || lease.ttl * 1000 <= this.#checkpointIntervalMs) return;
@@ -41,7 +41,7 @@ export class ExpiryQueue {
     schedule(this.#checkpoints, lease.checkpoint, nowMs + this.#checkpointIntervalMs);
   }
 
-  /** Stops counting a lease down. */
+  /** Stops tracking the expiry of a lease. */
   remove(lease: Lease): void {
     this.#expiries.remove(lease);
     if (lease.checkpoint !== undefined) this.#checkpoints.remove(lease.checkpoint);
@@ -49,7 +49,7 @@ export class ExpiryQueue {
     this.#withdrawals.delete(lease.id);
   }
 
-  /** Starts a live lease again at its full TTL. */
+  /** Resets an unexpired lease to its full TTL. */
   renew(lease: Lease, nowMs: number): void {
     lease.expiryMs = nowMs + lease.ttl * 1000;
     if (lease.remainingTtl > 0) this.#withdrawals.add(lease.id);

@@ -10,7 +10,7 @@ export interface DueItem extends HeapItem {
   dueMs: number;
 }
 
-/** A lease, queued by the time its expiry is looked at next, which is never later than its expiry while it is live. */
+/** A lease, queued by the time of its next expiry check. Until the lease expires, that time is never after its expiry. */
 export interface Lease extends DueItem {
   readonly id: bigint;
   /** Granted time to live in seconds. */
@@ -19,9 +19,9 @@ export interface Lease extends DueItem {
   remainingTtl: number;
   /** When the lease expires, in the leader's monotonic milliseconds; `Infinity` on every other member. */
   expiryMs: number;
-  /** Its revocation was handed out: it has expired and must not be renewed any more. */
+  /** Whether the lease was reported as expired, for revocation. It must not be renewed after that. */
   offered: boolean;
-  /** Its place in the queue of checkpoints, when it lives long enough to need them. */
+  /** Its item in the checkpoint queue, if its TTL is long enough to need checkpoints. */
   checkpoint: CheckpointItem | undefined;
 }
 

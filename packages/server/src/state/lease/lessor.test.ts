@@ -100,7 +100,7 @@ describe("keys of a lease", () => {
 });
 
 describe("expiry", () => {
-  test("only a leader counts down, and starts with the full TTL plus the extension", () => {
+  test("only the leader expires leases, and it starts from the full TTL plus the extension", () => {
     const { lessor, clock } = setUp();
     lessor.grant(1n, 10);
     clock.advance(60_000);
@@ -168,7 +168,7 @@ describe("expiry", () => {
     assert.deepEqual(lessor.expired(clock.nowMs(), 3), [9n]);
   });
 
-  test("the expired counter counts revocations of leases that ran out, not those of clients", () => {
+  test("the expired counter counts revocations of expired leases, not revocations by clients", () => {
     const { lessor, clock, metrics } = setUp();
     lessor.promote(0);
     lessor.grant(1n, 2);
@@ -262,7 +262,7 @@ describe("restart and checkpoints", () => {
     assert.deepEqual(lessor.dueCheckpoints(clock.nowMs()), []);
   });
 
-  test("a record that cannot be read stops the start", () => {
+  test("an unreadable lease record makes startup fail", () => {
     const { backend, open } = setUp();
     backend.put(buckets.lease, Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 9), Uint8Array.of(8, 8, 16, 60));
     assert.throws(open, LeaseCorruptError);

@@ -51,11 +51,11 @@ export interface LeaseTimeToLive {
 
 /** Settings of a `Lessor`, those with a default optional. */
 export interface LessorOptions {
-  /** Least TTL in seconds, see `minLeaseTtl`. */
+  /** Minimum TTL in seconds; see `minLeaseTtl`. */
   readonly minTtl: number;
   /** Time between checkpoints of a lease; 0 turns them off. Default 5 minutes. */
   readonly checkpointIntervalMs?: number;
-  /** Most leases that run out in one second after a change of leader. Default 750. */
+  /** Maximum number of leases that expire per second after a leader change. Default 750. */
   readonly expiriesPerSecond?: number;
 }
 
@@ -69,7 +69,7 @@ export interface LessorParts {
 }
 
 const defaultCheckpointIntervalMs = 5 * 60_000;
-/** Three quarters of what the leader revokes in a second. */
+/** Three quarters of the leader's revocation rate limit. */
 const defaultExpiriesPerSecond = 750;
 const revokesPerCall = 500;
 const checkpointsPerCall = 500;
@@ -85,7 +85,7 @@ export class Lessor {
   /** The leases that hold a checkpoint. */
   readonly #checkpointed = new Set<bigint>();
   #held = new HeldKeys();
-  /** The leader's clockwork, empty on every other member. */
+  /** The expiry and checkpoint queues. Empty unless this member is the leader. */
   readonly #queue: ExpiryQueue;
   #leading = false;
 
@@ -134,7 +134,7 @@ export class Lessor {
     return this.#leases.has(id);
   }
 
-  /** Makes a lease. `id` was chosen before the entry was proposed; 0 is no lease. */
+  /** Creates a lease. `id` was chosen before the entry was proposed; 0 means no lease. */
   grant(id: bigint, ttl: number): GrantOutcome {
     if (id === 0n) return { outcome: "leaseNotFound" };
     if (ttl > leaseTtlMax) return { outcome: "leaseTtlTooLarge" };
@@ -212,7 +212,7 @@ export class Lessor {
     return this.#held.of(id);
   }
 
-  /** Returns the ids of all leases, those that run out first in front; off the leader all count as equal. */
+  /** Returns the IDs of all leases. On the leader they are sorted by expiry, earliest first. */
   leases(): bigint[] {
     const all = [...this.#leases.values()];
     if (this.#leading) all.sort((a, b) => a.expiryMs - b.expiryMs);

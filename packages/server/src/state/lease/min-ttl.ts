@@ -6,7 +6,7 @@
 /** Longest time to live in seconds: beyond it, times in nanoseconds overflow in etcd. */
 export const leaseTtlMax = 9_000_000_000;
 
-/** Returns the seconds below which a granted time to live is raised: 2 with etcd's defaults (10 ticks of 100 ms). */
+/** Returns the minimum TTL in seconds, to which shorter ones are raised: 2 with etcd's defaults (10 ticks of 100 ms). */
 export function minLeaseTtl({ electionTicks, tickMs }: { electionTicks: number; tickMs: number }): number {
   return Math.ceil((Math.floor((3 * electionTicks) / 2) * tickMs) / 1000);
 }

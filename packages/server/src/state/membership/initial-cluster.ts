@@ -10,7 +10,7 @@ import { compareText, type MemberUrl, type Parsed, parseUrls } from "./urls.ts";
 /** Peer addresses by member name, sorted per member. */
 export type InitialCluster = ReadonlyMap<string, readonly MemberUrl[]>;
 
-/** The ids that follow from an initial cluster, the members sorted by id. */
+/** The IDs computed from an initial cluster, with the members sorted by ID. */
 export interface BootstrappedCluster {
   readonly clusterId: bigint;
   readonly members: readonly ReadonlyMember[];

@@ -17,7 +17,7 @@ export type ReadonlyMember = Readonly<Omit<Member, "peerUrls" | "clientUrls">> &
 /** The content of a membership change, other than its type and the member's ID. */
 export interface ConfigChangeContext {
   readonly member: ReadonlyMember;
-  /** Adding a voter that is already there as a learner. */
+  /** Whether the change promotes an existing learner to a voter. */
   readonly isPromote: boolean;
   /** The member that bootstrapped a cluster as releases before 2.0 did; Go members ignore the field. */
   readonly legacy: boolean;
@@ -47,7 +47,7 @@ export function decodeMember(bytes: Uint8Array, id: bigint): Parsed<ReadonlyMemb
   return context.ok ? { ok: true, value: context.value.member } : context;
 }
 
-/** Reads the context of a change; `id` is the change's own node id, which a context without one takes over. */
+/** Decodes the context of a change. `id` is the change's node ID, which is used if the context has none. */
 export function decodeConfigChangeContext(bytes: Uint8Array, id: bigint): Parsed<ConfigChangeContext> {
   const text = new TextDecoder().decode(bytes);
   const fields = parseObject(text);

@@ -20,7 +20,7 @@ function start({ maxLearners = 1 } = {}) {
   return { backend, open, membership: open() };
 }
 
-test("members are sorted by id, and a list handed out does not change", () => {
+test("members are sorted by id, and a returned list never changes", () => {
   const { membership } = start();
   membership.apply({ type: "add", member: newMember(2n ** 63n) });
   const before = membership.members;
@@ -88,7 +88,7 @@ test("a learner stays a learner when its addresses change", () => {
   assert.deepEqual([membership.member(1n)!.isLearner, membership.member(1n)!.peerUrls], [true, ["http://x:1"]]);
 });
 
-test("an announcement of a removed member is dropped, one of a stranger is a bug", () => {
+test("attributes of a removed member are ignored, and those of an unknown member fail an assertion", () => {
   const { membership } = start();
   membership.apply({ type: "add", member: newMember(1n) });
   membership.apply({ type: "remove", id: 1n });

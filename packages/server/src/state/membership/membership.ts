@@ -70,7 +70,7 @@ export class MembershipCorruptionError extends Error {
   }
 }
 
-/** Members read at once when loading. */
+/** The number of members read per page when loading. */
 const pageEntries = 1000;
 /** The value for the ID of a removed witness, among those of removed members. */
 const removedWitnessMark = "removed witness";
@@ -239,14 +239,14 @@ export class Membership {
     }
   }
 
-  /** A member's own announcement; one about a removed member is late and is dropped. */
+  /** Sets the attributes that a member has published. A late update for a removed member is ignored. */
   setAttributes(id: bigint, { name, clientUrls }: MemberAttributes): void {
     const member = this.member(id);
     if (member !== undefined) this.#save({ ...member, name, clientUrls: [...clientUrls] });
     else assert(this.#removed.has(id), () => `attributes of ${formatId(id)}, which was never a member`);
   }
 
-  /** Agrees on a version, `major.minor.0`. */
+  /** Sets the cluster version, in the form `major.minor.0`. */
   setClusterVersion(version: string): void {
     this.#clusterVersion = version;
     this.#backend.put(buckets.cluster, clusterVersionKey.slice(), encodeText(version));

@@ -35,7 +35,7 @@ export interface OwnView {
   /** The cluster that `--initial-cluster` describes. */
   readonly cluster: InitialCluster;
   readonly name: string;
-  /** Addresses resolved by name servers, where more than their texts is known. */
+  /** The addresses after DNS resolution, if they were resolved. */
   readonly resolved?: ResolvedUrls | undefined;
 }
 
@@ -74,7 +74,7 @@ export function findSelf(members: readonly ReadonlyMember[], view: OwnView): Par
   return { ok: true, value: self! };
 }
 
-/** Reads an id of another member's response header. */
+/** Reads the cluster ID from another member's response headers. */
 export function clusterIdOf(headers: Readonly<Record<string, string | undefined>>): bigint | undefined {
   return parseId(headers["x-etcd-cluster-id"] ?? "");
 }

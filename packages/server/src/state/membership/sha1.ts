@@ -13,7 +13,7 @@ export function sha1Prefix64(message: Uint8Array): bigint {
   return (BigInt(state[0]! >>> 0) << 32n) | BigInt(state[1]! >>> 0);
 }
 
-/** A one bit, zeros, and the length in bits in the last eight bytes of the last block. */
+/** Appends SHA-1 padding: a one bit, zeros, and the length in bits in the last eight bytes of the last block. */
 function pad(message: Uint8Array): Uint8Array<ArrayBuffer> {
   const padded = new Uint8Array(Math.ceil((message.length + 9) / 64) * 64);
   padded.set(message);

@@ -6,12 +6,12 @@ export interface Failure {
   readonly error: EtcdErrorCode;
 }
 
-/** Makes a failure of a key of the error table. */
+/** Creates a failure from a code in the error table. */
 export function failure(error: EtcdErrorCode): Failure {
   return { error };
 }
 
-/** Returns whether an outcome is a failure and no result. */
+/** Returns whether an outcome is a failure rather than a result. */
 export function isFailure(outcome: object): outcome is Failure {
   return "error" in outcome;
 }

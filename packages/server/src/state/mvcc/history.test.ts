@@ -55,6 +55,6 @@ test("history() leaves out the events of a very large revision, which eventsFrom
   );
 });
 
-test("history() reads as many small values as were asked for", () => {
+test("history() reads as many small values as were requested", () => {
   assert.deepEqual(partsOf(storeOf({ revisions: 1000, eventsEach: 1, valueBytes: 10 })), [511, 489]);
 });

@@ -19,7 +19,7 @@ export interface HistoryRange {
   readonly limit: number;
 }
 
-/** Bytes of large values that are read at once; below it the number of events decides. */
+/** Byte limit of one read of large values. Below it, only the number of events limits the read. */
 const sliceBytesMax = 256 * 1024;
 /** A revision larger than this is not read at once. */
 const revisionMax = { events: 2048, bytes: 1024 * 1024 } as const;

@@ -27,7 +27,7 @@ function putAll(store: MvccStore, value: number): void {
   }
 }
 
-/** A store with one generation of keys, and a leader's with two, of which the first may be compacted. */
+/** A follower's store with one version of each key, and a leader's with two, of which the first may be compacted. */
 async function behindLeader({ compacted }: { compacted: boolean }) {
   const follower = openStore();
   putAll(follower.store, 1);
@@ -64,7 +64,7 @@ function openRange(store: MvccStore): RangeCursor {
   return cursor;
 }
 
-/** The values that are still to come, each once. */
+/** Reads the remaining values of a cursor. */
 function valuesOf(cursor: RangeCursor): number[] {
   const values: number[] = [];
   while (!cursor.done)

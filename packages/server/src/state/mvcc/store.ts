@@ -52,11 +52,11 @@ export interface StoreParts {
 
 /** Settings of the store, each with a default. */
 export interface StoreOptions {
-  /** Memory for records read or written lately. Default 16 MiB. */
+  /** Size of the cache of recently read or written records. Default 16 MiB. */
   readonly cacheBytesMax?: number;
   /** Pause between two batches of a compaction. Default 2 ms. */
   readonly compactionPauseMs?: number;
-  /** Changes a compaction looks at between two pauses. Default 1000. */
+  /** The number of changes that a compaction processes between two pauses. Default 1000. */
   readonly compactionBatchMax?: number;
   /** Whether compactions are only recorded, until `runDeferredCompaction` or the next start. For stores that serve no requests. */
   readonly defersCompaction?: boolean;
@@ -457,7 +457,7 @@ export class MvccStore {
     return index === this.#index ? outcome : this.#hashKv(revision);
   }
 
-  /** Computes etcd's Hash: of all that the live store holds, keys and everything else. Waits and rejects as `hashKv` does. */
+  /** Computes etcd's Hash over the whole backend, not only the keys. Waits and rejects as `hashKv` does. */
   async hash(isWanted?: () => boolean): Promise<number> {
     const startMs = this.#parts.clock.nowMs();
     const hash = await this.#inTurn(() => hashStore(this.#parts), isWanted);

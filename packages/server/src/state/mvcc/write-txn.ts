@@ -1,6 +1,6 @@
 /**
  * One write transaction: every change in it shares one main revision and takes the next sub revision. A change is in the
- * index and staged in the live store as soon as it is made, so the caller must check beforehand that all of
+ * index and staged in the backend as soon as it is made, so the caller must check beforehand that all of
  * it can be done: there is no rollback.
  *
  * Order of effects: a put updates the index first, which yields its version, and then the record, the lease and the event. A deletion

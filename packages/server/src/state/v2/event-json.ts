@@ -41,6 +41,6 @@ export function formatNode(view: NodeView, form: NodeForm): string {
     rest += `,"nodes":[${view.nodes.map((one) => formatNode(one, form)).join(",")}]`;
   if (view.modifiedIndex !== 0) rest += `,"modifiedIndex":${view.modifiedIndex}`;
   if (view.createdIndex !== 0) rest += `,"createdIndex":${view.createdIndex}`;
-  // Cutting off the comma copies the whole text, and is left to the roots that have no key.
+  // Removing the leading comma copies the whole text, so it is done only for roots that have no key.
   return first === "" ? `{${rest.slice(1)}}` : `{${first}${rest}}`;
 }

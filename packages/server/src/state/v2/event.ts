@@ -48,7 +48,7 @@ export interface Mismatch {
 /** An expected failure of a v2 operation. */
 export interface V2Failure {
   readonly code: V2ErrorCode;
-  /** Mostly the path at fault, the namespace included. */
+  /** Usually the path that caused the error, including the namespace. */
   readonly cause: string;
   /** The index of the tree. */
   readonly index: number;
@@ -61,7 +61,7 @@ export type V2Result =
   | { readonly failure: V2Failure; readonly event?: undefined }
   | { readonly event?: undefined; readonly failure?: undefined };
 
-/** Returns whether the node was not there before: clients get status 201 then. */
+/** Returns whether the event created the node, in which case clients get status 201. */
 export function isCreated(event: V2Event): boolean {
   return event.action === v2Actions.create || (event.action === v2Actions.set && event.prevNode === undefined);
 }

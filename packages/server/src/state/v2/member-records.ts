@@ -9,7 +9,7 @@ import { Request } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
 import { namespaces } from "./paths.ts";
 
-/** The facts of a member that are kept in the tree. */
+/** The member attributes that are stored in the tree. */
 export interface RecordedMember {
   readonly id: bigint;
   readonly name: string;

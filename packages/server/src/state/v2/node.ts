@@ -10,7 +10,7 @@ import { compareKeys, isHiddenName, nameOf } from "./paths.ts";
 
 /** A node of the tree, which only the tree changes. It is in the expiry heap while it has a TTL, and in a list ordered by ID. */
 export interface TreeNode extends HeapItem, Linked<TreeNode> {
-  /** Names the node in the live store; parents have smaller ids than their children. */
+  /** Identifies the node's record in the backend. A parent has a smaller ID than its children. */
   readonly id: number;
   readonly path: string;
   readonly parent: TreeNode | undefined;
@@ -23,11 +23,11 @@ export interface TreeNode extends HeapItem, Linked<TreeNode> {
   /** Whether path and value are ASCII and need no escaping in JSON. It is cached, because they are written many times. */
   isPlain: boolean;
   readonly children: Map<string, TreeNode> | undefined;
-  /** Whether the observer has the node on its list. */
+  /** Whether the node is in the observer's list of changed nodes to stage. */
   isListed: boolean;
 }
 
-/** Sets the value of a node. */
+/** Sets the value of a node, and updates its cached `isPlain` flag. */
 export function setValue(node: TreeNode, value: string): void {
   node.value = value;
   node.isPlain = isPlain(node.path) && isPlain(value);

@@ -18,7 +18,7 @@ export function cleanPath(path: string): string {
   return `/${kept.join("/")}`;
 }
 
-/** Returns true for most clean paths: four searches for fixed texts cost a tenth of a pattern. */
+/** A fast check that returns true for most clean paths. Four substring searches cost a tenth of a regular expression. */
 function isPlainlyClean(path: string): boolean {
   return path.startsWith("/") && !path.endsWith("/") && !path.includes("//") && !path.includes("/.");
 }
@@ -28,7 +28,7 @@ export function childPath(parent: string, name: string): string {
   return parent === "/" ? `/${name}` : `${parent}/${name}`;
 }
 
-/** Returns the directory that holds `path`; the root holds itself. */
+/** Returns the parent directory of `path`. The root is its own parent. */
 export function parentPath(path: string): string {
   const at = path.lastIndexOf("/");
   return at <= 0 ? "/" : path.slice(0, at);

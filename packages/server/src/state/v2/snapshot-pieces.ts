@@ -31,7 +31,7 @@ export interface SnapshotSource {
   readonly stats: V2Stats;
 }
 
-/** The empty piece that `snapshotPieces` yields for work that has no bytes yet. */
+/** The empty piece that `snapshotPieces` yields to pause when it has no bytes yet. */
 export const breath: Uint8Array = new Uint8Array(0);
 
 const storeVersion = 2;
@@ -80,7 +80,7 @@ function* snapshotParts({ root, index, history, stats }: SnapshotSource): Genera
 }
 
 interface OpenDirectory {
-  /** Beginning of the paths below it, as JSON: with the first quote and the last slash. */
+  /** The JSON prefix of its children's paths, from the opening quote to the trailing slash. */
   readonly start: string;
   readonly children: Iterator<SnapshotNode>;
   isEmpty: boolean;

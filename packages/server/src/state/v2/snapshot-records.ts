@@ -1,5 +1,5 @@
 /**
- * Converts a snapshot in etcd's format to the records of the live store, for filling a new store. The tree is built
+ * Converts a snapshot in etcd's format to the records of the backend, for filling a new store. The tree is built
  * once, only to produce them.
  */
 

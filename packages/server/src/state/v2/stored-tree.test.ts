@@ -65,7 +65,7 @@ for (const [version, isThere] of [
   ["3.4.0", true],
   ["3.7.0", false],
 ] as const)
-  test(`a cluster's version ${version} is ${isThere ? "kept" : "left out, for etcd 3.4 would not start from it"}`, async () => {
+  test(`cluster version ${version} is ${isThere ? "kept" : "left out, for etcd 3.4 would not start from it"}`, async () => {
     const { backend } = await filled([
       { path: "/0/version", val: version },
       { path: "/1/version", val: version },

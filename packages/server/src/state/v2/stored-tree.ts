@@ -1,5 +1,5 @@
 /**
- * Reads the key space from a live store without the in-memory tree, for snapshots that are made while the tree changes.
+ * Reads the key space from a backend without the in-memory tree, for snapshots that are made while the tree changes.
  * It makes two passes over the bucket. The first records the parent of each node, in a little over twenty bytes per
  * node, and the second reads each node when it is written out. Limit: 2^31 nodes.
  */
@@ -67,7 +67,7 @@ export function* storedSnapshotPieces(view: TreeView, reader: TreeReader = {}): 
 /** The tree of releases before 2.0 had no namespaces. */
 const keysForm: NodeForm = { ...storedForm, keyStart: namespaces.keys.length };
 
-/** Yields the keys of clients alone, as 0.4 wrote them; see `storedSnapshotPieces`. */
+/** Yields only the clients' keys, in the format of etcd 0.4; see `storedSnapshotPieces`. */
 export function* storedKeysPieces(view: TreeView, stats?: V2Stats): Generator<Uint8Array> {
   const tree = new StoredTree(view);
   yield* tree.load();
@@ -155,7 +155,7 @@ class StoredTree {
     }
   }
 
-  /** Returns the root, once everything is noted. */
+  /** Returns the root. Call it after all records have been added. */
   root(): SnapshotNode {
     assert(this.#count > 0, "v2: the store holds no tree");
     return this.#node(0);

@@ -45,7 +45,7 @@ export interface TreeChange {
 /** The outcome of an operation on the tree. */
 export type TreeOutcome = TreeChange | { readonly failure: V2Failure };
 
-/** Called with every node that was made, changed or removed, so that a store can keep up. */
+/** Notified of every node that is created, changed or removed, so that the change can be persisted. */
 export interface TreeObserver {
   changed(node: TreeNode): void;
   removed(node: TreeNode): void;
@@ -100,7 +100,7 @@ export class V2Tree {
     this.#byId.add(this.#root);
   }
 
-  /** Makes the namespaces every tree has. */
+  /** Creates the namespaces that every tree has. */
   createNamespaces(): void {
     this.#observer.changed(this.#root);
     for (const path of [namespaces.members, namespaces.keys])
@@ -148,7 +148,7 @@ export class V2Tree {
     if (isV2Failure(present) && (present.code !== 100 || write.refresh)) return { failure: present };
     const previous = isV2Failure(present) ? undefined : present;
     const value = write.refresh ? previous!.value : write.value;
-    // The old state has the key as it was requested, so that a slash at its end shows: etcd never cleaned that one.
+    // The previous node shows the key as requested, with any trailing slash, because etcd never normalized it.
     return this.#make(write, { action: v2Actions.set, previous, key: write.path, path, value });
   }
 

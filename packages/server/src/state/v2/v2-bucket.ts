@@ -1,5 +1,5 @@
 /**
- * Persists the key space in the live store, with one record per node and one per history event. Both are staged only at
+ * Persists the key space in the backend, with one record per node and one per history event. Both are staged only at
  * the commit: a node that changed a hundred times is written once, events that have left the history are never written,
  * and staging nodes in ID order is much cheaper than in order of change. Until then the log has them.
  */
@@ -24,7 +24,7 @@ import {
   recordTags,
 } from "./v2-records.ts";
 
-/** The key space as a live store holds it. */
+/** The v2 key space as loaded from the backend. */
 export interface LoadedV2 {
   readonly nodes: StoredNode[];
   /** Oldest first, and without large values. */
@@ -35,7 +35,7 @@ export interface LoadedV2 {
 const pageEntries = 10_000;
 /** The values in a larger record of an event are not even parsed when the bucket is loaded. */
 const parsedBytesMax = 8 * 1024;
-/** Events beyond this are staged before the commit: they count against what the store may have staged. */
+/** Events beyond this total size are staged ahead of the commit, so that they count toward the limit on staged bytes. */
 const eventCharsMax = 1024 * 1024;
 /** Nodes beyond this size are staged early too. Up to it they wait, so that a node that changes again is written once. */
 const nodeCharsMax = 16 * 1024 * 1024;
@@ -47,7 +47,7 @@ const nodeChars = 64;
 /** Maximum number of slices that a commit waits for while nodes keep changing. */
 const slicesMax = 1_000;
 
-/** The part of the live store that changes are staged in. */
+/** The part of the backend that changes are staged in. */
 export type StagedStore = Pick<Backend, "put" | "delete" | "slice">;
 
 /** Collects changes and stages them. */
@@ -125,7 +125,7 @@ export class V2Bucket implements TreeObserver {
     return this.#changed.length + this.#leaving.length + this.#removed.size;
   }
 
-  /** Stages removals and changed nodes until they come to `chars`. */
+  /** Stages removals and changed nodes until their total size reaches `chars`. */
   #stageNodes(chars: number): void {
     let left = chars;
     for (const id of this.#removed) {
@@ -238,7 +238,7 @@ export function readStoredEvent(backend: Pick<Backend, "peek">, index: number): 
   return event;
 }
 
-/** Returns the first event after an index that the history still holds; an index beyond its last when there is none. */
+/** Returns the index of the first retained event after `index`, or an index beyond the last event if there is none. */
 function firstAfter(index: number, { firstIndex }: EventHistory): number {
   return Math.max(firstIndex, index + 1, 1);
 }

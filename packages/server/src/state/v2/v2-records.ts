@@ -1,5 +1,5 @@
 /**
- * Records of the key space in the live store, as bytes and back.
+ * Encodes and decodes the backend records of the v2 key space.
  *
  * Bucket `v2`:
  *   "n" id (8 bytes, big endian)      → JSON [directory's id, name, createdIndex, modifiedIndex, expiration, dir, value]
@@ -68,7 +68,7 @@ export function parentIdOf(key: Uint8Array, bytes: Uint8Array): number {
   return Number(text);
 }
 
-/** Reads a node from its record, and adds a directory to those by which later nodes are placed. */
+/** Decodes a node's record. A directory is added to `directories`, from which the paths of later nodes are built. */
 export function decodeNode(key: Uint8Array, bytes: Uint8Array, directories: Map<number, string>): StoredNode {
   const fields = parse(key, bytes);
   if (!Array.isArray(fields)) throw corrupt(key, "no list");
@@ -95,7 +95,7 @@ export function decodeNode(key: Uint8Array, bytes: Uint8Array, directories: Map<
 /** Matches the format of `nodeRecord`, without validating the strings of name and value. */
 const nodeForm = /^\[\d+,("(?:[^"\\]|\\.)*"),(\d+),(\d+),"(-?\d*)",(true|false),(".*")\]$/s;
 
-/** A node for direct JSON output: name and value as JSON, with their quotes, which costs a fraction of reading them. */
+/** A node for direct JSON output. Name and value stay quoted JSON strings, which is much cheaper than parsing them. */
 export interface NodeTexts {
   readonly nameJson: string;
   readonly createdIndex: number;

@@ -179,7 +179,7 @@ test("the history survives a restart, whether it was staged at once or in parts"
   assert.equal(put(reopened, "/1/next").node.modifiedIndex, 1502);
 });
 
-test("large events do not wait for the commit, small ones do", async () => {
+test("large events are staged before the commit, and small ones with it", async () => {
   const backend = new MemoryBackend();
   const store = V2Store.open({ backend });
   const stagedBy = (val: string): number => {

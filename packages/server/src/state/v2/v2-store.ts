@@ -1,7 +1,7 @@
 /**
  * The replicated v2 key space of a member: tree, history, watchers and statistics behind one interface. Changes come
  * only from the log (`apply`), so every member has the same tree and history; reads, watches and statistics are local.
- * Changes are written to the live store in the same commit as the applied index of their entries.
+ * Changes are written to the backend in the same commit as the applied index of their entries.
  */
 import type { Request } from "@etcd-ts/proto";
 import { joined } from "../../lib/bytes.ts";
@@ -29,7 +29,7 @@ export interface ReadOptions {
   readonly nowMs: number;
 }
 
-/** A request in the log that names a method no release has. */
+/** Thrown for a log entry whose v2 method no etcd release defines. */
 export class UnknownV2MethodError extends Error {
   override readonly name = "UnknownV2MethodError";
 }
@@ -56,14 +56,14 @@ export class V2Store {
     backend.beforeCommit(() => this.#bucket.stageForCommit(this.#history));
   }
 
-  /** Loads the key space of a live store; an empty one gets the tree every cluster begins with. */
+  /** Loads the key space from the backend. An empty backend gets the initial tree of a new cluster. */
   static open({ backend }: { backend: Backend }): V2Store {
     const store = new V2Store(backend);
     store.#load();
     return store;
   }
 
-  /** Reloads everything after the live store's content was replaced. Ends all watches, because they may have missed events. */
+  /** Reloads everything after the backend's content was replaced. Ends all watches, because they may have missed events. */
   reload(): void {
     this.#hub.endAll();
     this.#bucket.forget();
@@ -92,13 +92,13 @@ export class V2Store {
     return this.#tree.index;
   }
 
-  /** Whether clients keep anything here. */
+  /** Whether the tree contains any client keys. */
   get hasKeys(): boolean {
     const node = this.#tree.find(namespaces.keys);
     return !isV2Failure(node) && (node.children?.size ?? 0) > 0;
   }
 
-  /** True while anything waits to expire: the leader proposes `SYNC` only then. */
+  /** Whether any node has a TTL. The leader proposes `SYNC` only then. */
   get hasTtlKeys(): boolean {
     return this.#tree.expiringCount > 0;
   }
@@ -113,7 +113,7 @@ export class V2Store {
     return this.#recursiveReads;
   }
 
-  /** Watches requested, whether or not there was something to wait for. */
+  /** The number of watch requests, including those that did not have to wait. */
   get watchRequests(): number {
     return this.#watchRequests;
   }
@@ -148,7 +148,7 @@ export class V2Store {
     return this.#tree.peek(path, this.#nowNs);
   }
 
-  /** Returns a watcher that waits for a change, or has the first in the history that fits. */
+  /** Returns a watcher that waits for a change, or that already has the first matching event from the history. */
   watch(options: WatchOptions): V2Watcher | V2Failure {
     this.#watchRequests++;
     const path = cleanPath(options.path);

@@ -1,7 +1,7 @@
 /**
- * The record in bucket "meta" that compares the size of an imported bbolt database with the size of the live store made from it.
+ * The record in bucket "meta" that compares the size of an imported bbolt database with the size of the backend made from it.
  *
- *   | bytes in use in the database, 8 bytes | bytes of the live store, 8 bytes; 0 until the store is first opened |
+ *   | bytes in use in the database, 8 bytes | bytes of the backend, 8 bytes; 0 until the store is first opened |
  */
 import { type Backend, type BackendEntry, buckets } from "../../ports/index.ts";
 

@@ -46,7 +46,7 @@ for (const [bucket, encode] of [
   [buckets.authRoles, (name: Uint8Array) => authpb.Role.encode(authpb.Role.create({ name }))],
   [buckets.authUsers, (name: Uint8Array) => authpb.User.encode(authpb.User.create({ name }))],
 ] as const) {
-  test(`names of any length in ${bucket} fit the live store, and are written back in full`, async () => {
+  test(`names of any length in ${bucket} fit the backend, and are written back in full`, async () => {
     const lookAlike = `${"r".repeat(backendKeyBytesMax - 8)}\0\0\0\0\0\0\0\0`;
     const names = [1, 1977, 1978, 1979, 2500, 5000, 32_768].map((length) => "r".repeat(length));
     const keys = [...names, lookAlike, "z"].map(text).sort(compareBytes);

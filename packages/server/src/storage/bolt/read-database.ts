@@ -1,5 +1,5 @@
 /**
- * Reads etcd's database file as the content of a live store: keys, leases, users and roles, alarms and the cluster version. The members
+ * Reads etcd's database file as the content of a backend: keys, leases, users and roles, alarms and the cluster version. The members
  * and the position in the log are left out, because they belong to the cluster that the file came from. Anything else that cannot be
  * kept is an error.
  */
@@ -71,7 +71,7 @@ function copyOf(entry: BackendEntry): BackendEntry {
   return { key: new Uint8Array(entry.key), value: new Uint8Array(entry.value) };
 }
 
-/** Returns users or roles in the order of the keys that the live store takes. Each record holds its full name. */
+/** Returns users or roles sorted by their backend keys, which may be shortened. Each record holds its full name. */
 function underStoreKeys(bucket: Bucket, entries: readonly BackendEntry[]): BackendEntry[] {
   const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
   const names = new Set<string>();

@@ -1,5 +1,5 @@
 /**
- * Writes the live store as etcd's database file, which is also the snapshot format: the same buckets, keys and values.
+ * Writes the backend as etcd's database file, which is also the snapshot format: the same buckets, keys and values.
  * Data specific to this server is left out: the v2 tree and some keys in bucket "meta".
  *
  * Source: the schema packages of etcd 3.5 to 3.7. Releases before 3.6 ignore the storage version.
@@ -44,8 +44,8 @@ const metaNames = ["confState", "consistent_index", "finishedCompactRev", "sched
 const encoder = new TextEncoder();
 
 /**
- * Writes the file in slices of work; returns its layout. As `BulkWriter` does: without `write` it only measures, and with the
- * layout of that the bytes come in order.
+ * Writes the file in slices of work; returns its layout. As `BulkWriter` does: without `write` it only computes the layout; given
+ * that layout, it writes the bytes in order.
  */
 export function* writeDatabase(
   { view, storageVersion, extensionPrefixes, dropsLeaseCheckpoints }: DatabaseContent,
@@ -86,7 +86,7 @@ interface Scan {
   readonly omitsValues?: boolean;
 }
 
-/** Passes on a blank of the full size for each record whose value was left out: measuring looks only at sizes. */
+/** Substitutes a zero-filled record of the full size for each whose value was omitted. The layout depends only on sizes. */
 function measuring(visit: VisitEntry): VisitEntry {
   let blank = new Uint8Array(0);
   return (name, record, omittedBytes = 0) => {
@@ -106,7 +106,7 @@ function* scan(view: DatabaseContent["view"], { bucket, visit, omitsValues }: Sc
   }
 }
 
-/** Visits users or roles under their full names, by which Go's etcd looks them up. The live store shortens the longest ones. */
+/** Visits users or roles under their full names, by which Go's etcd looks them up. The backend shortens the longest ones. */
 function* scanByName(view: DatabaseContent["view"], { bucket, visit }: Scan): Generator<undefined> {
   const codec = bucket === authRoles ? authpb.Role : authpb.User;
   const entries: BackendEntry[] = [];

@@ -10,7 +10,7 @@ test("quick syncs are done directly, long writes and long runs are not", () => {
   assert.equal(policy.choosesDirect(1000, 4), false);
 });
 
-test("a slow disk is left to the thread pool", () => {
+test("fsyncs on a slow disk run in the thread pool", () => {
   const policy = new SyncPolicy("adaptive");
   for (let nowMs = 0; nowMs < 100; nowMs++) policy.tookDirect(1.1, nowMs);
   assert.equal(policy.choosesDirect(1000, 0), false);
@@ -26,7 +26,7 @@ test("a stall moves syncs to the pool for ten times as long", () => {
   assert.equal(policy.choosesDirect(1000, 0), true);
 });
 
-test("the average of a slow disk does not forbid the next trial", () => {
+test("a high average latency does not prevent the next trial of direct mode", () => {
   const policy = new SyncPolicy("adaptive");
   for (let nowMs = 0; nowMs < 100; nowMs++) policy.tookDirect(1.5, nowMs);
   policy.tookPool(0.5, 1000);

@@ -351,7 +351,7 @@ test("writes and syncs are counted", async () => {
   assert.equal(fakes.metrics.value("etcd_disk_wal_write_bytes_total"), 80);
 });
 
-test("a batch appended by an acknowledgement is not lost and not nested", async () => {
+test("a batch appended from an acknowledgement callback is not lost and causes no recursion", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes, { syncMode: "direct" });
   const ended: number[] = [];

@@ -22,7 +22,7 @@ export interface ServedDialect {
   ask(line: string, asked?: Asked): Promise<HttpResponse>;
 }
 
-/** Serves a dialect over a member that has just begun. */
+/** Starts a new member and serves a dialect on it. */
 export function serveDialect(dialect: Dialect): ServedDialect {
   const clock = new FakeClock();
   const member = new InProcessMember({ dialect, name: "m0", peerUrl: "http://p:1", clientUrl: "http://c:1", clock });

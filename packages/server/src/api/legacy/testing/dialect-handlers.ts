@@ -26,7 +26,7 @@ import {
 import { createLegacyHandler, createLegacyPeerHandler, createModules, type LegacyRoute } from "../index.ts";
 import type { Dialect } from "./in-process-member.ts";
 
-/** The member with its guard, and the release to serve it as. */
+/** The member, its auth guard, and the release to emulate. */
 export interface DialectOptions {
   readonly member: V2Member;
   readonly clock: Clock;
@@ -76,7 +76,7 @@ function modulesOf({ member, clock, dialect, guard }: DialectOptions & { guard: 
   return dialect === "0.2" || dialect === "0.3" ? createModules({ member, clock, guard, generation: dialect }) : [];
 }
 
-/** The gateway came with 3.0. */
+/** The JSON gateway was added in etcd 3.0. */
 const beforeGateway: HttpRoute = (request) => (request.path === "/v3" ? pageNotFound() : undefined);
 
 /** The route for Raft traffic, which these handlers do not serve. */

@@ -31,7 +31,7 @@ import { recordFirstClusterConfig } from "../index.ts";
 /** The releases that can be served. */
 export type Dialect = "0.2" | "0.3" | "0.4" | "2.3" | "3.4";
 
-/** Settings that a member of a test begins with. */
+/** The initial settings of a test member. */
 export interface InProcessMemberOptions {
   readonly dialect: Dialect;
   readonly name: string;

@@ -12,7 +12,7 @@ export const branchChildrenMax = 128;
 /** A node of the tree at any level. */
 export type Node = Branch | Leaf;
 
-/** The branch. Not for use outside this folder. */
+/** An inner node of the B+ tree. Not for use outside this folder. */
 export class Branch {
   readonly children: Node[];
   /** `bounds[i]` is not above any key of child i and above every key of child i-1; `bounds[0]` is never looked at. */
@@ -94,7 +94,7 @@ export class Branch {
     this.#heads = [];
   }
 
-  /** Cuts the branch in two; appending at the end leaves the left one nearly full. */
+  /** Splits the branch in two. When appending at the end, the left one stays nearly full. */
   split(appending: boolean): { bound: Uint8Array; right: Branch } {
     const at = appending ? this.children.length - 1 : this.children.length >> 1;
     const children = this.children.splice(at);

@@ -105,7 +105,7 @@ class SizeClass {
   }
 }
 
-/** Histories by handle. A handle is dead once `append` or `dropFirst` returned another one. */
+/** Stores histories by handle. A handle is invalid once `append` or `dropFirst` has returned a different one. */
 export class HistoryPool {
   readonly #classes: SizeClass[] = [];
 

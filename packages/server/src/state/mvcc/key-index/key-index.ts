@@ -78,7 +78,7 @@ class Path {
 
 const nothingShared = new SharedPrefix();
 
-/** The index. All methods are synchronous; nothing handed out refers to its memory. */
+/** The key index. All methods are synchronous, and no result refers to its internal memory. */
 export class KeyIndex {
   #root: Node = new Leaf();
   readonly #histories = new HistoryPool();
@@ -372,7 +372,7 @@ export class KeyIndex {
     return node;
   }
 
-  /** Adds a key where the last descent led. */
+  /** Inserts a key into the leaf that the last search found. */
   #insert(leaf: Leaf, position: number, { key, state }: { key: Uint8Array; state: KeyState }): void {
     if (leaf.isFull(this.#leafKeysMax)) {
       // Keys that arrive in order should leave the earlier leaves full.
@@ -391,7 +391,7 @@ export class KeyIndex {
     this.#changeCount++;
   }
 
-  /** Puts a new right sibling into the tree, splitting branches upwards as needed. Uses up the path. */
+  /** Inserts a new right sibling into the tree, splitting branches upwards as needed. Invalidates the path. */
   #grow(split: { left: Node; right: Node; bound: Uint8Array; appending: boolean }): void {
     const path = this.#path;
     if (path.length === 0) {
@@ -466,7 +466,7 @@ export class KeyIndex {
     this.#shrinkRoot();
   }
 
-  /** Removes the empty node the path leads to. Uses up the path. */
+  /** Removes the empty node that the path leads to. Invalidates the path. */
   #removeChild(): void {
     const path = this.#path;
     if (path.length === 0) {

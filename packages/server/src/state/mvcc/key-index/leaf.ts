@@ -43,7 +43,7 @@ export interface KeyState {
   readonly bytes: number;
 }
 
-/** The leaf. Not for use outside this folder. */
+/** A leaf node of the B+ tree. Not for use outside this folder. */
 export class Leaf {
   count = 0;
   /** Keys whose newest revision is not a tombstone. */
@@ -70,7 +70,7 @@ export class Leaf {
     this.order = new Uint16Array(memory, numbersBytes + wordsBytes + 2 * headsBytes, leafKeysMax);
   }
 
-  /** Returns the position of the key in `order`, or the complement (`~`) of where it would stand. */
+  /** Returns the position of the key in `order`, or the complement (`~`) of its insertion point. */
   search(key: Uint8Array, shared: SharedPrefix): number {
     const { count, heads, prefix } = this;
     if (count === 0) return ~0;

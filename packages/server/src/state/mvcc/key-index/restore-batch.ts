@@ -61,7 +61,7 @@ export class RestoreBatch {
     this.#arena.set(key, startOf(at));
   }
 
-  /** Visits the changes by key, then by revision, and empties the batch; key and state are lent until `visit` returns. */
+  /** Visits the changes by key, then by revision, and empties the batch. Key and state are valid only until `visit` returns. */
   drain(visit: (key: Uint8Array, state: KeyState) => void): void {
     const marks = this.#sorted();
     const state = { createRevision: 0, modRevision: 0, sub: 0, version: 0, dead: false, leased: false, bytes: 0 };
@@ -188,7 +188,7 @@ function startOf(at: number): number {
   return at * 8 + keyOffset;
 }
 
-/** Returns the position a mark holds; the remainder operator would cost more than the comparison it is for. */
+/** Returns the position in a mark. Avoids the remainder operator, which would cost more than the comparison that needs it. */
 function positionOf(mark: number): number {
   return mark - Math.floor(mark / positions) * positions;
 }

@@ -9,9 +9,9 @@
  * comparisons can skip those bytes. Initially both bounds are unknown and share nothing.
  */
 export class SharedPrefix {
-  /** Bytes the searched key is known to share with the lower end of the interval left. */
+  /** The number of leading bytes that the search key is known to share with the lower bound of the remaining interval. */
   low = 0;
-  /** Bytes it is known to share with the upper end. */
+  /** The same for the upper bound. */
   high = 0;
 
   raiseLow(bytes: number): void {

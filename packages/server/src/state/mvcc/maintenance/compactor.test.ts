@@ -81,7 +81,7 @@ test("a compaction interrupted by a crash resumes after the restart, and the rev
   assert.deepEqual(after.store.compactionHashes, []);
 });
 
-test("an open range keeps compaction from its revision until it is read or closed", () => {
+test("an open range protects its revision from compaction until it is read or closed", () => {
   const { clock, backend, store } = openOn(new MemoryDisk());
   for (let n = 0; n < 3000; n++) put(store, `k${n % 300}`, `${n}`);
   const read = store.openRange(RangeRequest.create(everything));

@@ -32,7 +32,7 @@ export interface CompactorParts {
   readonly hashes: CompactionHashes;
 }
 
-/** Settings for sharing the machine with requests. */
+/** Settings that throttle compaction in favour of requests. */
 export interface CompactionThrottle {
   /** Pause between two batches, for requests. */
   readonly pauseMs: number;
@@ -77,7 +77,7 @@ export class Compactor {
   #batchLeft = 0;
   /** Deletions that are staged since the last commit that this compactor waited for. */
   #uncommitted = 0;
-  /** The hash that the first compaction takes before it drops anything. */
+  /** The hash computation that the first queued compaction runs before it deletes anything. */
   #hashing: Generator<void, HashKv> | undefined;
   #timer: Timer | undefined;
   #compactRevision: number;

@@ -49,7 +49,7 @@ test("hashKv() equals the hashes etcd 3.4.23 gave for the same changes, before a
   }
 });
 
-test("hashKv() equals etcd's where a compaction leaves nothing, or nothing that the hashed revision sees", async () => {
+test("hashKv() equals etcd's when a compaction leaves no keys, or none that is visible at the hashed revision", async () => {
   const { clock, store } = openStore();
   const put = (key: string) => applyPut(store, PutRequest.create({ key: bytes(key), value: bytes("1") }), { leases });
   const remove = (key: string) => applyDeleteRange(store, DeleteRangeRequest.create({ key: bytes(key) }), { leases });
@@ -90,7 +90,7 @@ test("hashKv() equals what etcd 3.7.1 gives at the compacted revision itself, an
   }
 });
 
-test("a compaction leaves the hash from before it, which hashKv() repeats; the newest ten are kept", async () => {
+test("a compaction caches the hash from before it, which hashKv() returns; the newest ten are kept", async () => {
   const { clock, store } = openStore();
   fill(store);
   const taken: HashKv[] = [];

@@ -108,7 +108,7 @@ export function* hashInSlices(
   }
 }
 
-/** Returns whether any key exists at a revision; looks through the dead ones in slices. */
+/** Returns whether any key exists at a revision. Scans past deleted keys in slices. */
 function* findVisibleKey(index: KeyIndex, revision: number): Generator<void, boolean> {
   for (let start: Uint8Array = new Uint8Array(0); ; yield) {
     let isFound = false;

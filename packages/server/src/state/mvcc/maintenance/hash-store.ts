@@ -1,5 +1,5 @@
 /**
- * Hash: a CRC32C over the whole live store as of one commit. It covers each bucket's name, in name order, followed by
+ * Hash: a CRC32C over the whole backend as of one commit. It covers each bucket's name, in name order, followed by
  * its keys and values, except the log position, which changes with every entry. As in etcd, it depends on the
  * compaction's progress, and includes leases, users and roles, members, alarms and the v2 tree.
  */

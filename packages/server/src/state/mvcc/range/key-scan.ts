@@ -11,7 +11,7 @@ export class KeyScan {
   readonly #index: KeyIndex;
   readonly #plan: RangePlan;
   readonly #start: Uint8Array;
-  /** Whether keys before a descending page are left out, which a longer page would hold. */
+  /** Whether the scan of a descending page skips earlier keys, which a higher limit would include. */
   readonly skipsKeys: boolean;
   /** Keys in the interval; `undefined` until a whole walk has counted them. */
   #count: number | undefined;
@@ -41,7 +41,7 @@ export class KeyScan {
     return this.#count ?? this.#seen;
   }
 
-  /** Begins at the first key again, with the count if it is known by now. */
+  /** Restarts at the first key, and keeps the count if it is already known. */
   restart(): void {
     if (this.#seen > 0 && this.done) this.#count ??= this.#seen;
     this.#from = this.#start;

@@ -47,7 +47,7 @@ export class RangeCursor {
   #isLast: boolean;
   #answered = 0;
   #isClosed = false;
-  /** Whether the limit left something out; final when `done`. */
+  /** Whether the limit excluded some keys; final once `done` is true. */
   more: boolean;
 
   /** `onClose` is called once, when the cursor is closed or `next` has reached the end. */

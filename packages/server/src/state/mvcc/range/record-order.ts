@@ -17,7 +17,7 @@ export interface Candidate extends Revision {
 /** How candidates are made and compared. */
 export interface RecordOrder {
   readonly descending: boolean;
-  /** Returns the part of a record that it is ordered by. */
+  /** Returns the sort key of a record. */
   weigh(kv: KeyValue): number | Uint8Array;
 }
 

@@ -3,7 +3,7 @@
  */
 const blockNumbers = 8192;
 
-/** A list that grows at its end until it is reversed. */
+/** A list of versions that is append-only until it is reversed. */
 export class VersionList {
   readonly #blocks: number[][] = [[]];
   #length = 0;

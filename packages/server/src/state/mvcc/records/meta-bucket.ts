@@ -53,7 +53,7 @@ export function writeScheduledCompaction(backend: Backend, revision: number): vo
   new MetaBucket(backend).scheduledCompaction = revision;
 }
 
-/** Reads and stages the numbers of the bucket; one that is not there is 0. */
+/** Reads and stages the numbers in bucket "meta". A missing one reads as 0. */
 export class MetaBucket {
   readonly #backend: Backend;
   #appliedIndex: number;

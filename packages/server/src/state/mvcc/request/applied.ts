@@ -6,7 +6,7 @@ import type { LeaseAttachments } from "../write-txn.ts";
 /** The parts of a member that a request is applied to, besides the store. */
 export interface ApplyContext {
   readonly leases: LeaseAttachments;
-  /** Longest response of a transaction; default `responseBytesMax`. */
+  /** Maximum size of a transaction's response; default `responseBytesMax`. */
   readonly responseBytesMax?: number;
 }
 

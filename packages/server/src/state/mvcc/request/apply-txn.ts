@@ -103,7 +103,7 @@ class TxnReply {
     return this.#bytes > this.#bytesMax;
   }
 
-  /** Does the operations along a path and adds their responses to `responses`. */
+  /** Executes the operations on a path and appends their responses to `responses`. */
   *run(txn: WriteTxn, path: TxnPath, responses: Part[]): Slices<void> {
     const store = this.#store;
     let depth = 0;
@@ -160,7 +160,7 @@ class TxnReply {
     return this.#deferral.equivalentOf(request);
   }
 
-  /** Returns whether these make the response too large, and notes it if so. */
+  /** Returns whether these key-values make the response too large, and records that if so. */
   #isBeyond(kvs: readonly Uint8Array[]): boolean {
     let bytes = this.#bytes;
     for (const kv of kvs) bytes += kv.length;

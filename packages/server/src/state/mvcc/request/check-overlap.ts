@@ -1,10 +1,10 @@
 /**
  * No key may be written twice in a transaction: not put twice, nor put and deleted. Deletes may overlap each other, and the
  * two branches of one nested transaction may write the same key, since only one is taken. As in etcd, the puts of a nested
- * transaction are held against the deletes of its own level above and of the nested ones before it.
+ * transaction are checked against the deletes of the enclosing level and of earlier nested transactions.
  *
- * Unlike in etcd, a delete without end (from a key on) counts in full, unless the options request its mistake: there, what it
- * deletes may be put again, which can stop the server.
+ * Unlike in etcd, an open-ended delete is checked over its whole range. The options can request etcd's bug, by which the keys it
+ * deletes may be put again, which can crash the server.
  */
 import type { RequestOp } from "@etcd-ts/proto";
 import { SortedBytesMap } from "../../../lib/sorted-bytes-map.ts";

@@ -5,9 +5,9 @@ import { type Failure, failure } from "../failure.ts";
 const sortOrders = new Set<number>(Object.values(SortOrder));
 const sortTargets = new Set<number>(Object.values(SortTarget));
 
-/** Settings of the checks, which releases differ in. */
+/** Validation settings that differ between etcd releases. */
 export interface CheckOptions {
-  /** Most compares, and most operations of either branch, of one transaction. etcd's `--max-txn-ops`, default 128. */
+  /** Maximum number of compares, and of operations per branch, in one transaction. etcd's `--max-txn-ops`, default 128. */
   readonly maxTxnOps?: number;
   /** Treats unknown sort orders and targets as no sorting, as releases before 3.6 do. */
   readonly lenientSort?: boolean;

@@ -28,7 +28,7 @@ export interface TxnParts {
 /** The response of an applied transaction. If `deferred` is set, it takes the place of `responses`. */
 export interface AppliedTxn extends raw.TxnResponseRaw {
   deferred?: TxnParts;
-  /** The changes hold, but key-values are missing because the response would be too large. It must not be sent. */
+  /** Whether key-values are missing because the response would be too large. The writes still apply, but it must not be sent. */
   isTooLarge?: boolean;
 }
 

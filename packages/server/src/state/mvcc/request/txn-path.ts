@@ -39,7 +39,7 @@ export function findOnPath<T>(path: TxnPath, check: (operation: RequestOp) => T 
   return undefined;
 }
 
-/** Returns the operations that will be done, in order, with those of nested transactions in their place. */
+/** Returns the operations that will be executed, in order, with nested transactions flattened. */
 export function operationsOn(path: TxnPath): RequestOp[] {
   const operations: RequestOp[] = [];
   findOnPath(path, (operation) => void operations.push(operation));

@@ -1,4 +1,4 @@
-/** Random requests over a handful of keys, so that most of them meet. */
+/** Random requests over a few keys, so that most of them overlap. */
 import {
   Compare,
   CompareResult,
@@ -29,7 +29,7 @@ const span = fc.oneof(
   key.map((k) => ({ key: k, rangeEnd: fromKey })),
   fc.constant({ key: fromKey, rangeEnd: fromKey }),
 );
-/** Revisions back from the current one; negative is in the future. Requests carry them until they are run. */
+/** A revision as an offset before the current one; negative is in the future. It is resolved when the request runs. */
 const back = fc.oneof({ weight: 4, arbitrary: fc.nat(12) }, { weight: 1, arbitrary: fc.integer({ min: -2, max: -1 }) });
 const maybe = <T>(arbitrary: fc.Arbitrary<T>, otherwise: T) =>
   fc.oneof({ weight: 4, arbitrary: fc.constant(otherwise) }, { weight: 1, arbitrary });

@@ -123,7 +123,7 @@ export class NaiveStore {
     return outcome;
   }
 
-  /** The operations that will be done, those of nested transactions in their place. */
+  /** The operations that will be executed, with nested transactions flattened. */
   #chosen(request: TxnRequest): RequestOp[] {
     const state = this.at(this.revision);
     const operations = request.compare.every((c) => holds(state, c)) ? request.success : request.failure;

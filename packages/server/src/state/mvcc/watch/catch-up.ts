@@ -28,7 +28,7 @@ import { WatcherIndex } from "./watcher-index.ts";
 const runEvents = 4096;
 /** Bytes that a stream may be sent in one round. */
 const quantumBytes = 256 * 1024;
-/** Bytes that one slice may be sent as, over all streams. The streams beyond that read it again in their own turn. */
+/** Maximum bytes sent for one slice over all streams. The remaining streams read the slice again in their own turn. */
 const fanOutBytes = 1024 * 1024;
 
 /** Dependencies of the catch-up: history and clock, and the hub it belongs to. */
@@ -36,7 +36,7 @@ export interface CatchUpParts {
   readonly clock: Clock;
   readonly history: WatchHistory;
   readonly chunks: EventChunks;
-  /** Size from which on a response is cut into fragments. */
+  /** The size from which a response is split into fragments. */
   readonly fragmentBytes: number;
   /** Size of a revision's events above which they are streamed. */
   readonly largeBytes: number;
@@ -152,7 +152,7 @@ export class CatchUp {
     return 1;
   }
 
-  /** Sends a slice of history to every watcher that it brings forward without a gap; returns the cost in events. */
+  /** Sends a slice of history to every watcher that can take it without a gap; returns the cost in events. */
   #deliver(first: Watcher, batches: readonly RevisionEvents[]): number {
     const from = first.position;
     const floor = this.#pins.floorOf(first);

@@ -13,9 +13,9 @@ import type { Watcher } from "./watcher.ts";
 /** Headers and sizes of the responses that `deliver` writes. */
 export interface DeliveryParts {
   readonly headers: HeaderCache;
-  /** Size from which on a response is cut into fragments. */
+  /** The size from which a response is split into fragments. */
   readonly fragmentBytes: number;
-  /** Responses are filled with further revisions up to this. */
+  /** Further revisions are added to a response up to this size. */
   readonly answerBytes: number;
 }
 

@@ -10,7 +10,7 @@ export interface HeaderSource {
 }
 
 const tagHeader = 0x0a;
-/** Number of headers remembered; a batch of revisions goes to many streams in turn. */
+/** The number of cached headers. A batch of revisions is sent to many streams in turn. */
 const slotCount = 64;
 
 interface Slot {
@@ -20,7 +20,7 @@ interface Slot {
   readonly field: Uint8Array;
 }
 
-/** Encodes headers and remembers the last ones. */
+/** Encodes headers and caches the most recent ones. */
 export class HeaderCache {
   readonly #source: HeaderSource;
   readonly #slots = new Array<Slot | undefined>(slotCount).fill(undefined);

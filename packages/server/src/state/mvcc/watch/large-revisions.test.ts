@@ -116,7 +116,7 @@ for (const [name, shape, readsMax] of [
   });
 }
 
-test("fragments of a large revision stay below the request limit, and only the last is unmarked", async () => {
+test("fragments of a large revision stay below the request limit, and all but the last have the fragment flag", async () => {
   const member = new Member(fewLarge);
   const client = member.watch("k", { ...prefix, fragment: true });
   member.deleteAll();
@@ -186,7 +186,7 @@ test("other responses of the stream wait for the end of a large revision", async
   assert.equal(client.stream.paused, false);
 });
 
-test("a compaction right after a large revision costs its watchers no event and no previous value", async () => {
+test("watchers lose no event and no previous value to a compaction right after a large revision", async () => {
   const member = new Member(fewLarge);
   const client = member.watch("k");
   member.deleteAll();
@@ -207,7 +207,7 @@ for (const [name, room, seconds] of [
   ["stalled", 0, 11],
   ["very slow", 1, 66],
 ] as const) {
-  test(`a ${name} client delays a compaction for at most ${seconds} s, and keeps its stream until there is one`, async () => {
+  test(`a ${name} client delays a compaction for at most ${seconds} s, and keeps its stream until a compaction occurs`, async () => {
     const member = new Member(fewLarge);
     const client = member.watch("k");
     client.room = 3;

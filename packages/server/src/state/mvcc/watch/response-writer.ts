@@ -98,7 +98,7 @@ export class ResponseWriter {
   }
 }
 
-/** Below this many bytes a loop beats the call into native code. */
+/** Below this size, a loop is faster than a call into native code. */
 const loopBytesMax = 24;
 
 function put(slab: Uint8Array, at: number, piece: Uint8Array): number {

@@ -11,7 +11,7 @@ function revisions(client: WatchClient, watchId = 0): number[] {
 const upTo = (last: number): number[] => Array.from({ length: last - 1 }, (_, i) => i + 2);
 
 describe("slow watchers", () => {
-  test("a few events wait for a paused client, without the history being read", () => {
+  test("a few events are buffered for a paused client, without the history being read", () => {
     const store = new WatchFixture();
     const client = store.client();
     client.create("a");

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type WatchClient, WatchFixture } from "./testing/watch-fixture.ts";
 
-/** Revisions of the events a watch was sent since the last look. */
+/** Returns the revisions of the events that a watch has received since the last call. */
 function revisions(client: WatchClient, watchId = 0): number[] {
   const messages = client.take().filter((message) => message.watchId === watchId);
   return messages.flatMap(({ events }) => events.map(({ kv }) => kv!.modRevision));

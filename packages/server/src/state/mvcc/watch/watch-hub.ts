@@ -40,11 +40,11 @@ export interface WatchHubOptions {
   readonly answerBytes?: number;
   /** A revision with more bytes of watched events is not buffered, but streamed from the history. Default 256 KiB. */
   readonly largeRevisionBytes?: number;
-  /** Most watchers of one stream. Default 1,000,000. */
+  /** Maximum number of watchers per stream. Default 1,000,000. */
   readonly watchersPerStreamMax?: number;
-  /** Events that wait for one watcher of a paused stream before it falls behind. Default 1,024. */
+  /** Maximum number of events queued for one watcher of a paused stream, before it falls behind. Default 1,024. */
   readonly pendingPerWatcherMax?: number;
-  /** Events that wait for all watchers of a paused stream together. Default 65,536. */
+  /** Maximum number of events queued for all watchers of a paused stream. Default 65,536. */
   readonly pendingPerStreamMax?: number;
 }
 
@@ -59,7 +59,7 @@ export interface WatchHubParts {
 }
 
 const grpcOverheadBytes = 512 * 1024;
-/** More waiting events than this leave before the batch is complete. */
+/** With more queued events than this, they are flushed before the batch is complete. */
 const flushAtEvents = 16_384;
 /** An event above the default HTTP/2 window is queued even for a prompt reader, so only this many bytes of copies are made at once. */
 const fanOut = { eventBytesMin: 64 * 1024, bytesMax: 4 * 1024 * 1024 } as const;
@@ -277,7 +277,7 @@ export class WatchHub {
       // Holds back progress responses during the flush.
       watcher.stream.lagging.add(watcher);
     }
-    // Earlier revisions of this batch leave first: the batch may have compacted them.
+    // Flush the earlier revisions of this batch first, because the batch may have compacted them.
     this.flush();
     for (const watcher of watchers) {
       if (watcher.state === watcherStates.synced) this.#fallBehind(watcher);

@@ -25,7 +25,7 @@ export interface WatchMetrics {
 
 const sendBuckets = Array.from({ length: 14 }, (_, i) => 0.001 * 2 ** i);
 
-/** Declares the series of the hub, and returns those that its streams feed. */
+/** Declares the hub's metrics, and returns those that its streams update. */
 export function declareWatchMetrics(metrics: Metrics, figures: WatchFigures): WatchMetrics {
   const gauge = (name: string, help: string, read: () => number): void =>
     metrics.gaugeOf({ name: `etcd_debugging_mvcc_${name}`, help }, read);

@@ -25,25 +25,25 @@ export interface WatcherStream {
   readonly hasRoom: boolean;
   /** The number of times that the sink has resumed after a pause. */
   readonly resumeCount: number;
-  /** Watchers of this stream that read the history; the catch-up keeps it. */
+  /** The watchers of this stream that read from the history. The catch-up maintains this set. */
   readonly lagging: Set<Watcher>;
   /** Bytes that the catch-up may still send to this stream; negative after it got more than its share. */
   deficitBytes: number;
   /** Runs a slice of a replay among the long reads; undefined if the sink has none. */
   readonly queueReplay: ((slice: () => void) => void) | undefined;
-  /** Returns whether one more event can wait for a watcher. Without a pause, it will leave at once. */
+  /** Returns whether one more event can be queued for a watcher. Unless the stream is paused, it is sent immediately. */
   hasRoomFor(watcher: Watcher): boolean;
-  /** Lets an event wait for a watcher of this stream; `drain` sends it. */
+  /** Queues an event for a watcher of this stream; `drain` sends it. */
   enqueue(watcher: Watcher, event: SharedEvent): void;
   /** Discards a watcher's queued events, and returns the oldest revision among them. */
   dropPending(watcher: Watcher): number | undefined;
   /** Discards a watcher's queued events of the newest revision. */
   withdraw(watcher: Watcher, revision: number): void;
-  /** Sends the events that wait, one response a watcher in turn, until all have left or the sink pauses. */
+  /** Sends the queued events, one response per watcher in turn, until none is left or the sink pauses. */
   drain(): void;
   /** Returns how many bytes of events were written since the last call. */
   takeSentBytes(): number;
-  /** Sends a progress response that is owed, if nothing is pending before it. */
+  /** Sends a requested progress response, if nothing is pending before it. */
   sendRequestedProgress(): void;
   /** The watcher to which a large revision is being sent; nothing else is sent meanwhile. */
   readonly sendingTo: Watcher | undefined;

@@ -59,7 +59,7 @@ export class NaiveTree {
     }
   }
 
-  /** Returns the obstacle on the way to a path, if there is one. */
+  /** Returns the error if a component of the path is missing, or if one of its parents is a file. */
   blocked(path: string): NaiveResult | undefined {
     let at = "";
     for (const name of path.split("/").slice(1)) {

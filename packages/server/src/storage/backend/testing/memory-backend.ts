@@ -68,7 +68,7 @@ function lending(visit: VisitEntry): VisitEntry {
   };
 }
 
-/** The backend itself; several may follow each other on one disk, never at the same time. */
+/** An in-memory backend. Several may use one disk in succession, but never at the same time. */
 export class MemoryBackend implements Backend {
   readonly #disk: MemoryDisk;
   readonly #beforeCommit: BeforeCommit | undefined;

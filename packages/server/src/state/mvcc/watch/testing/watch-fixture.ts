@@ -146,7 +146,7 @@ export class WatchFixture {
     return new WatchClient(this.hub, { framed: true, ...options });
   }
 
-  /** Writes one revision, announced but not flushed. */
+  /** Writes one revision and notifies the hub, without a flush. */
   announce(...changes: string[]): void {
     const written = this.history.write(changes.map(changeOf));
     if (written !== undefined) this.hub.notify(written.revision, written.events);
