@@ -39,7 +39,7 @@ export class BoltBucket {
     return entry === undefined || entry.isBucket ? undefined : entry.value;
   }
 
-  /** The bucket of that name inside this one. */
+  /** Returns the nested bucket with this name, or undefined if there is none. */
   async bucket(name: Uint8Array): Promise<BoltBucket | undefined> {
     const entry = await this.#find(name);
     return entry?.isBucket === true ? this.open(entry) : undefined;

@@ -39,7 +39,7 @@ export class BoltFile {
     return this.#meta.pageCount;
   }
 
-  /** The bucket of that name; undefined when there is none. */
+  /** Returns the top-level bucket with this name, or undefined if there is none. */
   bucket(name: string): Promise<BoltBucket | undefined> {
     return this.root.bucket(new TextEncoder().encode(name));
   }

@@ -5,7 +5,7 @@
 import { BoltCorruptionError } from "./bolt-corruption-error.ts";
 import { pageHeadBytes, pageKinds, readNumber, writeNumber } from "./page-format.ts";
 
-/** The fields of a meta page that count. */
+/** The fields of a meta page that this package uses. */
 export interface Meta {
   readonly pageSizeBytes: number;
   /** Root page of the tree whose entries are the buckets. */

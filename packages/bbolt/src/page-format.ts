@@ -25,7 +25,7 @@ export const elementBytes = 16;
 export const bucketHeadBytes = 16;
 /** The flag of an element whose value is a bucket. */
 export const bucketFlag = 1;
-/** The page size of etcd on the usual machines. */
+/** The page size of etcd's files on common platforms. */
 export const usualPageBytes = 4096;
 /** The maximum key size in bbolt. */
 export const keyBytesMax = 32768;

@@ -26,7 +26,7 @@ export class UsedPages implements PageSource {
     }
   }
 
-  /** Counts a page as used; throws when it is already, or does not belong to the file. */
+  /** Marks a page as used. Throws if it is already marked, or lies outside the file. */
   use(id: number): void {
     const mark = 1 << (id % 8);
     const isFree = id < this.pageCount && (this.#used[id >> 3]! & mark) === 0;
@@ -35,7 +35,7 @@ export class UsedPages implements PageSource {
     this.#used[id >> 3]! |= mark;
   }
 
-  /** Throws when there is a page that nothing uses. */
+  /** Throws if any page was not marked as used. */
   checkAll(): void {
     for (let id = 0; id < this.pageCount; id++) {
       if ((this.#used[id >> 3]! & (1 << (id % 8))) === 0) throw this.#wrong(id, `page ${id} used or free`, "neither");

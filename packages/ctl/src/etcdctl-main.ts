@@ -1,6 +1,4 @@
-/**
- * The process `etcdctl`: runs its command line and ends with its exit code.
- */
+/** The entry point of `etcdctl`: runs the command line and exits with its code. */
 import { runProcess } from "./adapters/index.ts";
 import { runEtcdctl } from "./run-etcdctl.ts";
 

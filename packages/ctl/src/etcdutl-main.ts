@@ -1,6 +1,4 @@
-/**
- * The process `etcdutl`: runs its command line and ends with its exit code.
- */
+/** The entry point of `etcdutl`: runs the command line and exits with its code. */
 import { nodeArchives, nodeDataFiles, nodeProvisioning } from "./adapters/data/index.ts";
 import { runProcess } from "./adapters/index.ts";
 import { runEtcdutl } from "./utl/index.ts";

@@ -1,4 +1,4 @@
-/** The beginning of the page: connects the views with the browser. */
+/** The dashboard's entry point, which connects the views to the browser adapters. */
 import { render } from "preact";
 import { readLines, sendRequest, viewRoot } from "./adapters/index.ts";
 import { Connection } from "./api/index.ts";

@@ -1,4 +1,4 @@
-/** Checks the options of an embedded server, so that none of them is ignored in silence. */
+/** Validates the options of an embedded server, so that none is silently ignored. */
 import { emitWarning } from "./adapters/index.ts";
 import type { EtcdServerOptions } from "./server-options.ts";
 

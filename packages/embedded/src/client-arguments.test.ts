@@ -83,7 +83,7 @@ test("an option without effect causes one warning, and a correct call none", asy
   }
 });
 
-test("writes that miss their transaction cause a warning", async () => {
+test("writes that are not part of the committed transaction cause a warning", async () => {
   await using server = await EtcdServer.start();
   const warnings: string[] = [];
   const client = server.client({ onWarning: (message) => warnings.push(message) });

@@ -154,7 +154,7 @@ test("a mirror that is closed while it validates a value does not open, or does 
   assert.equal(mirror.size, 0);
 });
 
-test("a registration returns after an expiry, a revocation and a deletion, with its latest value", async () => {
+test("a registration is restored with its latest value after an expiry, a revocation and a deletion", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
   const other = server.client();

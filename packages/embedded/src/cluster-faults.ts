@@ -5,7 +5,7 @@ import type { RestartableMember } from "./restartable-member.ts";
 const settleTimeoutMs = 30_000;
 const pollIntervalMs = 2;
 
-/** Injects faults into one cluster. Each method resolves once the connected members have a leader, or are no quorum. */
+/** Injects faults into one cluster. Each method resolves once the connected members have a leader, or lack a quorum. */
 export class ClusterFaults {
   readonly #world: EmbeddedWorld;
   readonly #members: readonly RestartableMember[];
@@ -19,7 +19,7 @@ export class ClusterFaults {
     this.#members = members;
   }
 
-  /** The leader that a quorum of connected members follows. An isolated member may still take itself for the leader. */
+  /** The leader that a quorum of connected members follows. An isolated member may still consider itself the leader. */
   get leader(): RestartableMember | undefined {
     const running = this.#connected.filter(({ isRunning }) => isRunning);
     return running.find(
@@ -66,7 +66,7 @@ export class ClusterFaults {
     return this.#members.filter((member) => (member.isRunning || member.isStarting) && !isCutOff(member));
   }
 
-  /** Counts by the members' own lists, which a client may have changed. */
+  /** Checks for a quorum using the members' own member lists, which a client may have changed. */
   #isQuorum(group: readonly RestartableMember[]): boolean {
     const ids = new Set(group.map(idOf));
     return group.some(({ latest }) => {

@@ -68,7 +68,7 @@ export class RestartableMember {
     });
   }
 
-  /** Stops the member, if it runs or starts. */
+  /** Stops the member if it is running or starting. */
   stop(): Promise<void> {
     this.#starting?.abort();
     this.#starting = undefined;

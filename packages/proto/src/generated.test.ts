@@ -15,7 +15,7 @@ test("the checked-in code matches the generator's output for the schema", async 
   for (const [name, content] of files) assert.equal(readFileSync(new URL(name, folder), "utf8"), content, name);
 });
 
-test("every service has the methods of etcd 3.7 or is ours, and every method the path of its service", () => {
+test("every service matches etcd 3.7 or is an etcd-ts extension, and every method has its service's path", () => {
   const ofEtcd = /^\/(etcdserverpb|grpc|v3electionpb|v3lockpb)\./;
   const counts = Object.entries(services)
     .filter(([, methods]) => Object.values(methods).some(({ path }) => ofEtcd.test(path)))
@@ -54,7 +54,7 @@ test("the streaming methods and their kinds match etcd's", () => {
   );
 });
 
-test("no two messages share a name, no two fields of a message a number or a name", () => {
+test("message names are unique, and so are the field numbers and names within a message", () => {
   const unique = (values: readonly unknown[]) => assert.equal(new Set(values).size, values.length);
   unique(messageTypes.map((type) => type.typeName));
   for (const { fields } of messageTypes) {

@@ -17,7 +17,7 @@ export interface Listener {
   interrupted(error: EtcdError | undefined): void;
 }
 
-/** Figures of sharing, for the metrics page. */
+/** Counters of watch coalescing, which are exported as metrics. */
 export interface SharingCounts {
   /** The number of client watches that needed no new upstream watch. */
   coalescedWatchers: number;
@@ -136,7 +136,7 @@ export class Broadcasts {
     broadcast.listeners.add(listener);
   }
 
-  /** Moves all watches to the common broadcast once that sends all they still need. */
+  /** Moves all watches to the common broadcast, once it covers every revision that they still need. */
   #join(name: string, broadcast: Broadcast): void {
     const common = this.#common.get(name);
     if (common === undefined || common === broadcast || broadcast.listeners.size === 0) return;

@@ -1,6 +1,6 @@
 /**
- * The Cluster service of the proxy: clients that list the members get the proxies, so that they stay with them. Proxies with one
- * `--resolver-prefix` register there and list each other.
+ * The Cluster service of the proxy. MemberList returns the proxies, so that clients keep connecting through them. Proxies
+ * with the same `--resolver-prefix` register under it and list each other.
  */
 import type { EtcdClient, Lease } from "@etcd-ts/client";
 import { Member, services } from "@etcd-ts/proto";
@@ -56,7 +56,7 @@ export async function register(
         signal.aborted ? resolve() : signal.addEventListener("abort", () => resolve()),
       );
     } catch {
-      // No member can be reached, or none has a leader: tried again below.
+      // No member is reachable or has a leader. The loop retries.
       lease?.release();
     }
 

@@ -15,7 +15,7 @@ import {
 } from "@etcd-ts/wire";
 import type { Identities } from "./identities.ts";
 
-/** A codec that leaves messages as they are. */
+/** A pass-through codec that does not decode messages. */
 const asTheyAre: MessageType<Uint8Array> = {
   typeName: "bytes",
   fields: [],

@@ -38,7 +38,7 @@ export class Identities {
     for (const { client } of this.#speakers.values()) client.close();
   }
 
-  /** The client is not closed: its watches and keep-alives run on, and it holds nothing once they have ended. */
+  /** Evicts the least recently used identity. Its client is not closed, so its watches and keep-alives continue. */
   #forgetOldest(): void {
     const [oldest = ""] = this.#speakers.keys();
     this.#speakers.delete(oldest);

@@ -31,7 +31,7 @@ import type { ReadOrder } from "./read-order.ts";
 
 const { KV } = services;
 
-/** Dependencies of the service for keys. */
+/** Dependencies of the proxy's KV service. */
 export interface KvProxyParts extends ForwardParts {
   readonly namespace: Namespace;
   readonly cache: RangeCache;
@@ -64,7 +64,7 @@ export class KvProxy {
     }
   }
 
-  /** A write empties the cache at once, which spares the next reader a validation that would fail. */
+  /** Serves a write and clears the cache, which saves the next read a validation that would fail. */
   #serveWrite<Request, Response extends { readonly header: ResponseHeader | undefined }>(
     method: MethodInfo<Request, Response>,
     { outward, inward }: Required<Omit<Translation<Request, Response>, "method">>,

@@ -13,7 +13,7 @@ const { Lease } = services;
 const retryMs = 100;
 /** Consecutive connection failures after which the waiting clients get the error. */
 const attemptCountMax = 50;
-/** Keep-alives of one client that may wait for their response; beyond that it is not read. */
+/** Maximum number of one client's keep-alives that await a response. Beyond it, reading from the client pauses. */
 const pendingCountMax = 1_000;
 
 /** Serves the methods of the Lease service that are not forwarded unchanged. */

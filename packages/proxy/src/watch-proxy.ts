@@ -1,6 +1,4 @@
-/**
- * The Watch service of the proxy: any number of clients, few watches at the cluster.
- */
+/** The Watch service of the proxy, which coalesces the watches of many clients into few upstream watches. */
 import { type EtcdError, isStaleToken } from "@etcd-ts/client";
 import {
   type Event,
@@ -19,7 +17,7 @@ import { type ForwardParts, statusOf } from "./forward.ts";
 import type { Identity } from "./identities.ts";
 import type { Namespace } from "./namespace.ts";
 
-/** The watch id of responses that are about no watch. */
+/** The watch ID of responses that apply to no specific watch. */
 const noWatch = -1;
 
 /** Serves the watches of all clients. */
@@ -68,7 +66,7 @@ class ProxiedStream {
   receive(message: Uint8Array): void {
     let request: WatchRequest;
     try {
-      // The keys are views of the message, and stay for as long as the watch.
+      // The keys are views of the message, and are retained for the lifetime of the watch.
       request = WatchRequest.decode(retainable(message));
     } catch (error) {
       this.close();

@@ -6,7 +6,7 @@ import { noNode } from "./types.ts";
 
 /** How a leader confirms its leadership for a read. `leaseBased` relies on clocks and needs `checkQuorum`. */
 export const ReadOnlyOption = { safe: "safe", leaseBased: "lease-based" } as const;
-/** One of the values of the constant of the same name. */
+/** One of the values of `ReadOnlyOption`. */
 export type ReadOnlyOption = (typeof ReadOnlyOption)[keyof typeof ReadOnlyOption];
 
 /** The source of randomness, which makes election timeouts differ between nodes. */
@@ -32,13 +32,13 @@ export interface RaftConfig {
   electionJitterTick?: number | undefined;
   /** Further ticks that this node waits before it campaigns, so that others go first. It delays no vote; absent means 0. */
   campaignDelayTick?: number | undefined;
-  /** Ticks between heartbeats; less than `electionTick`, better a tenth of it. */
+  /** Ticks between heartbeats. It must be less than `electionTick`, ideally a tenth of it. */
   heartbeatTick: number;
   storage: Storage;
   random: Random;
   /** The last applied index, when restarting with an application that remembers it. */
   applied?: number | undefined;
-  /** Storage work as messages that may be acknowledged out of step with Readys, in place of `advance`. */
+  /** Emits storage work as messages that are acknowledged independently of Readys, instead of by `advance`. */
   asyncStorageWrites?: boolean | undefined;
   /** Bytes of entries in one append message; 0 means one entry a message. */
   maxSizePerMsg?: number | undefined;
@@ -54,7 +54,7 @@ export interface RaftConfig {
   checkQuorum?: boolean | undefined;
   /** Hold a pre-vote before raising the term, so that a node that was cut off does not disturb the others (thesis, 9.6). */
   preVote?: boolean | undefined;
-  /** Put the index after the last entry into the `index` of a granted vote, which shows a voter that has lost its log. */
+  /** Sets the `index` of a granted vote to the index after the last entry, which reveals a voter that has lost its log. */
   reportsLogWithVotes?: boolean | undefined;
   readOnlyOption?: ReadOnlyOption | undefined;
   /**

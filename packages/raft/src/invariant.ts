@@ -19,7 +19,7 @@ export class LogMismatchError extends Error {
   }
 }
 
-/** Stops with the numbers that disagree; callers build the text only after the check failed, so a check costs nothing. */
+/** Throws a `RaftInvariantError`. Callers build the message only after a check has failed, so passing checks are cheap. */
 export function fail(message: string): never {
   throw new RaftInvariantError(message);
 }

@@ -30,7 +30,7 @@ export const MessageType = {
   storageApplyResp: 22,
   forgetLeader: 23,
 } as const;
-/** One of the values of the constant of the same name. */
+/** One of the values of `MessageType`. */
 export type MessageType = (typeof MessageType)[keyof typeof MessageType];
 
 /** One message. Immutable once sent or stepped. */
@@ -83,7 +83,7 @@ export function newMessage(type: MessageType, to: bigint): Message {
   };
 }
 
-/** Returns a copy of a message for another node; unlike a spread it has the shape of all others. */
+/** Returns a copy of a message with another recipient. Unlike a spread, it keeps the V8 object shape of other messages. */
 export function readdressed(message: Message, to: bigint): Message {
   const { type, from, term, logTerm, index, entries, commit, snapshot, reject, rejectHint, context, vote, responses } =
     message;

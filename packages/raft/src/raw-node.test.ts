@@ -25,7 +25,7 @@ function configOf(storage: MemoryStorage, more: Partial<RaftConfig> = {}): RaftC
   return { id: 1n, electionTick: 10, heartbeatTick: 1, storage, random: { below: () => 0 }, ...more };
 }
 
-/** Does one Ready's work as the README describes. */
+/** Processes one Ready as the README describes. */
 function work(node: RawNode, storage: MemoryStorage): Ready {
   const ready = node.ready();
   if (ready.hardState !== undefined) storage.setHardState(ready.hardState);

@@ -96,7 +96,7 @@ export function storageApply(raft: Raft, entries: Entry[]): Message {
   return request;
 }
 
-/** The notice that entries are applied. */
+/** Returns the response that reports entries as applied. */
 export function storageApplyDone(raft: Raft, entries: Entry[]): Message {
   const done = newMessage(MessageType.storageApplyResp, raft.id);
   done.from = applyThread;

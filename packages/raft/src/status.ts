@@ -25,7 +25,7 @@ export interface ProgressStatus {
   inflightFull: boolean;
 }
 
-/** Everything. `progress` is empty on nodes that do not lead; its order is that of the ids. */
+/** The full status of a node. `progress` is sorted by ID, and is empty unless the node is the leader. */
 export interface Status extends BasicStatus {
   confState: ConfState;
   progress: Map<bigint, ProgressStatus>;

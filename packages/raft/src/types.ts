@@ -4,7 +4,7 @@
 
 /** Kinds of entries; the numbers are raftpb's. */
 export const EntryType = { normal: 0, confChange: 1, confChangeV2: 2 } as const;
-/** One of the values of the constant of the same name. */
+/** One of the values of `EntryType`. */
 export type EntryType = (typeof EntryType)[keyof typeof EntryType];
 
 /** One log entry. Immutable once handed over; `data` may be a view that the receiver must copy to keep for long. */
@@ -51,7 +51,7 @@ export const Role = {
   leader: "leader",
   preCandidate: "pre-candidate",
 } as const;
-/** One of the values of the constant of the same name. */
+/** One of the values of `Role`. */
 export type Role = (typeof Role)[keyof typeof Role];
 
 /** The volatile part of a node's state that applications watch. */
@@ -69,7 +69,7 @@ export interface ReadState {
 /** The ID that means "no node". */
 export const noNode = 0n;
 
-/** No bytes; shared, so compare lengths and not identity. */
+/** A shared empty array. Test for emptiness by length, not by identity. */
 export const noBytes: Uint8Array = new Uint8Array(0);
 
 /** Returns a membership without voters or learners. */

@@ -5,7 +5,7 @@ import type { BoltFile } from "../bolt-file.ts";
 import type { FilePiece } from "../encode-file.ts";
 import type { BoltSource } from "../page-reader.ts";
 
-/** These bytes as a file. */
+/** Returns an in-memory file that has these bytes as its content. */
 export function sourceOf(bytes: Uint8Array): BoltSource {
   return {
     sizeBytes: async () => bytes.length,
@@ -51,14 +51,14 @@ export async function readWhole(file: BoltFile): Promise<string[]> {
   return listOf(file.root);
 }
 
-/** One character for each byte. */
+/** Converts bytes to a string with one character per byte. */
 export function textOf(bytes: Uint8Array): string {
   let text = "";
   for (const byte of bytes) text += String.fromCharCode(byte);
   return text;
 }
 
-/** Returns the bytes of such a text again. */
+/** Converts a string from `textOf` back to bytes. */
 export function bytesOf(text: string): Uint8Array {
   return Uint8Array.from(text, (letter) => letter.charCodeAt(0));
 }

@@ -91,7 +91,7 @@ function findConflict(
 ): Path | undefined {
   const altered = merge.assumed.find(({ path, returned }) => !isSame(partAt(merged, path), returned));
 
-  // A default that differs on each reading, such as a random id, lasts only if it is stored.
+  // A default that differs on each read, such as a random ID, must be stored to stay the same.
   const unstable = merge.defaulted.find(
     ({ path, returned }) => isSame(partAt(plain, path), returned) && !isSame(partAt(merged, path), returned),
   );

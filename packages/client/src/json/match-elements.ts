@@ -1,7 +1,7 @@
-/** Finds out which element of an array became which, after a function has filtered, sorted, extended or edited it. */
+/** Matches the elements of an array before and after a function has filtered, sorted, extended or edited it. */
 import { isSame, type Snapshot } from "./snapshot.ts";
 
-/** Bounds the search among edited copies, which compares each with each. */
+/** Bounds the search among edited copies, which compares every old element with every new one. */
 const comparisonsMax = 4_000_000;
 
 /** Where an element of the new array came from. */
@@ -27,7 +27,7 @@ export function matchElements(
     return matchCopy(element, { candidates, inPlace: before[index], isShorter: after.length < before.length });
   });
 
-  // An element that has certainly become one of the new elements has not become another.
+  // Discard a guess if its origin is already matched with certainty to another element.
   const edited = new Set(matches.map((match) => (match?.isGuess === false ? match.origin : undefined)));
   return matches.map((match) => (match?.isGuess === true && edited.has(match.origin) ? undefined : match));
 }
@@ -56,7 +56,7 @@ function findUncopied(before: readonly Snapshot[], after: readonly Snapshot[]): 
   return all.map((origin, index) => (mayBeChance && origin?.kind !== "scalar" ? origins[index] : origin));
 }
 
-/** A copy counts as an edit of the element whose place it has, if it keeps one of its fields and resembles no other more. */
+/** Matches a copy to the element at its index, if they share a field and no other element is more similar. */
 function matchCopy(
   element: Snapshot,
   { candidates, inPlace, isShorter }: { candidates: Set<Snapshot>; inPlace: Snapshot | undefined; isShorter: boolean },

@@ -111,7 +111,7 @@ export class Merge {
       const match = matches?.[index];
       const merged = this.#merge({ path: [...path, index], shown: match?.origin, returned: element });
 
-      // A wrong guess is harmless if it takes nothing from the stored element.
+      // A wrong guess is harmless if the merge has copied no data from the stored element.
       const isGuess = match?.isGuess === true && !this.#shownObjects.has(element.value);
       if (isGuess && !isContained(merged, sourceOf(element))) this.ambiguous.push([...path, index]);
       return merged;

@@ -220,7 +220,7 @@ export class LeaseKeeper implements LeaseKeeping {
     this.#timer = undefined;
   }
 
-  /** The cluster's clock has jumped: loses the leases that have expired, and renews the others before they do. */
+  /** Handles a jump of the cluster's clock: marks expired leases as lost, and renews the others before they expire. */
   async #followJump(byMs: number): Promise<void> {
     const follow = async (held: Held): Promise<void> => {
       const askedMs = this.#nowMs;

@@ -1,5 +1,5 @@
 /**
- * Explains a wait behind a key that is no waiter's. Every etcd client counts all keys below `NAME/` as the queue, so skipping
+ * Detects foreign keys, which are in a queue but belong to no waiter. Every etcd client counts all keys below `NAME/` as the queue, so skipping
  * such a key would make this client disagree with the others on who is first.
  */
 import { grpcCodes } from "@etcd-ts/proto";

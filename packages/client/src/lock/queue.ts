@@ -204,7 +204,7 @@ async function waitForEarlier(
     const [holder = last] = done.results[1].entries;
     checkHolder(caller, { name, holder, deadline });
 
-    // The holder may still delete a foreign key behind it, so that key is judged only once it is first.
+    // The holder may still delete a foreign key that is queued after it, so check that key only once it is first.
     const awaited = isForeign(name, last) ? holder : last;
     await waitForDelete(parts, { key: awaited.keyBytes, after: done.revision, deadline });
   }

@@ -30,7 +30,7 @@ interface RegistrationRequest<Value> {
   readonly key: Bytes;
   readonly value: Value;
   readonly options: RegistrationOptions;
-  /** Returns the bytes to store, which nobody else may modify. Throws or rejects if the value is invalid. */
+  /** Returns the bytes to store, which must not be modified afterwards. Throws or rejects if the value is invalid. */
   readonly encode: (value: Value, key: Uint8Array) => Bytes | Promise<Bytes>;
 }
 
@@ -102,7 +102,7 @@ export class Registration<Value = Bytes> extends Inspectable {
   /** Stores a new value, which later registrations use too. If it rejects, they use the earlier value. */
   async update(value: Value): Promise<void> {
     const encoded = Promise.resolve(this.#encode(value, this.#key));
-    // The rejection is reported once the put has its turn.
+    // Avoid an unhandled rejection: the error is reported when the queued put runs.
     encoded.catch(() => {});
     await this.#enqueue(async () => await this.#put(await encoded));
   }

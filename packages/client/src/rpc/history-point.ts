@@ -4,7 +4,7 @@ import type { ResponseHeader } from "@etcd-ts/proto";
 /** A revision that a cluster has reached. */
 export type HistoryPoint = Pick<ResponseHeader, "clusterId" | "revision">;
 
-/** Whether two points are from different clusters. The id 0 is unknown: proxies leave it out of some responses. */
+/** Whether two points are from different clusters. An ID of 0 means unknown, because proxies omit it from some responses. */
 export function isOtherCluster(one: HistoryPoint, other: HistoryPoint): boolean {
   return one.clusterId !== other.clusterId && one.clusterId !== 0n && other.clusterId !== 0n;
 }

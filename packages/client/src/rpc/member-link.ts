@@ -68,7 +68,7 @@ export class MemberLink extends GrpcClient {
   /** Closes the link once its calls in flight have ended. */
   closeWhenIdle(): void {
     this.#closesWhenIdle = true;
-    // Not at once: the last call's response may still be in the middle of being processed.
+    // Deferred, because the last call's response may still be being processed.
     this.#clock.endOfTurn(() => {
       if (this.connection.streams.size === 0) this.close();
     });

@@ -36,14 +36,14 @@ export interface UnaryRequest<Response> {
 
 const backoffMinMs = 25;
 const backoffMaxMs = 500;
-/** The most that is added to a delay that a member requested. */
+/** Maximum jitter that is added to a retry delay that a member requested. */
 const spreadMaxMs = 1_000;
 /**
  * Retries after `authOldRevision` with a fixed token: enough for a race with a role change, while an outdated JWT still
  * fails.
  */
 const oldRevisionRetriesMax = 2;
-/** A blocking call that waited this long before its token was refused starts its retries over. */
+/** A blocking call that waited this long before it failed restarts its retry timeout. */
 const blockedMs = 1_000;
 
 /** An in-flight unary call, including its retries. */

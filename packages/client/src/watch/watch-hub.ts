@@ -15,7 +15,7 @@ import { WatchStream } from "./watch-stream.ts";
 
 const backoffMinMs = 25;
 const backoffMaxMs = 1_000;
-/** A failure this long after the last stream was opened starts the backoff over. */
+/** A failure this long after the last stream was opened resets the backoff. */
 const stableMs = 2 * backoffMaxMs;
 /** Beyond this many streams, the watches of the oldest move to the newest. */
 const streamCountMax = 16;
@@ -33,7 +33,7 @@ export class WatchHub {
   readonly #subscriptions = new Map<Subscription, number>();
   /** Watches that wait for the timer to put them on a stream. */
   readonly #waiting = new Set<Subscription>();
-  /** Watches that wait for a linearizable read, and the means to cancel it. */
+  /** Watches that wait for a linearizable read, each with a handle that cancels the read. */
   readonly #confirming = new Map<Subscription, AbortController>();
   /** Open streams, the oldest first. */
   readonly #streams = new Set<WatchStream>();
@@ -144,7 +144,7 @@ export class WatchHub {
     this.#close(stream);
     if (stream.hasDelivered) this.#backoff.reset();
     for (const subscription of subscriptions) {
-      // The callback of an earlier one may have removed it.
+      // An earlier watch's callback may have removed this one.
       if (this.#subscriptions.has(subscription)) this.#recover(subscription, error);
     }
   }

@@ -124,7 +124,7 @@ export class WatchStream {
     }
   }
 
-  /** Starts a watch that the member has created, unless the member's history may not be the one that the watch has followed. */
+  /** Starts a watch that the member has created, unless the member's history may differ from the one it has followed. */
   #establish(placement: Placement, { watchId, header }: WatchResponse): void {
     const { subscription } = placement;
     const { seen, isConfirmed } = subscription;

@@ -7,7 +7,7 @@ import type { Piece } from "../ports/index.ts";
 import { bytesOf } from "../text/index.ts";
 
 const waitingBytesMax = 65_536;
-/** The exit code of a program that a closed pipe ended: 128 and the number of the signal. */
+/** The exit code after a broken pipe: 128 plus the number of SIGPIPE. */
 const brokenPipeCode = 141;
 const retryMs = 5;
 

@@ -9,7 +9,7 @@ export interface ChildOptions {
   readonly stop: AbortSignal | undefined;
 }
 
-/** Runs a program to its end; never rejects. See `Shell.run`. */
+/** Runs a program until it exits, and never rejects. See `Shell.run`. */
 export async function runChild(
   [program = "", ...args]: readonly string[],
   { env, stop }: ChildOptions,

@@ -52,7 +52,7 @@ function readParents(): Map<number, number> | undefined {
   }
 }
 
-/** Rows are pid, state, parent's pid. */
+/** Reads the process table from `/proc`. Each row has the PID, the state and the parent's PID. */
 function rowsOfProc(): string[][] {
   const pids = readdirSync("/proc").filter((name) => /^\d+$/.test(name));
   return pids.map((pid) => {

@@ -16,7 +16,7 @@ export interface Flag {
   readonly usage: string;
   /** Left out of usages and completions. */
   readonly hidden?: boolean;
-  /** Values that a shell offers. */
+  /** The values that shell completion offers. */
   readonly choices?: readonly string[];
   /** Whether the command fails without this flag. */
   readonly isRequired?: boolean;
@@ -32,7 +32,7 @@ export interface Command<Context> {
   /** The title in its parent's `groups` under which it is listed. */
   readonly group?: string;
   readonly flags?: readonly Flag[];
-  /** Flags that the commands below have, too. */
+  /** Flags that all subcommands inherit. */
   readonly commonFlags?: readonly Flag[];
   readonly groups?: readonly string[];
   readonly commands?: readonly Command<Context>[];
@@ -45,7 +45,7 @@ export interface Command<Context> {
   readonly isHidden?: boolean;
   /** Its name cannot be abbreviated, so that existing abbreviations of other commands stay unambiguous. */
   readonly isWhole?: boolean;
-  /** Without it the command only shows its help. */
+  /** Runs the command. If absent, the command only prints its help. */
   readonly run?: (context: Context) => Promise<void> | void;
 }
 
@@ -67,7 +67,7 @@ export function spellPath<Context>(path: CommandPath<Context>): string {
   return path.map(nameOf).join(" ");
 }
 
-/** Returns the flag that shows a command's help; where the common flags stay out of the usage, it does so at the root. */
+/** Returns the `--help` flag of a command. It is hidden for a root command that lists its commands in groups. */
 export function helpFlag<Context>(path: CommandPath<Context>): Flag {
   const usage = `help for ${nameOf(lastOf(path))}`;
   return {

@@ -53,7 +53,7 @@ export function firstArgument<Context>(path: CommandPath<Context>, words: readon
   return -1;
 }
 
-/** Returns the commands that the user may have meant, for the root alone. */
+/** Returns the top-level commands whose names resemble a mistyped one. */
 export function suggestionsFor<Context>(root: Command<Context>, typed: string): string[] {
   const names = (root.commands ?? []).filter(({ isHidden }) => !isHidden).map(nameOf);
   const wanted = typed.toLowerCase();

@@ -57,7 +57,7 @@ export class FlagValues {
     return undefined;
   }
 
-  /** Returns whether a flag was given a value, be it its preset. */
+  /** Returns whether a flag was set explicitly, even if to its default value. */
   isSet(name: string): boolean {
     return this.#values.has(name);
   }

@@ -1,4 +1,4 @@
-/** Backup archives, as the commands of `etcdutl` see them. */
+/** The interface through which `etcdutl` commands access backup archives. */
 import type { Restoring } from "./data-files.ts";
 
 /** An archive, the point to read from it, and the receivers of progress and warnings. */
@@ -29,7 +29,7 @@ export interface RestoredPoint extends ArchivePoint {
   readonly timeline: string;
   /** The index of the last log entry that it includes. */
   readonly index: number;
-  /** Whether the archive ended there. */
+  /** Whether this is the last point of the archive. */
   readonly isAtEnd: boolean;
 }
 

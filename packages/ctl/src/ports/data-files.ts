@@ -35,9 +35,9 @@ export interface Directory {
   readonly walDir: string | undefined;
 }
 
-/** The directory of a stopped member that Go's etcd is to start on. */
+/** The directory of a stopped member that is to be converted for Go etcd. */
 export interface Exporting extends Directory {
-  /** Whether keys of API 2 may be lost where etcd has none. */
+  /** Whether v2 keys may be dropped if the target etcd release cannot store them. */
   readonly dropsV2: boolean;
   /** If set, a snapshot is written to this file in place of the conversion. */
   readonly snapshotPath?: string | undefined;
@@ -60,7 +60,7 @@ export interface Exported {
   readonly walEntryCount?: number;
 }
 
-/** Reads database files, and makes and tidies data directories. */
+/** Reads database files, and creates and maintains data directories. */
 export interface DataFiles {
   /** Ends the quarantine of a data directory, and returns its cause and the data that only this directory has. */
   rejoin?(dataDir: string, options: { readonly keepsData: boolean }): Promise<{ reason: string; loses: string }>;
@@ -79,9 +79,9 @@ export interface DataFiles {
     scratchDir: string | undefined;
     restore(dataDir: string): Promise<void>;
   }): Promise<string>;
-  /** Gives free space back to the disk. Rejects when the member runs for longer than `timeoutMs`. */
+  /** Returns free pages to the file system. Rejects if the member is still running after `timeoutMs`. */
   defragment(dataDir: string, timeoutMs: number): Promise<void>;
-  /** Makes a member rebuild its store at its next start. Rejects when the member runs for longer than `timeoutMs`. */
+  /** Makes a member rebuild its store at its next start. Rejects if the member is still running after `timeoutMs`. */
   rebuild(dataDir: string, timeoutMs: number): Promise<void>;
   /** Makes a member force a new cluster at its next start. Rejects if that is refused, or the member runs for longer than `timeoutMs`. */
   recoverQuorum(
@@ -99,10 +99,10 @@ export interface DataFiles {
   ): Promise<"scheduled" | "planned" | "tokenUsed" | "noData">;
   /** Withdraws a stopped member's recovery request, and returns whether it had one. */
   cancelRecovery?(dataDir: string, timeoutMs: number): Promise<boolean>;
-  /** Makes Go's etcd start on the directory of a member. Rejects when the member runs for longer than `timeoutMs`. */
+  /** Converts a member's directory for Go etcd. Rejects if the member is still running after `timeoutMs`. */
   exportStore(from: Exporting, timeoutMs: number): Promise<Exported>;
   /** Copies the v2 data of a stopped member. */
   backUp(from: Directory, to: Directory): Promise<void>;
-  /** Whether a directory holds the store of one of our members. */
+  /** Returns whether a directory contains an etcd-ts store. */
   hasStore(dataDir: string): Promise<boolean>;
 }

@@ -6,7 +6,7 @@ import type { ClientPorts, Transport } from "@etcd-ts/client";
 import type { ArchiveReading, UseArchive } from "./archive-reading.ts";
 import type { InputFile } from "./data-files.ts";
 
-/** Text, in which `textOf` may have put bytes, or bytes. */
+/** A chunk of output: bytes, or text in which `textOf` may have preserved invalid UTF-8. */
 export type Piece = string | Uint8Array;
 
 /** The exit status of a child process. */
@@ -38,7 +38,7 @@ export interface FileWriter {
 
 /** The environment that a shell provides to a program. */
 export interface Shell {
-  /** Words after the program's name. */
+  /** The arguments after the program's name. */
   readonly words: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Whether stderr is a terminal, on which progress may be shown. */
@@ -72,7 +72,7 @@ export interface Shell {
   elapsedMs(): number;
   /** Returns the milliseconds since the Unix epoch. */
   nowMs(): number;
-  /** Resolves after a time, at once when `signal` aborts. */
+  /** Resolves after a delay, or as soon as `signal` aborts. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
   random(): number;
   readFile(path: string): Promise<Uint8Array>;
@@ -98,7 +98,7 @@ export interface Shell {
   readonly clientPorts?: Pick<ClientPorts, "clock" | "random">;
 }
 
-/** A request for a page. */
+/** An HTTP request for `Shell.fetchPage`. */
 export interface PageRequest {
   readonly url: string;
   /** The HTTP method; default: `GET`. */
@@ -120,7 +120,7 @@ export interface PageTls {
   readonly insecureSkipVerify: boolean;
 }
 
-/** The response to a request for a page. */
+/** The HTTP response that `Shell.fetchPage` returns. */
 export interface PageResponse {
   readonly status: number;
   /** Header values, keyed by lower-case name. */
@@ -130,7 +130,7 @@ export interface PageResponse {
   readonly certificateExpiresMs?: number | undefined;
 }
 
-/** Ends the program with an exit code and `Error: message` on stderr; without a message it only ends. */
+/** Exits the program with a code, and prints `Error: message` on stderr unless there is no message. */
 export class ExitError extends Error {
   readonly exitCode: number;
 

@@ -19,7 +19,7 @@ import {
 import { goQuote, prefixEnd, textOf } from "../text/index.ts";
 import { headerFields, messageForms, type View } from "./view.ts";
 
-/** Shows that something was done, in the words given; the response itself is nothing but a header. */
+/** Shows the given confirmation message for a response that has only a header. */
 export function doneView<T extends { readonly header: ResponseHeader | undefined }>(
   type: MessageType<T>,
   response: T,
@@ -46,7 +46,7 @@ export function roleListView(response: AuthRoleListResponse): View {
 
 const permissionNames = ["READ", "WRITE", "READWRITE"];
 
-/** Shows what a role may do. */
+/** Shows the permissions of a role. */
 export function roleView(role: string, response: AuthRoleGetResponse): View {
   const { header, perm } = response;
   const { WRITE, READ } = authpb.PermissionType;

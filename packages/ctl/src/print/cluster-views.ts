@@ -30,13 +30,13 @@ import { headerFields, messageForms, type Style, type View } from "./view.ts";
 const idText = (id: bigint, { isHex }: Style): string => id.toString(isHex ? 16 : 10);
 const wideId = (id: bigint | undefined): string => (id ?? 0n).toString(16).padStart(16);
 
-/** A change of the cluster's members: all responses have the header and the members that there are now. */
+/** The fields that all responses to membership changes share: the header and the resulting members. */
 interface Change {
   readonly header: ResponseHeader | undefined;
   readonly members: Member[];
 }
 
-/** Shows a change of members, in the words given. */
+/** Shows the given confirmation message for a membership change. */
 export function memberChangeView<T extends Change>(type: MessageType<T>, response: T, words: string): View {
   const { json, protobuf } = messageForms(type, response);
   return {
@@ -106,7 +106,7 @@ export interface EndpointHealth {
   readonly error: string;
 }
 
-/** Shows which endpoints work; in the simple form those that do not are reported on stderr, by the command. */
+/** Shows the health of endpoints. In the simple format, the command itself reports unhealthy ones on stderr. */
 export function healthView(list: readonly EndpointHealth[]): View {
   return {
     simple: () =>
@@ -261,7 +261,7 @@ export function downgradeView(response: DowngradeResponse, step: "validate" | "e
 
 const alarmNames = ["NONE", "NOSPACE", "CORRUPT"];
 
-/** Lists the alarms that are on. */
+/** Lists the cluster's active alarms. */
 export function alarmView(response: AlarmResponse): View {
   const { header, alarms } = response;
   return {

@@ -1,4 +1,4 @@
-/** Changes of one key, one below the other. */
+/** Formats the history of one key, in revision order. */
 import { inspectpb, type KeyValue, mvccpb } from "@etcd-ts/proto";
 import { goQuote } from "../text/index.ts";
 import { eventName } from "./key-views.ts";

@@ -68,7 +68,7 @@ export function deleteView(response: DeleteRangeResponse): View {
   };
 }
 
-/** Shows which way a transaction went, and the responses to its requests. */
+/** Shows which branch of a transaction ran, and the responses to its requests. */
 export function txnView(response: TxnResponse): View {
   const parts = response.responses.map((one): View | undefined => {
     if (one.responseRange !== undefined) return rangeView(one.responseRange);
@@ -147,7 +147,7 @@ export function eventName({ type }: mvccpb.Event): string {
   return ["PUT", "DELETE"][type] ?? String(type);
 }
 
-/** A key and its value on a line each, just as they are, decoded, or every byte as `\x61`. */
+/** Yields a key and its value on separate lines: unchanged, decoded, or with every byte escaped as in `\x61`. */
 function* simpleKey({ key, value }: KeyValue, { isHex, valuesOnly, decoder }: Style): Generator<Piece> {
   if (decoder !== undefined) {
     if (!valuesOnly) yield `${terminalText(key)}\n`;

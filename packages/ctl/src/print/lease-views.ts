@@ -13,7 +13,7 @@ import { goQuote, textOf } from "../text/index.ts";
 import { membersOf, messageJson, toBase64 } from "./message-json.ts";
 import { headerFields, leaseName, type MessageForms, type Style, type View } from "./view.ts";
 
-/** Returns the JSON with its own members behind the header; only the header has a binary form. */
+/** Returns the JSON format, with the lease's fields after the header's, and the protobuf format, which has only the header. */
 function leaseForms(header: ResponseHeader | undefined, own: readonly string[]): MessageForms {
   const known = header ?? ResponseHeader.create();
   return {

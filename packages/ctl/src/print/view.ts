@@ -1,12 +1,10 @@
-/**
- * A response with the ways in which it can be shown. A command makes the view; which form is printed, the user has decided.
- */
+/** A response with its output formats. A command creates the view, and `--write-out` selects the format. */
 import type { MessageType, ResponseHeader } from "@etcd-ts/proto";
 import type { Piece } from "../ports/index.ts";
 import { formatTable, type Rows } from "./format-table.ts";
 import { messageJson } from "./message-json.ts";
 
-/** Forms of output, as `--write-out` names them. */
+/** The output formats that `--write-out` accepts. */
 export const formats = ["fields", "json", "protobuf", "simple", "table"] as const;
 export type Format = (typeof formats)[number];
 
@@ -16,9 +14,9 @@ export type ValueDecoder = (pair: { readonly key: Uint8Array; readonly value: Ui
 /** How bytes and IDs are formatted. */
 export interface Style {
   readonly isHex: boolean;
-  /** Leaves the keys out of the simple form. */
+  /** Omits the keys from the simple format. */
   readonly valuesOnly: boolean;
-  /** Makes the values of the simple form readable. */
+  /** Decodes the values in the simple format. */
   readonly decoder?: ValueDecoder | undefined;
 }
 
@@ -57,7 +55,7 @@ export function showView(view: View, { format, ...style }: Style & { readonly fo
   return pieces === undefined ? { ok: false, error: `${format} not supported as output format` } : { ok: true, pieces };
 }
 
-/** The forms that any message has. */
+/** The output formats that every message supports. */
 export interface MessageForms {
   json(): string;
   protobuf(): Uint8Array;
@@ -68,7 +66,7 @@ export function messageForms<T>(type: MessageType<T>, message: T): MessageForms 
   return { json: () => messageJson(type, message), protobuf: () => type.encode(message) };
 }
 
-/** Returns the lines that begin a response in the form of fields. */
+/** Returns the header lines of a response in the `fields` format. */
 export function headerFields(header: ResponseHeader | undefined, { isHex }: Style): string {
   const { clusterId = 0n, memberId = 0n, revision = 0, raftTerm = 0 } = header ?? {};
   const id = (value: bigint): string => value.toString(isHex ? 16 : 10);

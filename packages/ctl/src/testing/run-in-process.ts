@@ -22,10 +22,10 @@ export interface Outcome {
 
 const asText = (piece: Piece): string => (typeof piece === "string" ? piece : textOf(piece));
 const asBytes = (piece: Piece): Uint8Array => (typeof piece === "string" ? bytesOf(piece) : piece);
-/** Delays are cut short, such as the one before a range is deleted. */
+/** Upper bound on delays, such as the grace period before a range is deleted. */
 const sleepMaxMs = 10;
 
-/** Runs one command line to its end; rejects where the process would have crashed. */
+/** Runs one command line to completion. Rejects if a real process would have crashed. */
 export async function runInProcess({ args, env = {}, stdin = "", keepsStdinOpen }: CommandLine): Promise<Outcome> {
   async function* chunks(): AsyncGenerator<Uint8Array> {
     yield asBytes(stdin);

@@ -6,7 +6,7 @@ const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const encoder = new TextEncoder();
 const loneByte = /[\udc80-\udcff]/;
 
-/** Returns bytes as a text from which `bytesOf` makes the same bytes again. */
+/** Converts bytes to a string losslessly. `bytesOf` is the inverse. */
 export function textOf(bytes: Uint8Array): string {
   try {
     return strict.decode(bytes);

@@ -14,7 +14,7 @@ export interface IntegerKind {
   readonly signed: boolean;
 }
 
-/** Reads a number of 64 bits. */
+/** Parses a 64-bit integer, signed or unsigned. */
 export function parseInteger(text: string, { base, signed }: IntegerKind): Read<bigint> {
   const call = signed ? "ParseInt" : "ParseUint";
   const refuse = (why: string): Read<bigint> => ({

@@ -40,7 +40,7 @@ export interface DatabaseStatus {
   readonly version: string;
 }
 
-/** Reads a whole file, and checks it on the way. */
+/** Reads and validates a whole file, and returns its summary. */
 export async function statusOf(database: BoltFile): Promise<DatabaseStatus> {
   await database.check();
   let hash = 0;
@@ -70,7 +70,7 @@ export async function statusOf(database: BoltFile): Promise<DatabaseStatus> {
   return { hash, revision, totalKey: live.size, totalSize, version: version === undefined ? "" : textOf(version) };
 }
 
-/** A revision as the keys of the store spell it: main and sub number, and a mark for deletions. */
+/** A revision as the backend's keys encode it: main and sub revision, and a tombstone mark. */
 interface RecordRevision {
   readonly main: number;
   readonly isTombstone: boolean;
@@ -108,8 +108,8 @@ export interface KeysHash {
 }
 
 /**
- * Hashes the keys up to a revision, 0 for the last, as a running member does: of what was compacted, only those versions count that a
- * reader at the hashed revision sees.
+ * Hashes the keys up to a revision (0 for the latest), as a running member does. At or below the compaction revision, only
+ * the versions that are visible at the hashed revision are included.
  */
 export async function hashKeys(database: BoltFile, wanted: number): Promise<KeysHash> {
   const meta = await database.bucket("meta");
@@ -136,7 +136,7 @@ export async function hashKeys(database: BoltFile, wanted: number): Promise<Keys
 }
 
 interface StoredRecord extends RecordRevision {
-  /** The key that the record is about. */
+  /** The user key that the record belongs to. */
   readonly name: string;
   readonly key: Uint8Array;
   readonly value: Uint8Array;

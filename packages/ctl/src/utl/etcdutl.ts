@@ -1,6 +1,4 @@
-/**
- * `etcdutl`: the tree of its commands, and how one of them is run.
- */
+/** Defines the command tree of `etcdutl`, and runs a command line. */
 import {
   type Command,
   completionScript,
@@ -74,7 +72,7 @@ const rootCommand: Command<UtlSession> = {
   ],
 };
 
-/** Runs one command line; returns its exit code, and rejects with an ExitError that says why it failed. */
+/** Runs one command line and returns its exit code. Rejects with an ExitError on failure. */
 export function runEtcdutl(
   shell: Shell,
   files: DataFiles,

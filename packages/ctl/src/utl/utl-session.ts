@@ -3,7 +3,7 @@ import type { FlagValues, Invocation, Program } from "../cli/index.ts";
 import { type Archives, type DataFiles, ExitError, exitCodes, type Provisioning, type Shell } from "../ports/index.ts";
 import { type Format, formats, showView, type View } from "../print/index.ts";
 
-/** One run of one command. */
+/** The context of one `etcdutl` invocation. */
 export class UtlSession {
   readonly shell: Shell;
   readonly files: DataFiles;

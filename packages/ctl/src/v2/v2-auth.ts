@@ -1,4 +1,4 @@
-/** Users and roles of etcd 2: `auth`, `user` and `role`. */
+/** The v2 commands for authentication: `auth`, `user` and `role`. */
 import type { Flag } from "../cli/index.ts";
 import { percentEncode, type V2Client, type V2Request } from "./v2-client.ts";
 import { type V2Command, v2Switch, v2Text } from "./v2-command.ts";
@@ -91,7 +91,7 @@ const userCommands: readonly V2Command[] = [
         roles: readonly (string | { readonly role: string })[] | null;
       };
 
-      // Go's client keeps an empty name for each role that comes with its permissions, and scripts cut at the spaces.
+      // Go's client prints an extra empty name for each role object, and scripts that split at spaces rely on that.
       const names = (roles ?? []).map((role) => (typeof role === "string" ? role : role.role));
       if (roles?.some((role) => typeof role !== "string")) names.unshift(...names.map(() => ""));
       session.shell.out(`User: ${user}\nRoles: ${names.join(" ")}\n`);
@@ -223,7 +223,7 @@ const roleCommands: readonly V2Command[] = [
   permissionCommand("revoke", "revoke path matches for an etcd role"),
 ];
 
-/** Describes the commands about users and roles. */
+/** The v2 commands that manage users and roles. */
 export const v2AuthCommands: readonly V2Command[] = [
   { name: "user", usage: "user add, grant and revoke subcommands", commands: userCommands },
   { name: "role", usage: "role add, grant and revoke subcommands", commands: roleCommands },

@@ -10,13 +10,13 @@ export interface V2Cluster {
   readonly endpoints: readonly string[];
   readonly tls: PageTls;
   readonly user: { readonly name: string; readonly password: string } | undefined;
-  /** How long a member may take to begin its response. */
+  /** Timeout for the start of a member's response. */
   readonly timeoutMs: number;
-  /** Prints every request as a command of curl. */
+  /** Prints every request as a curl command. */
   readonly isDebug: boolean;
 }
 
-/** A request for something below `/v2`. */
+/** A request for a path below `/v2`. */
 export interface V2Request {
   readonly path: string;
   readonly method?: string;
@@ -34,7 +34,7 @@ export interface V2Request {
 export class ClusterError extends Error {
   override readonly name = "ClusterError";
   readonly reasons: readonly string[];
-  /** Whether no member could even be reached. */
+  /** Whether no member could be connected to. */
   readonly isUnreachable: boolean;
 
   constructor(reasons: readonly string[], isUnreachable: boolean) {

@@ -158,7 +158,7 @@ const backupCommand: V2Command = {
   },
 };
 
-/** Describes the commands about members. */
+/** The v2 commands that manage members and check their health. */
 export const v2ClusterCommands: readonly V2Command[] = [
   backupCommand,
   {

@@ -1,4 +1,4 @@
-/** Keys of etcd 2: `get`, `ls`, `set`, `mk`, `mkdir`, `update`, `rm` and their kin. */
+/** The v2 commands for keys: `get`, `ls`, `set`, `mk`, `mkdir`, `update`, `rm` and related ones. */
 import { ExitError } from "../ports/index.ts";
 import { textOf } from "../text/index.ts";
 import { parseJson, percentEncode, type V2Client, type V2Request } from "./v2-client.ts";
@@ -64,7 +64,7 @@ export function printResponse({ shell, format }: V2Session, { action, node, prev
   shell.out(`TTL: ${ttl}\nIndex: ${index}\n${isDeleted ? "" : `\n${value}\n`}`);
 }
 
-/** The members and their order are etcdctl's, not those of the response. */
+/** Returns a node with the JSON fields that etcdctl prints, in its order and not the response's. */
 function nodeForm(node: V2Node): object {
   const { key = "", dir, value = "", nodes, createdIndex = 0, modifiedIndex = 0, expiration, ttl } = node;
   return {
@@ -148,7 +148,7 @@ const listCommand: V2Command = {
   },
 };
 
-/** How the commands that write a value differ. */
+/** The definition of one command that writes a value. */
 interface Writing {
   readonly name: string;
   readonly usage: string;
@@ -223,7 +223,7 @@ function removeCommand(shape: Pick<V2Command, "name" | "usage" | "flags">): V2Co
   };
 }
 
-/** Describes the commands that read and change keys. */
+/** The v2 commands that read and write keys. */
 export const v2KeyCommands: readonly V2Command[] = [
   writeCommand({
     name: "mk",
@@ -305,7 +305,7 @@ async function watcherOf(session: V2Session, key: string): Promise<V2Watcher> {
   return new V2Watcher(await session.client(), { key, isRecursive: session.flags.isOn("recursive"), after });
 }
 
-/** Describes the commands that wait for changes. */
+/** The v2 commands that watch for changes. */
 export const v2WatchCommands: readonly V2Command[] = [
   {
     name: "watch",

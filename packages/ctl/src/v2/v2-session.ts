@@ -3,7 +3,7 @@ import type { FlagValues } from "../cli/index.ts";
 import { ExitError, type Shell } from "../ports/index.ts";
 import { ClusterError, parseJson, V2Client, type V2Request } from "./v2-client.ts";
 
-/** Exit codes of API 2, which differ from those of API 3. */
+/** Exit codes of the v2 commands, which differ from those of v3. */
 export const v2ExitCodes = { badArgs: 1, badConnection: 2, badAuth: 3, serverError: 4, notHealthy: 5 } as const;
 
 /** The response of a member that refuses a request for keys. */
@@ -23,7 +23,7 @@ export class V2KeysError extends Error {
   }
 }
 
-/** One run of one command. */
+/** The context of one v2 `etcdctl` invocation. */
 export class V2Session {
   readonly shell: Shell;
   readonly globals: FlagValues;
@@ -53,7 +53,7 @@ export class V2Session {
     throw new ExitError(exitCode);
   }
 
-  /** Ends the program with a plain line, as etcdctl does for members, users and roles. */
+  /** Prints the reason on stderr and exits with code 1, as etcdctl's member, user and role commands do. */
   refuse(reason: string): never {
     this.shell.err(`${reason}\n`);
     throw new ExitError(1);
@@ -89,7 +89,7 @@ export class V2Session {
     return this.fail(v2ExitCodes.serverError, new Error("client: no endpoints available"));
   }
 
-  /** Requests a path below `/v2`, and ends the program with a plain line when the status is none of `wanted`. */
+  /** Requests a path below `/v2`. Prints the error and exits unless the status is one of `wanted`. */
   async ask(client: V2Client, request: V2Request, wanted: readonly number[] = [200, 201]): Promise<unknown> {
     try {
       const { status, text } = await client.ask(request);

@@ -16,7 +16,7 @@ const transientCodes: ReadonlySet<number> = new Set([
 ]);
 const anyKey: Interval = { key: new Uint8Array(1), rangeEnd: new Uint8Array() };
 
-/** How to wait; `signal` ends a wait early. */
+/** Options of a backoff; `signal` ends a wait early. */
 export interface BackoffOptions {
   readonly shell: Shell;
   readonly signal?: AbortSignal | undefined;

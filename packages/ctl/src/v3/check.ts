@@ -13,7 +13,7 @@ const perfSeconds = 60;
 const careMs = 30_000;
 type LoadName = "s" | "m" | "l" | "xl";
 type Loads = Readonly<Record<LoadName, readonly [number, number]>>;
-/** Loads by name: writes a second and clients for `perf`, keys and clients for `datascale`. */
+/** Workloads by name: writes per second and clients for `perf`, keys and clients for `datascale`. */
 const perfLoads: Loads = { s: [150, 50], m: [1_000, 200], l: [8_000, 500], xl: [15_000, 1_000] };
 const dataLoads: Loads = { s: [10_000, 50], m: [100_000, 200], l: [1_000_000, 500], xl: [3_000_000, 1_000] };
 const loadNames = new Map<string, LoadName>([
@@ -170,7 +170,7 @@ function judge({ shell }: Session, statistics: LoadStatistics, rate: { perSecond
   if (!isGood) throw new ExitError(exitCodes.error);
 }
 
-/** Reads how much memory a member holds, from its metrics. */
+/** Reads a member's resident memory (RSS) from its metrics. */
 async function residentBytes(session: Session, when: string): Promise<number> {
   const { endpoints, ...tls } = await session.cluster();
   const endpoint = endpoints[0] ?? "";
@@ -233,7 +233,7 @@ export const checkCommand: Command<Session> = {
   commands: [perfCommand, datascaleCommand],
 };
 
-/** Collects the time that each request took. */
+/** Collects the latencies and errors of a load test. */
 class LoadStatistics {
   readonly #tookMs: number[] = [];
   readonly errors = new Map<string, number>();
@@ -243,7 +243,7 @@ class LoadStatistics {
     this.#tookMs.push(tookMs);
   }
 
-  /** Notes a request that failed. */
+  /** Records a request that failed. */
   addError(reason: string): void {
     this.errors.set(reason, (this.errors.get(reason) ?? 0) + 1);
   }
@@ -253,12 +253,12 @@ class LoadStatistics {
     return this.#tookMs.length;
   }
 
-  /** Time of the slowest request in seconds. */
+  /** The highest latency, in seconds. */
   get slowestSeconds(): number {
     return this.#tookMs.reduce((most, ms) => Math.max(most, ms), 0) / 1000;
   }
 
-  /** Standard deviation of the times in seconds. */
+  /** The standard deviation of the latencies, in seconds. */
   get deviationSeconds(): number {
     const mean = this.#tookMs.reduce((sum, ms) => sum + ms, 0) / (this.count || 1);
     const squares = this.#tookMs.reduce((sum, ms) => sum + (ms - mean) ** 2, 0);

@@ -90,7 +90,7 @@ export interface Timeouts {
   readonly keepaliveTimeoutMs: number;
 }
 
-/** Makes a client. It connects with its first call. */
+/** Creates a client, which connects on its first call. */
 export async function connectTo(
   cluster: Cluster,
   { shell, patience }: { shell: Shell; patience: Timeouts },

@@ -143,7 +143,7 @@ export class Contender {
         if (response.kvs[0]?.createRevision !== createRevision) return this.#loseKey();
         revision = revisionOf(response);
       } catch {
-        // The key cannot be read for now. A user who is locked out cannot renew the lease either, so its TTL decides.
+        // The key cannot be read for now. A user who lost access cannot renew the lease either, so it will expire.
       }
     }
   }

@@ -1,4 +1,4 @@
-/** `etcdctl endpoint`: health, status and hashes of the members that the endpoints lead to. */
+/** `etcdctl endpoint`: the health, status and key hashes of the members at the endpoints. */
 
 import { EtcdError, services } from "@etcd-ts/client";
 import type { MethodInfo } from "@etcd-ts/proto";
@@ -34,7 +34,7 @@ export async function endpointsOf(session: Session): Promise<readonly string[]> 
 
 const alarmNames = ["UNKNOWN", "NOSPACE", "CORRUPT"];
 
-/** Reads any key, which only a member with a working cluster can, and lists alarms. */
+/** Checks an endpoint with a linearizable read, which needs a quorum, and lists its alarms. */
 async function checkHealth(session: Session, endpoint: string): Promise<EndpointHealth> {
   const client = await session.client();
   const begin = session.shell.elapsedMs();

@@ -1,6 +1,4 @@
-/**
- * `etcdctl` for API 3: the tree of its commands, and how one of them is run.
- */
+/** Defines the command tree of `etcdctl` for the v3 API, and runs a command line. */
 import { type Command, type Program, runProgram } from "../cli/index.ts";
 import type { Shell } from "../ports/index.ts";
 import { authCommand, roleCommand } from "./auth.ts";
@@ -81,7 +79,7 @@ const rootCommand: Command<Session> = {
   ],
 };
 
-/** Runs one command line; returns its exit code, and rejects with an ExitError that says why it failed. */
+/** Runs one command line and returns its exit code. Rejects with an ExitError on failure. */
 export function runEtcdctl(shell: Shell): Promise<number> {
   let session: Session | undefined;
   const program: Program<Session> = {

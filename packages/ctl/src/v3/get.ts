@@ -1,4 +1,4 @@
-/** `etcdctl get`: one key, a range, a prefix, or everything from a key on. */
+/** `etcdctl get`: reads one key, a range, a prefix, or all keys from a given key on. */
 import { EtcdError, services } from "@etcd-ts/client";
 import { type RangeRequest, RangeResponse, SortOrder, SortTarget } from "@etcd-ts/proto";
 import type { Command, Flag, FlagValues } from "../cli/index.ts";
@@ -119,7 +119,7 @@ function sortingOf(flags: FlagValues): { sortOrder: SortOrder; sortTarget: SortT
   return { sortTarget, sortOrder: isUsual ? SortOrder.NONE : sortOrder };
 }
 
-/** Returns the range that a key means with `--prefix`, `--from-key` or an end. */
+/** Returns the range for a key combined with `--prefix`, `--from-key` or a range end. */
 export function keyRange(
   first: string,
   {
@@ -163,7 +163,7 @@ export const getCommand: Command<Session> = {
   },
 };
 
-/** Puts the pieces of a streamed response together: the keys of all, the header and the count of the last. */
+/** Merges the chunks of a streamed response: the keys of all chunks, and the header and count of the last. */
 async function readStream(
   session: Session,
   request: Partial<RangeRequest>,

@@ -6,7 +6,7 @@ import type { Flag, FlagValues } from "../cli/index.ts";
 import { ExitError, exitCodes, type Shell } from "../ports/index.ts";
 import { formats } from "../print/index.ts";
 
-/** Global flags, with the names, presets and usages of etcdctl 3.7. */
+/** Global flags, with the names, defaults and descriptions of etcdctl 3.7. */
 const rows: readonly Flag[] = [
   { name: "endpoints", kind: "stringSlice", preset: "127.0.0.1:2379", usage: "gRPC endpoints" },
   { name: "debug", kind: "bool", preset: "false", usage: "enable client-side debug logging" },
@@ -94,7 +94,7 @@ const rows: readonly Flag[] = [
   { name: "discovery-srv-name", kind: "string", preset: "", usage: "service name to query when using DNS discovery" },
 ];
 
-/** The same, left out of the usage of every command: `etcdctl options` lists them. */
+/** The global flags, hidden from each command's usage. `etcdctl options` lists them. */
 export const globalFlags: readonly Flag[] = rows.map((flag) => ({ ...flag, hidden: true }));
 
 /** Unlike `--endpoints`, this flag may be combined with `ETCDCTL_ENDPOINTS`. The commands that `doctor` prints need that. */

@@ -67,7 +67,7 @@ interface Stretch {
   readonly from: number;
   /** The cluster's revision when the history was requested. */
   readonly revision: number;
-  /** The last change, if the key exists; otherwise the server has to say that there is no more. */
+  /** The revision of the last change, if the key exists. Otherwise a progress notification marks the end. */
   readonly until: number | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** `etcdctl alarm`, `compaction`, `defrag`, `move-leader` and `downgrade`: care of a cluster. */
+/** The maintenance commands: `etcdctl alarm`, `compaction`, `defrag`, `move-leader` and `downgrade`. */
 
 import { services } from "@etcd-ts/client";
 import { AlarmAction, type AlarmMember, DowngradeAction, formatGoDuration } from "@etcd-ts/proto";

@@ -16,7 +16,7 @@ import type { Session } from "./session.ts";
 
 const pageKeys = 1_000;
 const reportMs = 30_000;
-/** Below the 1.5 MiB that a member takes in one request. */
+/** Below the default request size limit of 1.5 MiB. */
 const batchBytesMax = 1_000_000;
 
 /** Defines the command `etcdctl make-mirror`. */
@@ -122,7 +122,7 @@ class Mirror {
     void this.#report();
   }
 
-  /** Copies all keys as they are at one revision; returns the revision to go on from. */
+  /** Copies all keys at one revision, and returns the revision from which to watch. */
   async copyAll(): Promise<number> {
     const line = new ProgressLine(this.#session.shell, { title: "copying keys" });
     let key = this.#key;
@@ -142,7 +142,7 @@ class Mirror {
     return revision + 1;
   }
 
-  /** Follows the changes from a revision on; those of one revision stay together unless they are too many. */
+  /** Mirrors the changes from a revision on. Those of one revision share a transaction unless there are too many. */
   async follow(startRevision: number): Promise<void> {
     const { source, operationsMax } = this.#options;
     const request = { key: this.#key, rangeEnd: this.#rangeEnd, startRevision };
@@ -211,7 +211,7 @@ class Mirror {
     return joinBytes([to, key.subarray(from.length)]);
   }
 
-  /** Scripts read the number of copied keys, twice a minute. */
+  /** Prints the number of copied keys every 30 seconds. Scripts parse this output. */
   async #report(): Promise<never> {
     for (;;) {
       await this.#session.shell.sleep(reportMs);

@@ -1,7 +1,7 @@
-/** Figures that members publish for Prometheus, read at their endpoints. */
+/** Reads the Prometheus metrics of the members at the endpoints. */
 import type { Session } from "./session.ts";
 
-/** Everything that `top` shows of one member. */
+/** The metrics that `top` shows for one member. */
 export interface MemberFigures {
   readonly endpoint: string;
   /** Calls so far, by method. */
@@ -38,7 +38,7 @@ export function samplesOf(text: string): Sample[] {
   return [...text.matchAll(line)].map(([, name = "", labels = "", value]) => ({ name, labels, value: Number(value) }));
 }
 
-/** Reads the figures out of a page of metrics. */
+/** Extracts a member's figures from its Prometheus metrics. */
 export function parseFigures(endpoint: string, text: string): MemberFigures {
   const requests = new Map<string, number>();
   const single = new Map<string, number>();

@@ -15,7 +15,7 @@ import {
 import type { Shell } from "../ports/index.ts";
 import { Backoff } from "./backoff.ts";
 
-/** Reasons for refusing a watch that a new token may cure. etcd 3.4 reports a stale token as a denied permission. */
+/** Watch cancel reasons that a new token may fix. etcd 3.4 reports a stale token as a denied permission. */
 const authRefusals = [
   wireErrors.invalidAuthToken,
   wireErrors.authOldRevision,
@@ -49,7 +49,7 @@ export class ResumedWatch implements AsyncIterable<WatchResponse> {
     void this.#stream?.send({ progressRequest: WatchProgressRequest.create() });
   }
 
-  /** Delivers every response but the first, which only says that the watch exists; the last one may be a refusal. */
+  /** Yields every response except the first, which only confirms the watch's creation. The last may be a cancellation. */
   async *[Symbol.asyncIterator](): AsyncGenerator<WatchResponse, void, void> {
     const { signal, shell, onCut } = this.#options;
     const isOver = (): boolean => signal?.aborted === true;

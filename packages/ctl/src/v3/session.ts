@@ -23,7 +23,7 @@ export interface SessionCall extends CallOptions {
   readonly complaint?: string;
 }
 
-/** One run of one command. */
+/** The context of one v3 `etcdctl` invocation. */
 export class Session {
   readonly shell: Shell;
   readonly flags: FlagValues;
@@ -31,7 +31,7 @@ export class Session {
   /** The number of arguments before `--`; undefined if there is no `--`. */
   readonly dashAt: number | undefined;
   readonly program: Program<Session>;
-  /** Leaves the keys out of the simple form. */
+  /** Omits the keys from the simple format. */
   valuesOnly = false;
   /** Keeps the password prompt out of standard output, where Go's etcdctl prints it. */
   promptsOnStderr = false;
@@ -87,7 +87,7 @@ export class Session {
     for (const client of this.#clients) client.close();
   }
 
-  /** The output format; ends the program when there is none of that name. */
+  /** The output format. Exits the program if `--write-out` names an unknown one. */
   get format(): Format {
     this.#readEnvironment();
     const name = this.flags.text("write-out") as Format;
@@ -95,12 +95,12 @@ export class Session {
     return name;
   }
 
-  /** Milliseconds that a short command may take. */
+  /** The timeout of short-running commands, in milliseconds. */
   get timeoutMs(): number {
     return this.flags.durationMs("command-timeout");
   }
 
-  /** Calls a method within the time of a short command; ends the program when it fails. */
+  /** Calls a method with the command timeout. Exits the program if the call fails. */
   async call<Request, Response>(
     method: MethodInfo<Request, Response>,
     request: Partial<Request>,
@@ -141,7 +141,7 @@ export class Session {
     return errorText(error);
   }
 
-  /** Prints a response; ends the program when it does not have the form that was requested. */
+  /** Prints a response. Exits the program if it does not support the requested format. */
   show(view: View): void {
     const style = { isHex: this.flags.isOn("hex"), valuesOnly: this.valuesOnly, format: this.format };
     const shown = showView(view, { ...style, decoder: this.decoder });

@@ -19,14 +19,14 @@ import { countWatchers, readWatchedKeys } from "./watched-keys.ts";
 const prefixesMax = 1_000;
 const slash = 0x2f;
 
-/** How to show the parts; `watched` is absent where the members do not report it. */
+/** Options for the table of key prefixes. `watched` is absent if the members do not report their watches. */
 interface PartsView {
   readonly intervalMs: number;
   readonly rowsMax: number;
   readonly watched: readonly inspectpb.WatchedKeys[] | undefined;
 }
 
-/** One part of the key space. */
+/** The statistics of one key prefix. */
 interface Part {
   keys: number;
   puts: number;

@@ -85,7 +85,7 @@ const passwordCommand: Command<Session> = {
   },
 };
 
-/** Describes `etcdctl user` and runs it. */
+/** Defines the command `etcdctl user`. */
 export const userCommand: Command<Session> = {
   use: "user <subcommand>",
   short: "User related commands. Use `etcdctl user --help` to see subcommands",

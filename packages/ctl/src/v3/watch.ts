@@ -1,6 +1,4 @@
-/**
- * `etcdctl watch`: prints what happens to keys, or runs a program for each event; `-i` reads more watches from standard input.
- */
+/** `etcdctl watch`: prints events, or runs a program for each. With `-i`, it reads more watches from standard input. */
 import { errorCodeOfText, type WatchCreateRequest, type WatchResponse } from "@etcd-ts/proto";
 import { type Command, type Flag, FlagValues, parseFlags } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
@@ -51,7 +49,7 @@ interface Words {
   readonly dashAt: number | undefined;
 }
 
-/** Separates the range from the program behind `--`; without arguments, the environment may name the range. */
+/** Separates the range from the program after `--`. Without arguments, the range may come from the environment. */
 function splitArguments(
   { shell: { env } }: Session,
   { args, dashAt }: Words,
@@ -86,7 +84,7 @@ function watchRequest(flags: FlagValues, range: readonly string[]): Partial<Watc
 interface Following {
   readonly request: Partial<WatchCreateRequest>;
   readonly program: readonly string[];
-  /** Gets the watch once it exists. */
+  /** Called with the watch once it has been created. */
   readonly onOpen?: (watch: ResumedWatch) => void;
 }
 

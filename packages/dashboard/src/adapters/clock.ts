@@ -1,6 +1,6 @@
 /** The clock of the browser, and work that is repeated while the page is visible. */
 
-/** Returns the present moment in milliseconds since 1970, on the browser's clock. */
+/** Returns the current time in milliseconds since the Unix epoch, on the browser's clock. */
 export function nowMs(): number {
   return Date.now();
 }
@@ -11,7 +11,7 @@ function after(delayMs: number, run: () => void): () => void {
   return () => clearTimeout(timer);
 }
 
-/** Returns a function that makes `run` happen before the next frame, once, however often it is called until then. */
+/** Returns a function that schedules `run` before the next frame. Repeated calls before that frame run it only once. */
 export function oncePerFrame(run: () => void): () => void {
   let isDue = false;
   return () => {

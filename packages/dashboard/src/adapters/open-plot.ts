@@ -1,4 +1,4 @@
-/** Graphs are drawn by the larger half of the page's code, which is fetched only for views that have some. */
+/** Loads the plotting code on demand, because it is more than half of the page's code and only some views need it. */
 import type { Plot, PlotOptions } from "./plot.ts";
 
 /** Creates a graph inside an element. */

@@ -5,7 +5,7 @@ export function viewRoot(): HTMLElement {
   return document.getElementById("views")!;
 }
 
-/** Names the tab of the browser. */
+/** Sets the title of the browser tab. */
 export function setTitle(title: string): void {
   if (document.title !== title) document.title = title;
 }
@@ -31,10 +31,10 @@ export function onMove(run: () => void): () => void {
   return () => removeEventListener("hashchange", run);
 }
 
-/** The colours that the user chose: those of the system, or always the same. */
+/** The colour scheme that the user chose: the system's, or a fixed one. */
 export type Theme = "system" | "light" | "dark";
 
-/** Draws the page in these colours. */
+/** Applies a colour scheme to the page. */
 export function showTheme(theme: Theme): void {
   if (theme === "system") delete document.documentElement.dataset["theme"];
   else document.documentElement.dataset["theme"] = theme;
@@ -43,7 +43,7 @@ export function showTheme(theme: Theme): void {
 
 const themeEvent = "etcd-theme";
 
-/** Calls back when the colours change, by the switch or by the system, until the returned function is called. */
+/** Calls `run` when the user or the system changes the colour scheme. Returns a function that unsubscribes. */
 export function onThemeChange(run: () => void): () => void {
   const system = matchMedia("(prefers-color-scheme: dark)");
   addEventListener(themeEvent, run);
@@ -64,7 +64,7 @@ export async function copyText(text: string): Promise<boolean> {
   }
 }
 
-/** Gives bytes to the browser as a file to save. */
+/** Makes the browser download the content as a file. */
 export function saveFile(name: string, content: Uint8Array<ArrayBuffer>): void {
   const url = URL.createObjectURL(new Blob([content], { type: "application/octet-stream" }));
   const link = document.createElement("a");

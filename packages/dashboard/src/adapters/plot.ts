@@ -16,9 +16,9 @@ export interface PlotOptions {
   readonly heightPx: number;
   /** Formats a value for the axis. */
   readonly format: (value: number) => string;
-  /** Whether round figures are powers of two. */
+  /** Whether axis ticks are at powers of two, as for byte sizes. */
   readonly isBinary: boolean;
-  /** Called with the step below the pointer; undefined when it has left. Graphs of a page show the same step. */
+  /** Called with the index of the sample under the pointer, or undefined when it leaves. All graphs share one cursor. */
   readonly onPoint: (step: number | undefined) => void;
 }
 
@@ -27,7 +27,7 @@ export interface PlotData {
   /** The timestamps of the values, in milliseconds since the Unix epoch. */
   readonly timesMs: readonly number[];
   readonly values: readonly (readonly (number | null)[])[];
-  /** Moments to mark across the graph. */
+  /** Timestamps at which to draw vertical markers. */
   readonly marksMs: readonly number[];
 }
 
@@ -35,7 +35,7 @@ const sharedCursor = "etcd";
 const leftPx = 58;
 const spanSecondsMin = 10;
 
-/** A graph in an element, until `remove`. Its colours are those of the moment at which it was made. */
+/** A graph in an element, until `remove` is called. Its colours are fixed when it is created. */
 export class Plot {
   readonly #plot: UPlot;
   readonly #colorOf: ColorReader;
@@ -67,13 +67,13 @@ export class Plot {
     );
   }
 
-  /** Draws these values instead of those before. */
+  /** Replaces the plotted data and redraws the graph. */
   show({ timesMs, values, marksMs }: PlotData): void {
     this.#marksMs = marksMs;
     this.#plot.setData([timesMs.map((ms) => ms / 1000), ...values] as unknown as UPlot.AlignedData);
   }
 
-  /** Makes the graph as wide as its element is now. */
+  /** Resizes the graph to the given width. */
   fit(widthPx: number): void {
     if (widthPx > 0 && widthPx !== this.#plot.width) this.#plot.setSize({ width: widthPx, height: this.#plot.height });
   }
@@ -152,7 +152,7 @@ function timesOf(moments: readonly number[]): string[] {
   return moments.map((at) => formatTime(at * 1000).slice(0, hasSeconds ? 8 : 5));
 }
 
-/** Returns the colour that a variable of the style sheet holds now. */
+/** Returns the current colour of a CSS custom property. */
 type ColorReader = (variable: string) => string;
 
 /** The style sheet's colours depend on the colour scheme, so they must be read from an element that uses them. */

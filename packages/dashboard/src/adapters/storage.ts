@@ -18,7 +18,7 @@ export function keepText(name: string, text: string | undefined, keeping: Keepin
     if (text === undefined) storageOf(keeping).removeItem(name);
     else storageOf(keeping).setItem(name, text);
   } catch {
-    // It counts until the next reload.
+    // Storage is unavailable, so the value is lost at the next reload.
   }
 }
 

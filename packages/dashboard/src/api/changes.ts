@@ -1,4 +1,4 @@
-/** Changes of keys as they happen. */
+/** Streams key changes from the member. */
 import type { ChangeReport, ChangesReport } from "@etcd-ts/server";
 import type { ByteString } from "../lib/byte-string.ts";
 import type { Connection } from "./connection.ts";

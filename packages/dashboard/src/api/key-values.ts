@@ -76,7 +76,7 @@ interface RawTxn {
   readonly responses?: readonly { readonly response_range?: RawRange }[];
 }
 
-/** Whether a guarded change was made; else the key as another client left it, undefined when it is gone. */
+/** Whether a guarded write succeeded. If not, the key's current state, which is undefined if it was deleted. */
 export type GuardedResult =
   | { readonly isDone: true; readonly revision: number }
   | { readonly isDone: false; readonly present: KeyValue | undefined };
@@ -163,7 +163,7 @@ function unchangedSince({ key, seenRevision }: Pick<GuardedPut, "key" | "seenRev
   return { key: btoa(key), target: "MOD", result: "EQUAL", mod_revision: String(seenRevision) };
 }
 
-/** Returns a key-value of the gateway in the form of this page. */
+/** Converts a key-value from the gateway's JSON to the dashboard's type. */
 export function keyValueOf(raw: RawKeyValue): KeyValue {
   return {
     key: atob(raw.key ?? ""),
@@ -175,7 +175,7 @@ export function keyValueOf(raw: RawKeyValue): KeyValue {
   };
 }
 
-/** Returns an id as people and `etcdctl` write it, from the signed decimal number of JSON. */
+/** Converts an ID from the signed decimal form in JSON to the hexadecimal form that `etcdctl` uses. */
 export function hexId(decimal: string): string {
   return BigInt.asUintN(64, BigInt(decimal)).toString(16);
 }

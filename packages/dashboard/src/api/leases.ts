@@ -20,7 +20,7 @@ export class Leases {
     this.#connection = connection;
   }
 
-  /** Makes a lease and returns its id. */
+  /** Grants a lease and returns its ID. */
   async grant(seconds: number): Promise<string> {
     const { ID } = await this.#connection.ask<{ ID: string }>("api/v3/lease/grant", { body: { TTL: seconds } });
     return hexId(ID);
@@ -31,7 +31,7 @@ export class Leases {
     await this.#connection.ask("api/v3/lease/revoke", { body: { ID: decimalId(id) } });
   }
 
-  /** Returns the ids of all leases, those first that end next. */
+  /** Returns the IDs of all leases, sorted by expiry. */
   async list(signal?: AbortSignal): Promise<string[]> {
     type Raw = { readonly leases?: readonly { readonly ID: string }[] };
     const { leases = [] } = await this.#connection.ask<Raw>("api/v3/lease/leases", { body: {}, signal });

@@ -1,4 +1,4 @@
-/** Reports that the member provides for this page alone: the cluster, figures of the last hour, and locks. */
+/** Reports that the member serves only for the dashboard: cluster status, the last hour's metrics, and locks. */
 import type { ClusterReport, HistoryReport, LockReport } from "@etcd-ts/server";
 import type { Connection } from "./connection.ts";
 

@@ -5,7 +5,7 @@ import type { Permission, Users } from "./users.ts";
 /** The role that may do everything. */
 export const rootRole = "root";
 
-/** Everything that one user may do. */
+/** The combined permissions of one user. */
 export class Permissions {
   /** Whether everything is allowed, as for `root` or while authentication is disabled. */
   readonly isUnlimited: boolean;

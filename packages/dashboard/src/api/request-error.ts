@@ -23,7 +23,7 @@ export class RequestError extends Error {
   }
 }
 
-/** Codes of gRPC, which the gateway sends along. */
+/** Maps the gRPC codes in the gateway's error responses to kinds of failure. */
 const failureByCode: Readonly<Record<number, Failure>> = {
   4: "late",
   7: "forbidden",

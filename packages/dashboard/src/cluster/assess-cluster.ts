@@ -52,7 +52,7 @@ function isDegraded(members: readonly MemberSummary[]): boolean {
   return members.some(({ witness }) => witness?.isDegraded === true);
 }
 
-/** Names members by everything that an operator needs to find or replace them. */
+/** Returns advice that identifies the members with the details needed to restart or replace them. */
 function restartAdvice(members: readonly MemberSummary[]): string {
   const described = members.map((one) => `${nameOf(one)} (ID ${one.id}, peer URL ${one.peerUrls.join(", ")})`);
   return `Restart or reconnect ${listed(described)}.`;

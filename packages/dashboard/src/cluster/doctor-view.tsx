@@ -1,4 +1,4 @@
-/** The diagnosis of `etcdctl doctor`, which the member that serves the page makes. */
+/** Shows the findings of `etcdctl doctor`, as computed by the member that serves the page. */
 import type { Diagnosis } from "@etcd-ts/server";
 import { useRef } from "preact/hooks";
 import { explain, RequestError } from "../api/index.ts";
@@ -14,7 +14,7 @@ function useDiagnosis() {
   const { connection } = useApp();
   const refusal = useRef<RequestError>(undefined);
   const ask = async (signal: AbortSignal) => {
-    // Every refusal is a line in the audit log.
+    // Do not repeat a refused request, because each refusal adds a line to the audit log.
     if (refusal.current !== undefined) throw refusal.current;
     try {
       return await connection.ask<Diagnosis>("api/doctor", { signal, timeoutMs });

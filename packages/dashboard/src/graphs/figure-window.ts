@@ -41,7 +41,7 @@ export class FigureWindow {
     return this.#timesMs;
   }
 
-  /** Returns the start time of the next request, given the present moment of the member. */
+  /** Returns the start time of the next request, given the member's current time. */
   nextMs(now: number): number | undefined {
     const { stepMs, steps } = this.#span;
     const endMs = (this.#timesMs.at(-1) ?? now - stepMs * steps) + stepMs;
@@ -71,7 +71,7 @@ export class FigureWindow {
     this.#timesMs = this.#timesMs.slice(-steps);
   }
 
-  /** Returns the values of some figures added up at each of these times; null where none of them is known. */
+  /** Returns the sum of some series at each of these times, or null where none of them has a value. */
   sum(names: readonly FigureName[], timesMs: readonly number[] = this.#timesMs): (number | null)[] {
     const [originMs = 0] = this.#timesMs;
     return timesMs.map((timeMs) => {

@@ -1,4 +1,4 @@
-/** One graph with its title and, as a legend, the figures of the moment that the pointer is at, or of the last one. */
+/** A graph with a title, and a legend that shows the values under the pointer, or else the latest ones. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import { onResize, onThemeChange, openPlot, type Plot, type PlotData, type PlotLine } from "../adapters/index.ts";
 import { formatTime } from "../lib/format.ts";
@@ -12,14 +12,14 @@ export interface GraphLine extends PlotLine {
   readonly isLive: boolean;
 }
 
-/** The lines to draw, and how to write their figures. */
+/** The lines to draw, and how to format their values. */
 export interface GraphOptions {
   readonly title: string;
   readonly timesMs: readonly number[];
   readonly lines: readonly GraphLine[];
   readonly marksMs: readonly number[];
   readonly format: (value: number) => string;
-  /** Whether round figures are powers of two. */
+  /** Whether axis ticks are at powers of two, as for byte sizes. */
   readonly isBinary?: boolean;
   readonly heightPx?: number;
 }

@@ -1,4 +1,4 @@
-/** Everything that a member has measured of itself, over the last two minutes or the last hour. */
+/** Graphs of a member's own metrics, over the last two minutes or the last hour. */
 import type { ClusterReport, FigureName } from "@etcd-ts/server";
 import { moveTo } from "../adapters/index.ts";
 import { formatBytes, formatCount, formatMs, formatShare, threeDigits } from "../lib/format.ts";

@@ -1,4 +1,4 @@
-/** Figures of members that grow while the page is visible. */
+/** Polls the metric histories of members while the page is visible. */
 import { useMemo, useRef } from "preact/hooks";
 import { MemberPages } from "../api/index.ts";
 import { useApp, useRequest } from "../ui/index.ts";
@@ -13,7 +13,7 @@ export interface HistoriesOptions {
   readonly now: number;
 }
 
-/** Returns a window of figures for each member; one that does not respond keeps what it has. */
+/** Returns a window of metrics for each member. A member that does not respond keeps its earlier samples. */
 export function useHistories({ members, away = [], span, now }: HistoriesOptions): readonly FigureWindow[] {
   const { connection } = useApp();
   const request = [span, ...members].join(" ");

@@ -15,12 +15,12 @@ export interface Child {
   readonly isFolder: boolean;
 }
 
-/** Names that were loaded, in their order. */
+/** A run of loaded names, in order. */
 export interface Slice {
   readonly children: readonly Child[];
 }
 
-/** Names that were not loaded. */
+/** A run of names that are not loaded yet. */
 export interface Gap {
   readonly keys: number;
   readonly rows: number;
@@ -33,7 +33,7 @@ export interface WantedPage {
   readonly after: ByteString | undefined;
   /** The number of keys to skip; undefined if the names directly follow loaded ones. */
   readonly offset: number | undefined;
-  /** Rows of the gap that stay above what is loaded. */
+  /** The number of the gap's rows that remain above the loaded page. */
   readonly rowsBefore: number;
 }
 
@@ -59,7 +59,7 @@ export class ChildList {
     this.#parts = keys === 0 ? [] : [{ keys: keys ?? 1, rows: 1 }];
   }
 
-  /** Everything in its order, loaded or not. */
+  /** All slices and gaps, in order. */
   get parts(): readonly (Slice | Gap)[] {
     return this.#parts;
   }
@@ -82,7 +82,7 @@ export class ChildList {
     return { gap, after, offset, rowsBefore };
   }
 
-  /** Puts the response for a page where it belongs; `isLast` means that nothing follows it. */
+  /** Inserts a loaded page into its gap. `isLast` means that no names follow it. */
   add(
     { gap, after, offset, rowsBefore }: WantedPage,
     { children, isLast }: Slice & { readonly isLast: boolean },

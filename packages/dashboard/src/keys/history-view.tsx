@@ -11,13 +11,13 @@ import type { Entry, KeySpace } from "./key-space.ts";
 
 const stepLength = 10;
 
-/** Revisions that were found, and whether there may be more. */
+/** The revisions loaded so far, and whether there may be more. */
 interface Found {
   readonly entries: readonly Entry[];
   readonly end: "more" | "created" | "compacted" | unknown;
 }
 
-/** Returns the next revisions before the last of those that are known. */
+/** Returns the next revisions that are older than those already loaded. */
 async function olderThan(space: KeySpace, known: readonly Entry[]): Promise<Found> {
   const entries = [...known];
   try {
@@ -41,7 +41,7 @@ interface HistoryViewOptions {
   readonly onRestore: ((version: Entry) => void) | undefined;
 }
 
-/** Shows revisions at the left and the difference that the chosen one made. */
+/** Shows the revisions on the left, and the diff of the selected one. */
 export function HistoryView({ space, entry, isDeleted, onRestore }: HistoryViewOptions) {
   const [{ entries, end }, setFound] = useState<Found>({ entries: [entry], end: undefined });
   const [chosenAt, setChosenAt] = useState(0);

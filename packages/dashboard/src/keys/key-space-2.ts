@@ -15,10 +15,10 @@ interface Node {
   readonly nodes?: readonly Node[];
 }
 
-/** Codes of errors in v2's own table. */
+/** Error codes of the v2 API. */
 const keyNotFound = 100;
 const changedMeanwhile = [101, 105];
-/** Names of the figures that count changes, not reads. */
+/** Matches the names of the v2 statistics that count writes. */
 const changeCounters = /^(?!gets).*Success$|^expireCount$/;
 
 /** Returns the v2 key space. v2 has separate users, whose `authorization` is sent with each request. */

@@ -15,7 +15,7 @@ interface RawChild {
   readonly count: number;
 }
 
-/** Returns the key space; `separator` ends the names of folders, and an empty one makes none. */
+/** Returns the v3 key space. `separator` ends a folder's name; if it is empty, there are no folders. */
 export function keySpace3(connection: Connection, separator: string): KeySpace {
   const keyValues = new KeyValues(connection);
   const leases = new Leases(connection);

@@ -28,7 +28,7 @@ export interface Writing {
   readonly lifetime: Lifetime;
 }
 
-/** `done`, or the key as another client left it meanwhile: undefined when it is gone. */
+/** `done`, or after a conflict the key's current state, which is undefined if it was deleted. */
 export type Outcome = "done" | { readonly present: Entry | undefined };
 
 /** The size of all keys below a prefix at one time. */
@@ -47,7 +47,7 @@ export interface KeySpace {
   /** The separator that ends a folder's name; empty if there are no folders. */
   readonly separator: string;
   readonly load: LoadChildren;
-  /** Returns how much there is below a prefix; cheap enough to call every second. */
+  /** Returns the extent of the keys below a prefix. It is cheap enough to call every second. */
   measure(prefix: ByteString, signal?: AbortSignal): Promise<Extent>;
   /** Returns the current state of a key, or undefined if it does not exist. */
   read(key: ByteString): Promise<Entry | undefined>;

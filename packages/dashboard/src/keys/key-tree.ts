@@ -7,7 +7,7 @@ import { type Child, ChildList, type Gap, type Slice, sliceLength } from "./chil
 
 /** The number of rows scanned per step when searching for a row's parent folder. */
 const parentStep = 1_000;
-/** Names that a member returns at once. */
+/** The maximum number of names that a member returns per request. */
 const limitMax = 1_000;
 
 /** Which names below a prefix to return. */
@@ -23,9 +23,9 @@ export interface ChildrenQuery {
 /** Returns names below a prefix in their order; `isLast` means that none follow. */
 export type LoadChildren = (query: ChildrenQuery) => Promise<Slice & { readonly isLast: boolean }>;
 
-/** One row of the tree: a name, or the place of one that is not loaded yet. */
+/** One row of the tree: a name, or a placeholder for one that is not loaded yet. */
 export interface TreeRow {
-  /** Place among all rows, from 0. */
+  /** The zero-based index among all rows. */
   readonly row: number;
   readonly depth: number;
   /** The part of the key before the name. */
@@ -111,7 +111,7 @@ export class KeyTree {
     return [...prefixesOf(this.#root), ...this.#wanted];
   }
 
-  /** Returns the rows of a stretch, and requests the names that are missing there. */
+  /** Returns the rows in a range, and requests the names that are not loaded yet. */
   look(from: number, to: number): TreeRow[] {
     if (to > from + 1 || this.rows === 1) this.#visible = { from, to };
     return this.#rowsBetween({ from, to }, { onGap: (folder, place) => void this.#fill(folder, place) });

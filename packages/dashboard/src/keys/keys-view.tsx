@@ -88,7 +88,7 @@ export function KeysView({ place }: { readonly place: Place }) {
 /** How often to poll for changed keys. */
 const lookMs = 2_000;
 
-/** A tree, the keys that it was made for, and their extent when it was last brought up to date. */
+/** A tree, the keys that it was created for, and their extent at the last refresh. */
 interface MeasuredTree extends Extent {
   readonly tree: KeyTree;
   readonly space: KeySpace;

@@ -10,7 +10,7 @@ export interface LifetimeFieldOptions {
 
 const secondsAtFirst = 60;
 
-/** Lets the user choose how long a key lives. */
+/** Lets the user choose a key's TTL. */
 export function LifetimeField({ hasOne, lifetime, onChange }: LifetimeFieldOptions) {
   const kind = typeof lifetime === "number" ? "seconds" : lifetime === "keep" && !hasOne ? "always" : lifetime;
   return (

@@ -1,4 +1,4 @@
-/** Prompts for a new key. One that exists already is left alone. */
+/** The dialog that creates a key. It never overwrites an existing one. */
 import { useState } from "preact/hooks";
 import { type ByteString, utf8Bytes } from "../lib/byte-string.ts";
 import { bytesOfShown, shownText } from "../lib/shown-text.ts";

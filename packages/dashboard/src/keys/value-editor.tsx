@@ -1,4 +1,4 @@
-/** Changes a value. A concurrent change of the key is never overwritten unseen: it is shown first. */
+/** The editor for a value. It shows a concurrent change to the user before overwriting it. */
 
 import { jsonLines } from "@etcd-ts/data";
 import { useRef, useState } from "preact/hooks";
@@ -10,7 +10,7 @@ import { DifferenceView } from "./difference-view.tsx";
 import type { Entry, KeySpace, Lifetime } from "./key-space.ts";
 import { LifetimeField } from "./lifetime-field.tsx";
 
-/** The key to change; `onDone` is called when it is saved or left as it is. */
+/** The key to edit. `onDone` is called after saving or cancelling. */
 export interface ValueEditorOptions {
   readonly space: KeySpace;
   readonly entry: Entry;
@@ -23,9 +23,9 @@ const hints = {
   hex: "This value is binary: edit it as hexadecimal bytes.",
 };
 
-/** Lets the user edit a value and saves it with Ctrl+Enter too. */
+/** Lets the user edit a value. Ctrl+Enter also saves it. */
 export function ValueEditor({ space, entry, onDone }: ValueEditorOptions) {
-  // The entry as it was when the edit began, or as the user saw it since.
+  // The last state that the user has seen: from the start of the edit, or from a later conflict.
   const seen = useRef<Entry | undefined>(entry);
   const [{ text, form }, setText] = useState(() => editableText(entry.value));
   const [lifetime, setLifetime] = useState<Lifetime>("keep");

@@ -35,7 +35,7 @@ export function readableValue(bytes: ByteString, decode: KubernetesDecoder | und
   return { bytes, decoded: result?.form === "object" ? result.text : undefined };
 }
 
-/** Returns the forms that make sense for a value, the best one first. */
+/** Returns the display formats that apply to a value, with the preferred one first. */
 export function formsOf({ bytes, decoded }: ReadableValue): readonly ValueForm[] {
   if (decoded !== undefined) return ["decoded", "hex", "text"];
 

@@ -1,4 +1,4 @@
-/** A value in the form that the user chooses. Of a long one, it shows the start until the user asks for more. */
+/** Shows a value in the format that the user selects. A long value is truncated until the user asks for more. */
 
 import { useMemo, useState } from "preact/hooks";
 import { saveFile } from "../adapters/index.ts";

@@ -40,7 +40,7 @@ export function threeDigits(value: number): string {
   return digits === 0 ? formatCount(value) : text.replace(/\.?0+$/, "");
 }
 
-/** Returns a stretch of time in at most two units: `12 s`, `3 min`, `2 h 5 min`; a short one has tenths of seconds. */
+/** Formats a duration in at most two units: `12 s`, `3 min`, `2 h 5 min`. A short one has tenths of seconds. */
 export function formatSpan(ms: number, form: "long" | "short" = "long"): string {
   if (ms < minuteMs) return `${form === "short" ? threeDigits(ms / secondMs) : Math.floor(ms / secondMs)} s`;
   if (ms < hourMs) return `${Math.floor(ms / minuteMs)} min`;
@@ -51,7 +51,7 @@ export function formatSpan(ms: number, form: "long" | "short" = "long"): string 
   return parts === 0 ? `${wholes} ${large}` : `${wholes} ${large} ${parts} ${small}`;
 }
 
-/** Returns a share of one as a percentage: `85 %`. */
+/** Formats a fraction as a percentage: `85 %`. */
 export function formatShare(share: number): string {
   return `${threeDigits(share * 100)} %`;
 }

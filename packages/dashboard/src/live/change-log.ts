@@ -1,7 +1,7 @@
-/** The last changes that a watch reported, the newest first. A flood of them keeps the newest, and counts the rest. */
+/** The most recent changes from a watch, newest first. Older ones are dropped, but still counted. */
 import type { Change, Changes } from "../api/index.ts";
 
-/** A change with its place among all that were reported. */
+/** A change with its sequence number and time of arrival. */
 export interface LoggedChange extends Change {
   readonly number: number;
   /** When the page received the change. */
@@ -11,7 +11,7 @@ export interface LoggedChange extends Change {
 /** Maximum number of changes to keep. */
 export const changesMax = 500;
 
-/** Keeps changes as they come. */
+/** A bounded buffer of the most recent changes. */
 export class ChangeLog {
   #kept: readonly LoggedChange[] = [];
   #count = 0;

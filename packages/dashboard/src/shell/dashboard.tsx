@@ -1,4 +1,4 @@
-/** The whole page: it polls the cluster once a second while it is visible, and shows the view that the address names. */
+/** The root component. It polls the cluster once a second while the page is visible, and shows the view in the URL. */
 import type { ClusterReport } from "@etcd-ts/server";
 import { useEffect, useMemo } from "preact/hooks";
 import { setTitle } from "../adapters/index.ts";
@@ -18,7 +18,7 @@ import { useSession } from "./use-session.ts";
 const everyMs = 1_000;
 const signs = { good: "", warn: "▲ ", bad: "■ " };
 
-/** Shows the dashboard of the member that this connection leads to. */
+/** Shows the dashboard for the member at the other end of this connection. */
 export function Dashboard({ connection }: { readonly connection: Connection }) {
   const session = useSession(connection);
   const place = usePlace();

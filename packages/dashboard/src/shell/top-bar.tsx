@@ -14,7 +14,7 @@ const views = [
   ["users", "Users"],
 ] as const;
 
-/** The view that is shown, and the state of the cluster in a sentence. */
+/** The current view, the cluster's health summary and the user's session. */
 export interface TopBarOptions {
   readonly view: string;
   readonly judgement: Assessment | undefined;

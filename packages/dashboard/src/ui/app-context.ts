@@ -3,7 +3,7 @@ import { createContext } from "preact";
 import { useContext } from "preact/hooks";
 import type { Connection, Permissions } from "../api/index.ts";
 
-/** Stays the same object until something in it changes. */
+/** The shared state of all views. Its identity changes only when one of its fields does. */
 export interface App {
   readonly connection: Connection;
   /** Whether the member refuses changes that come from this page. */
@@ -15,10 +15,10 @@ export interface App {
   readonly userName: string | undefined;
 }
 
-/** Holds the `App` for all views below. */
+/** Provides the `App` to all nested views. */
 export const appContext = createContext<App | undefined>(undefined);
 
-/** Returns what all views share. */
+/** Returns the state that all views share. */
 export function useApp(): App {
   return useContext(appContext)!;
 }

@@ -9,7 +9,7 @@ export interface ChoiceOptions<T extends string> {
   readonly onChoose: (value: T) => void;
 }
 
-/** Shows all choices; the chosen one is pressed. */
+/** Shows a button for each option, with the selected one pressed. */
 export function Choice<T extends string>({ name, choices, chosen, onChoose }: ChoiceOptions<T>) {
   return (
     <fieldset class="choice" aria-label={name}>

@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { copyText } from "../adapters/index.ts";
 
-/** Shows lines of a shell. */
+/** Shows shell commands with a copy button. */
 export function Command({ lines }: { readonly lines: readonly string[] }) {
   const text = lines.join("\n");
   return (

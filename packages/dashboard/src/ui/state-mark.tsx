@@ -4,7 +4,7 @@
  */
 import type { ComponentChildren } from "preact";
 
-/** States that have a shape of their own. */
+/** The states that have a distinct icon. */
 export type State = "good" | "warn" | "bad" | "none";
 
 /** Draws the icon of a state. It is decorative, because the adjacent text has the same information. */

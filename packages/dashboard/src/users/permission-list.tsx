@@ -1,4 +1,4 @@
-/** Permissions as sentences: what may be done, and with which keys. */
+/** Shows each permission as a sentence with its access type and key range. */
 import type { ComponentChildren } from "preact";
 import type { Permission } from "../api/index.ts";
 import { endOfPrefix } from "../lib/byte-string.ts";

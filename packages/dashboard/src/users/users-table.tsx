@@ -1,4 +1,4 @@
-/** Users with their roles, and the ways to change them. */
+/** The table of users and their roles, with dialogs to edit them. */
 import { useState } from "preact/hooks";
 import type { Users } from "../api/index.ts";
 import { type Column, Dialog, Table } from "../ui/index.ts";

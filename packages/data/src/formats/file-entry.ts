@@ -12,11 +12,11 @@ export interface FileEntry extends KeyRecord {
 export interface FileFacts {
   /** Set for an export that has its first and last line. */
   readonly header?: ExportHeader | undefined;
-  /** Whether an export has another number of keys than it was written with. */
+  /** Whether an export's key count differs from the count in its trailer. */
   readonly isEdited?: boolean;
   /** Says why keys may be missing from the file, if that is known. */
   readonly partialReason?: string;
-  /** Sentences to show to the user. */
+  /** Warnings to show to the user, one sentence each. */
   readonly warnings: readonly string[];
 }
 

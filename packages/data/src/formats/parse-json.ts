@@ -14,7 +14,7 @@ export type JsonNode = { readonly line: number } & (
 const depthMax = 32;
 const literal = /true|false|null|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 
-/** Returns the values that follow each other in a text. Throws `KeyFileError` with a line counted from `firstLine`. */
+/** Parses the consecutive JSON values in a text. Throws `KeyFileError` with a line counted from `firstLine`. */
 export function parseJson(text: string, firstLine = 1): JsonNode[] {
   return new JsonParser(text, firstLine).values();
 }

@@ -1,4 +1,4 @@
-/** Converts between bytes and their two spellings in a file: UTF-8 text and Base64. */
+/** Converts between bytes and their two encodings in a file: UTF-8 text and Base64. */
 import { strictText } from "../lines/index.ts";
 
 const encoder = new TextEncoder();

@@ -1,4 +1,4 @@
-/** A key as every source provides it, and the order of keys. */
+/** The key record that all sources share, and the sort order of keys. */
 
 /** etcd's `KeyValue`, with the TTL of its lease. Revisions and the version are 0 if the source has none. */
 export interface KeyRecord {

@@ -58,7 +58,7 @@ for (const [bytes, message] of refusedRanges) {
   });
 }
 
-test("damage inside of a nested message is refused with etcd's text", () => {
+test("corruption in a nested message is rejected with etcd's error message", () => {
   assertRefused(TxnRequest, hex("12031201ff"), "unexpected EOF");
   assertRefused(TxnRequest, hex("0a0108"), "unexpected EOF");
 });
@@ -72,7 +72,7 @@ test("unknown fields of every wire type, groups too, are skipped", () => {
   }
 });
 
-test("a varint of ten bytes keeps its lower 64 bits, a bool is true for any other than zero", () => {
+test("a ten-byte varint keeps its lower 64 bits, and any nonzero bool is true", () => {
   assert.equal(RangeRequest.decode(hex("18ffffffffffffffffff7f")).limit, -1);
   assert.equal(RangeRequest.decode(hex("3880808080808080808001")).serializable, true);
 });
@@ -122,7 +122,7 @@ test("the last member of a oneof wins; pieces of the same member are merged", ()
   assert.deepEqual(Compare.decode(hex("20053a0161")), Compare.create({ value: hex("61") }));
 });
 
-test("a zero in a oneof is a member that is set", () => {
+test("a oneof member with a zero value counts as set", () => {
   const compare = Compare.create({ key: hex("61"), version: 0 });
   assert.deepEqual(Compare.encode(compare), hex("1a01612000"));
   assert.equal(Compare.decode(hex("1a01612000")).version, 0);
@@ -157,7 +157,7 @@ test("a lone surrogate is written as U+FFFD", () => {
   assert.deepEqual(AuthRoleAddRequest.encode({ name: "\ud800x" }), hex("0a04efbfbd78"));
 });
 
-test("unknown fields survive in messages that are stored, also in pieces", () => {
+test("stored messages keep their unknown fields, also between known ones", () => {
   const bytes = hex("0a0161f80f051204deadbeeffa0f0268691a0172");
   const user = authpb.User.decode(bytes);
   assert.deepEqual(user.unknownFields, hex("f80f05fa0f026869"));
@@ -167,7 +167,7 @@ test("unknown fields survive in messages that are stored, also in pieces", () =>
 test("nesting depth is limited before the stack overflows", () => {
   const nested = (levels: number) => {
     let bytes: number[] = [];
-    // A level each: an operation, and the transaction in it.
+    // Each iteration adds two levels: an operation, and the transaction in it.
     for (let i = 0; i < levels; i += 2) bytes = [0x12, ...delimited([0x22, ...delimited(bytes)])];
     return Uint8Array.from(bytes);
   };
@@ -175,7 +175,7 @@ test("nesting depth is limited before the stack overflows", () => {
   assertRefused(TxnRequest, nested(depthMax + 2), "proto: exceeded maximum recursion depth");
 });
 
-test("the number of nested messages ends at a bound", () => {
+test("the number of nested messages is limited", () => {
   const operations = new Uint8Array(2 * 200_000);
   for (let i = 0; i < operations.length; i += 2) operations[i] = 0x12;
   assertRefused(TxnRequest, operations, "proto: too many messages");

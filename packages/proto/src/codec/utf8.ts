@@ -58,7 +58,7 @@ export function sizeOfUtf8(text: string): number {
 
     const next = text.charCodeAt(i + 1);
     if (next >= 0xdc00 && next <= 0xdfff) {
-      // A pair: two units, four bytes; the units and two more bytes are counted already.
+      // A surrogate pair takes four bytes, all of which are already counted.
       i++;
     }
   }

@@ -12,7 +12,7 @@ const ways = [
   { bitsMax: 32, sizeOf: sizeOfVarint32, write: writeVarint32 },
 ];
 for (const { bitsMax, sizeOf, write } of ways) {
-  test(`the least and the greatest number of each width up to ${bitsMax} bits is written and read`, () => {
+  test(`the smallest and largest number of each width up to ${bitsMax} bits round-trips`, () => {
     for (let bits = 0; bits <= bitsMax; bits++) {
       for (const value of [Math.floor(2 ** (bits - 1)), 2 ** bits - 1]) {
         const bytes = new Uint8Array(sizeOf(value));

@@ -1,6 +1,4 @@
-/**
- * The pages of the proxy for operators: `/health` and `/proxy/health`, a member's `/metrics`, and `/proxy/metrics` of its own.
- */
+/** The proxy's HTTP endpoints: `/health`, `/proxy/health`, a member's `/metrics`, and its own `/proxy/metrics`. */
 import { get as getHttp, type IncomingMessage } from "node:http";
 import { get as getHttps } from "node:https";
 import { type EtcdClient, EtcdError } from "@etcd-ts/client";
@@ -40,7 +38,7 @@ async function serveHealth(client: EtcdClient): Promise<HttpResponse> {
   try {
     await client.get("a", { timeoutMs: healthTimeoutMs });
   } catch (error) {
-    // A cluster that requires authentication is alive.
+    // An authentication error still shows that the cluster is healthy.
     const isRefused =
       error instanceof EtcdError && ["permissionDenied", "userEmpty", "invalidAuthToken"].includes(error.code);
     if (!isRefused) reason = `GET ERROR:${error instanceof Error ? error.message : String(error)}`;

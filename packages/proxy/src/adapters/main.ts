@@ -196,7 +196,7 @@ function openDialer(flags: ProxyFlags, log: Logger): TlsDialer {
   });
 }
 
-/** Members take the common name of a certificate for a user: with one, clients without a token would be that user. */
+/** Rejects a certificate with a common name: members would authenticate every client without a token as that user. */
 function refuseCommonName(certificate: X509Certificate, path: string): void {
   const [, name] = /(?:^| \+ )CN=(.+)$/m.exec(certificate.subject ?? "") ?? [];
   if (name !== undefined) throw new Error(`cert has non empty Common Name (${name}): ${path}`);

@@ -29,7 +29,7 @@ test("the size of an entry is the length of its encoding", () => {
   fc.assert(fc.property(entry, (of) => assert.equal(entrySize(of), encode(of).length)));
 });
 
-test("the size of a varint is the length of its encoding, also at the borders", () => {
+test("the size of a varint is the length of its encoding, including at size boundaries", () => {
   const borders = [1, 2, 3, 4, 5, 6, 7].flatMap((bytes) => [2 ** (7 * bytes) - 1, 2 ** (7 * bytes)]);
   for (const value of [0, ...borders, Number.MAX_SAFE_INTEGER]) {
     const out: number[] = [];
@@ -48,7 +48,7 @@ test("unsigned 64-bit integers survive a round trip", () => {
   );
 });
 
-test("truncated and endless varints fail", () => {
+test("truncated and overlong varints are rejected", () => {
   for (const bytes of [[], [0x80], Array.from({ length: 11 }, () => 0x80)]) {
     const reader = new VarintReader(Uint8Array.from(bytes));
     reader.varint();

@@ -1,3 +1,3 @@
-// Protobuf sizes and varints, nothing more.
+// Encoded protobuf sizes, and varint encoding.
 export { entriesSize, entrySize, fittingEnd, payloadsSize, type Run } from "./entry-size.ts";
 export { VarintReader, varintSize, writeVarint } from "./varint.ts";

@@ -3,12 +3,12 @@
 
 /** Kinds of changes to one node; the numbers are raftpb's. */
 export const ConfChangeType = { addNode: 0, removeNode: 1, updateNode: 2, addLearnerNode: 3 } as const;
-/** One of the values of the constant of the same name. */
+/** One of the values of `ConfChangeType`. */
 export type ConfChangeType = (typeof ConfChangeType)[keyof typeof ConfChangeType];
 
 /** Whether a change uses a joint configuration, and whether Raft or the application leaves it. The values match raftpb. */
 export const ConfChangeTransition = { auto: 0, jointImplicit: 1, jointExplicit: 2 } as const;
-/** One of the values of the constant of the same name. */
+/** One of the values of `ConfChangeTransition`. */
 export type ConfChangeTransition = (typeof ConfChangeTransition)[keyof typeof ConfChangeTransition];
 
 /** One node's part of a change; a node id of 0n is ignored when applied. */
@@ -17,13 +17,13 @@ export interface ConfChangeSingle {
   nodeId: bigint;
 }
 
-/** Version 1. `id` and `context` are the application's. */
+/** A version 1 change, which affects one node. `id` and `context` are opaque application data. */
 export interface ConfChange extends ConfChangeSingle {
   id: bigint;
   context: Uint8Array;
 }
 
-/** Version 2. Without changes and with the automatic transition it leaves a joint configuration. */
+/** A version 2 change. With no changes and the automatic transition, it leaves a joint configuration. */
 export interface ConfChangeV2 {
   transition: ConfChangeTransition;
   changes: ConfChangeSingle[];

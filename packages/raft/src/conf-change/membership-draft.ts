@@ -6,7 +6,7 @@
 import type { ConfState } from "../types.ts";
 import { type ConfChangeSingle, ConfChangeType } from "./conf-change.ts";
 
-/** Changes to a copy of a membership; the original stays as it was until the result is taken over. */
+/** A mutable copy of a membership, to which changes are applied. The original is not modified. */
 export class MembershipDraft {
   readonly #voters: Set<bigint>;
   readonly #outgoing: Set<bigint>;

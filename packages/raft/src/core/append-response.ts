@@ -17,8 +17,8 @@ export function handleAppendResponse(raft: Raft, from: Progress, message: Messag
 }
 
 /**
- * The follower names its last position that could match. The leader's log may rule out more: where its terms are higher than the
- * follower's, the entries cannot be the same, because terms only grow along a log.
+ * Handles a rejected append, whose hint is the follower's last position that could match. The leader can skip further
+ * back: its entries with a higher term than the hint's cannot match, because terms never decrease along a log.
  */
 function takeRejection(raft: Raft, from: Progress, message: Message): void {
   const { rejectHint, logTerm } = message;

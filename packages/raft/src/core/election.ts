@@ -16,7 +16,7 @@ const transferContext = new TextEncoder().encode("CampaignTransfer");
 
 /** Starts an election if this node is eligible. */
 export function hup(raft: Raft, campaign: Campaign): void {
-  // The witness may take longer than an election timeout, and its owner bounds the wait.
+  // A witness request may outlast an election timeout. The application enforces its deadline.
   if (raft.role === Role.leader || raft.witness?.awaited?.type === "vote") return;
   if (!raft.promotable) {
     raft.config.logger?.warn(`${raft.id} is unpromotable and can not campaign`);
@@ -59,7 +59,7 @@ export function startCampaign(raft: Raft, campaign: Campaign): void {
   }
 }
 
-/** The voters, and a learner whose promotion is in the log: a half needs a majority of the next voters too. */
+/** Returns the voters, plus any learner whose promotion is in the log: a half also needs a majority of the next voters. */
 function electorate({ tracker, witness }: Raft): Progress[] {
   const next = witness?.nextVoters;
   return typeof next === "object"
@@ -67,7 +67,7 @@ function electorate({ tracker, witness }: Raft): Progress[] {
     : tracker.voters();
 }
 
-/** A membership that is committed but not applied may not include this node, or may give others the majority. */
+/** Whether a committed membership change is unapplied. It may remove this node or change the majority. */
 function hasUnappliedConfChange(raft: Raft): boolean {
   const { log } = raft;
   const end = log.committed + 1;

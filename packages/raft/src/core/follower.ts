@@ -1,4 +1,4 @@
-// A follower: takes its leader's entries, heartbeats and snapshots, and passes its clients' requests on to it.
+// The follower role: handles the leader's entries, heartbeats and snapshots, and forwards client requests to it.
 
 import { ReadOnlyOption } from "../config.ts";
 import { type Message, MessageType, newMessage, readdressed } from "../message.ts";
@@ -10,7 +10,7 @@ import type { Raft } from "./raft.ts";
 import { handleReadIndexResponse } from "./reads.ts";
 import type { StepOutcome } from "./step-outcome.ts";
 
-/** Handles a message of this node's term, or of none. */
+/** Handles a message of this node's term, or one without a term. */
 export function stepFollower(raft: Raft, message: Message): StepOutcome {
   switch (message.type) {
     case MessageType.app:
@@ -38,7 +38,7 @@ export function stepFollower(raft: Raft, message: Message): StepOutcome {
       hup(raft, "transfer");
       break;
     case MessageType.forgetLeader:
-      // A lease must not be cut short, or its holder might serve reads after another was elected.
+      // With lease-based reads, forgetting the leader could elect another while the old one still serves reads.
       if (raft.config.readOnlyOption !== ReadOnlyOption.leaseBased) raft.leader = noNode;
       break;
     default:

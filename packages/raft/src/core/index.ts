@@ -1,4 +1,4 @@
-// One node's decisions. Reading order: raft.ts (the state), step.ts (the entrance), then one role after the other.
+// The Raft state machine of one node. Read raft.ts (the state), then step.ts (the entry point), then each role.
 export { appendOwnEntries, newEntry } from "./append-own-entries.ts";
 export { createRaft } from "./create.ts";
 export { hup, timeoutCampaign } from "./election.ts";

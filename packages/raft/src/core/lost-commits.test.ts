@@ -1,4 +1,4 @@
-// A node that meets a leader without its committed entries. That takes a voter with a reverted disk, and must never go unnoticed.
+// Tests a leader that lacks a node's committed entries. That requires a voter with a reverted disk, and must be detected.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Message, MessageType, newMessage } from "../message.ts";
@@ -24,11 +24,11 @@ test("an append that would replace a committed entry is not acknowledged", () =>
   assert.throws(() => electedLeader().send(MessageType.app, append), diverged);
 });
 
-test("an append that follows another entry than the committed one stops the node", () => {
+test("an append whose previous entry conflicts with a committed one stops the node", () => {
   assert.throws(() => electedLeader().send(MessageType.app, { index: 2, logTerm: 3 }), diverged);
 });
 
-test("a snapshot that ends with another entry than the committed one stops the node", () => {
+test("a snapshot whose last entry conflicts with a committed one stops the node", () => {
   const snapshot = { data: noBytes, metadata: { index: 2, term: 3, confState: emptyConfState() } };
   assert.throws(() => electedLeader().send(MessageType.snap, { snapshot }), diverged);
 });

@@ -52,7 +52,7 @@ function hasSameVoters({ voters }: ConfState, next: ConfState): boolean {
   return !isJoint(next) && voters.length === next.voters.length && voters.every((id, i) => id === next.voters[i]);
 }
 
-/** A smaller quorum may have committed more, and new members should not have to wait for a heartbeat. */
+/** Continues after a membership change: a smaller quorum may commit more, and new members get entries at once. */
 function continueLeading(raft: Raft): void {
   if (maybeCommit(raft)) {
     releasePendingReads(raft);

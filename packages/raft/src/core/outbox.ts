@@ -36,7 +36,7 @@ export function send(raft: Raft, message: Message): void {
   raft.messages.push(message);
 }
 
-/** Passes a request on to the leader, unchanged but for its addressee. */
+/** Forwards a request to the leader, changing only its recipient. */
 export function forward(raft: Raft, message: Message): void {
   send(raft, readdressed(message, raft.leader));
 }

@@ -81,7 +81,7 @@ function isOnlyVoter({ tracker, id }: Raft): boolean {
   return tracker.isSingleton && tracker.isVoter(id);
 }
 
-/** While one of two voters holds the witness, the other cannot be elected without its vote. */
+/** Whether this node alone is a quorum. While one of two voters holds the witness, the other needs its vote to be elected. */
 function isHalfAlone(raft: Raft): boolean {
   return raft.witness?.role === "holding" && halfAgreedOn(raft, ({ id }) => Number(id === raft.id)) === 1;
 }

@@ -113,7 +113,7 @@ function takeLowerTerm(raft: Raft, message: Message): void {
     refusal.reject = true;
     send(raft, refusal);
   } else if (type === MessageType.storageAppendResp) {
-    // The entries may have been replaced in the meantime, with writes of both still in flight. A later response settles it.
+    // Ignore the entries: they may have been replaced while the write was in flight. A later response covers them.
     takeSnapshotDone(raft, message);
   }
 }

@@ -1,4 +1,4 @@
-// When a leader needs the witness, judged by its followers' responses. These rules use ticks and affect liveness only.
+// Decides from the followers' responses when a leader needs the witness. These rules use ticks and affect only liveness.
 
 import { committedIndex } from "../quorum/index.ts";
 import { type Entry, EntryType, Role } from "../types.ts";

@@ -1,4 +1,4 @@
-// What a node knows about the witness, without logic. None of it is durable: a node that restarts must ask the witness again.
+// A node's state for the witness, without logic. It is not durable, so a restarted node must query the witness again.
 
 import type { WitnessRequest } from "../witness-record.ts";
 

@@ -1,4 +1,4 @@
-// What a witness does in each failure. Safety under all interleavings is left to the model and the simulations.
+// Tests the witness in each kind of failure. The model and the simulations check safety under all interleavings.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ConfChange, ConfChangeType, decodeConfChange } from "../conf-change/index.ts";

@@ -29,7 +29,7 @@ export function setWitness(raft: Raft, epoch: number): void {
   }
 }
 
-/** Lets one tick pass, and sends the request that is due. */
+/** Advances the witness state by one tick, and sends any request that is due. */
 export function tickWitness(raft: Raft, witness: WitnessState): void {
   if (witness.waitTicks > 0) witness.waitTicks--;
   if (raft.role === Role.leader) tickLeader(raft, witness);
@@ -50,7 +50,7 @@ export function seekCastingVote(raft: Raft): void {
   }
 }
 
-/** Takes the record as it was stored after a request's step, or undefined if the outcome is unknown. */
+/** Handles the record that was stored after a request, or undefined if the outcome is unknown. */
 export function takeWitnessResponse(raft: Raft, sent: WitnessRequest, record: WitnessRecord | undefined): void {
   const { witness } = raft;
   if (witness === undefined || witness.awaited !== sent) return;
@@ -65,7 +65,7 @@ export function takeWitnessResponse(raft: Raft, sent: WitnessRequest, record: Wi
   } else witness.waitTicks = Math.ceil(raft.config.electionTick / 2);
 }
 
-/** Lifts what an unapplied membership change required of a half. Call it when that change is applied. */
+/** Removes the extra quorum requirement of an unapplied membership change. Call it when that change is applied. */
 export function takeAppliedChange(raft: Raft): void {
   if (raft.role !== Role.leader) return;
   findNextVoters(raft);

@@ -38,7 +38,7 @@ export class ApplyCursor {
     this.paused = this.#outstandingBytes >= this.#limitBytes || more;
   }
 
-  /** Everything up to an index was applied. */
+  /** Records that everything up to an index was applied. */
   confirm(index: number, sizeBytes: number): void {
     this.applied = index;
     this.applying = Math.max(this.applying, index);

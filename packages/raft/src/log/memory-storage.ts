@@ -67,7 +67,7 @@ export class MemoryStorage implements Storage {
     const skipped = Math.max(0, offset + 1 - first.index);
     if (skipped >= entries.length) return;
     const kept = first.index + skipped - offset;
-    // Setting a length is a call into V8's runtime, and hardly ever anything is replaced.
+    // Setting a length calls into V8's runtime, so skip it in the usual case that nothing is replaced.
     if (this.#entries.length > kept) this.#entries.length = kept;
     for (let i = skipped; i < entries.length; i++) this.#entries.push(entries[i]!);
   }
@@ -81,7 +81,7 @@ export class MemoryStorage implements Storage {
     return "ok";
   }
 
-  /** Keeps the application's state at an applied index; without a membership the previous snapshot's stays. */
+  /** Stores a snapshot of the application's state at an applied index. Without a membership, it keeps the previous one. */
   createSnapshot(
     index: number,
     { confState, data }: { confState?: ConfState | undefined; data: Uint8Array },

@@ -1,4 +1,4 @@
-// The log against one plain array, through appends, overwrites, writes that complete late, and compactions.
+// Compares the log with a plain array, through appends, overwrites, late write completions and compactions.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

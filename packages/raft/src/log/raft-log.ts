@@ -113,7 +113,7 @@ export class RaftLog {
     );
   }
 
-  /** Appends entries of this node's own making at the end. */
+  /** Appends entries that this node has created as the leader. */
   append(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     const first = entries[0]!.index;
@@ -121,7 +121,7 @@ export class RaftLog {
     this.unstable.append(entries, 0);
   }
 
-  /** The highest position at or below `index` whose term does not exceed `term`: the best guess where two logs part. */
+  /** Returns the highest position at or below `index` whose term is at most `term`: the last at which two logs may match. */
   findConflict(index: number, term: number): LogPosition {
     for (let at = index; at > 0; at--) {
       const ours = this.term(at);
@@ -142,14 +142,14 @@ export class RaftLog {
     this.committed = index;
   }
 
-  /** Commits an index if its entry is of the given term (Raft paper, 5.4.2: only the own term is committed by counting). */
+  /** Commits an index if its entry has the given term. Only entries of the current term commit by counting (Raft paper, 5.4.2). */
   maybeCommit(index: number, term: number): boolean {
     if (term === 0 || index <= this.committed || !this.matchesTerm(index, term)) return false;
     this.commitTo(index);
     return true;
   }
 
-  /** Starts over from a leader's snapshot. */
+  /** Resets the log to a snapshot from the leader. */
   restore(snapshot: Snapshot): void {
     this.committed = snapshot.metadata.index;
     this.unstable.restore(snapshot);
@@ -216,7 +216,7 @@ export class RaftLog {
     const room = maxSizeBytes - entriesSize(stable);
     if (room <= 0) return stable;
     const more = this.#unstableSlice(offset, hi, room);
-    // The first entry of a run is granted even when it does not fit; here it is not the first.
+    // A slice always includes its first entry, even one over the limit. Here that exception must not apply.
     if (more.length === 1 && entriesSize(more) > room) return stable;
     return stable.concat(more);
   }

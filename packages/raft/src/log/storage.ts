@@ -16,7 +16,7 @@ export interface InitialState {
 export interface Storage {
   /** Called once, when the node is created. */
   initialState(): InitialState;
-  /** Entries `[lo, hi)`, as many as fit `maxSizeBytes` but at least one. The array is the caller's, the entries are not. */
+  /** Returns entries `[lo, hi)`: as many as fit `maxSizeBytes`, but at least one. The caller owns the array, not the entries. */
   entries(lo: number, hi: number, maxSizeBytes: number): Entry[] | StorageError;
   /** The term of an entry in `[firstIndex - 1, lastIndex]`. */
   term(index: number): number | StorageError;

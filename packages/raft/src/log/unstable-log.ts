@@ -69,7 +69,7 @@ export class UnstableLog {
     this.snapshotInProgress = false;
   }
 
-  /** Starts over from a snapshot. */
+  /** Discards the entries, and resets the log to a snapshot. */
   restore(snapshot: Snapshot): void {
     this.offset = snapshot.metadata.index + 1;
     this.offsetInProgress = this.offset;

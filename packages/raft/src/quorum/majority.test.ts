@@ -1,4 +1,4 @@
-// Quorum arithmetic against models that count and enumerate.
+// Compares the quorum arithmetic with brute-force models.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -40,7 +40,7 @@ const tally: fc.Arbitrary<Tally> = fc
   .tuple(fc.nat({ max: 4 }), fc.nat({ max: 4 }), fc.nat({ max: 4 }))
   .map(([granted, rejected, silent]) => ({ voters: granted + rejected + silent, granted, rejected }));
 
-/** Every way in which the silent voters may still vote decides: all won, none won, or pending. */
+/** Tries every way in which the remaining voters may vote. The result is pending unless all outcomes agree. */
 function enumeratedResult({ voters, granted, rejected }: Tally): VoteResult {
   const silent = voters - granted - rejected;
   const outcomes = Array.from({ length: silent + 1 }, (_, more) => voters === 0 || 2 * (granted + more) > voters);

@@ -5,7 +5,7 @@
 
 /** The outcome of an election as far as it is known. */
 export const VoteResult = { pending: "pending", lost: "lost", won: "won" } as const;
-/** One of the values of the constant of the same name. */
+/** One of the values of `VoteResult`. */
 export type VoteResult = (typeof VoteResult)[keyof typeof VoteResult];
 
 /** Reused by every call: calls never overlap, and the memberships of one process are small. */

@@ -1,4 +1,4 @@
-// A small group of nodes in memory for tests: messages arrive in order and at once, unless their way is cut.
+// An in-memory group of nodes for tests. Messages arrive immediately and in order, unless their link is cut.
 
 import type { RaftConfig } from "../config.ts";
 import { MemoryStorage } from "../log/index.ts";
@@ -15,7 +15,7 @@ export interface GroupOptions {
   config?: Partial<RaftConfig>;
 }
 
-/** Returns the ids from 1 to n. */
+/** Drives nodes with the IDs 1 to n, and records what they send and apply. */
 export class Group {
   readonly nodes: RawNode[] = [];
   readonly storages: MemoryStorage[] = [];
@@ -96,7 +96,7 @@ export class Group {
     throw new Error("the group does not settle");
   }
 
-  /** Does one batch of a node's work. */
+  /** Processes one Ready of a node. */
   work(node: RawNode): void {
     const at = this.nodes.indexOf(node);
     const ready = node.ready();

@@ -1,4 +1,4 @@
-// The window of unacknowledged messages against a plain array.
+// Compares the window of unacknowledged messages with a plain array.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

@@ -150,7 +150,7 @@ function majorityResult(voters: readonly Progress[], vote: (progress: Progress) 
 }
 
 function matches(voters: readonly Progress[], out: number[]): number[] {
-  // Setting a length is a call into V8's runtime, and it hardly ever changes.
+  // Setting a length calls into V8's runtime, so skip it in the usual case that it is unchanged.
   if (out.length !== voters.length) out.length = voters.length;
   for (let i = 0; i < voters.length; i++) out[i] = voters[i]!.match;
   return out;

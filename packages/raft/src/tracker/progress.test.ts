@@ -62,7 +62,7 @@ test("after a snapshot the follower is probed from the index after it", () => {
   assert.equal(progress.next, 9);
 });
 
-test("a commit index is worth sending only if the follower can move to it", () => {
+test("a commit index is sent only if it can advance the follower's", () => {
   const progress = progressAt(5, 6);
   assert.equal(progress.canBumpCommit(5), true);
   progress.sentCommit = 5;

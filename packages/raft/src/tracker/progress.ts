@@ -9,7 +9,7 @@ import { Inflights } from "./inflights.ts";
 
 /** The mode in which a leader replicates to a follower. */
 export const ProgressState = { probe: "probe", replicate: "replicate", snapshot: "snapshot" } as const;
-/** One of the values of the constant of the same name. */
+/** One of the values of `ProgressState`. */
 export type ProgressState = (typeof ProgressState)[keyof typeof ProgressState];
 
 /** Values that a new progress starts from. */
@@ -27,7 +27,7 @@ export class Progress {
   readonly id: bigint;
   match = 0;
   next: number;
-  /** Highest commit index sent to the follower; falls back when a probe or a rejection makes its arrival unlikely. */
+  /** The highest commit index sent to the follower. It is lowered when a probe or rejection suggests that it was lost. */
   sentCommit = 0;
   state: ProgressState = ProgressState.probe;
   /** Index of the snapshot in flight, 0 when there is none. */
@@ -101,7 +101,7 @@ export class Progress {
     }
   }
 
-  /** True if sending this commit index can advance the follower's: the one sent last is lower, and below the last entry that was sent. */
+  /** Whether sending this commit index can advance the follower's: `sentCommit` is below both it and the last entry sent. */
   canBumpCommit(index: number): boolean {
     return index > this.sentCommit && this.sentCommit < this.next - 1;
   }

@@ -1,5 +1,5 @@
 /**
- * Keeps one connection from holding the thread. Node reads up to 2 MiB from a socket before it looks at the next, which can be tens
+ * Stops one connection from blocking the others. Node reads up to 2 MiB from a socket before it looks at the next, which can be tens
  * of thousands of requests. This wrapper pauses a connection for the rest of the event loop turn once its input has taken
  * `turnMs`. Only large chunks are timed: a small one means that the socket had no more.
  */

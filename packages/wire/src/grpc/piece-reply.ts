@@ -60,7 +60,7 @@ export class PieceReply implements ReplyPieces {
     }
     const { isBlocked, limits, scheduler } = this.#stream.connection;
     this.#sendDeadline.onQueueChange(isBlocked ? this.#burstBytes - this.#waitingBytes() : 0);
-    // Further pieces would only be copied into the queue. Joining it with nothing brings an `onSent` once the transport has drained.
+    // More pieces would only be queued. Enqueuing an empty chunk triggers `onSent` once the transport has drained.
     if (isBlocked) scheduler.enqueue(this.#stream, noBytes);
     const hasRoom = !isBlocked && this.#waitingBytes() <= limits.sendHighWaterSize;
     this.#needsDrain ||= !hasRoom;

@@ -93,7 +93,7 @@ function putData(stream: Http2Stream, bytes: Uint8Array): number {
     stream.sendWindow -= size;
     scheduler.windowBytes -= size;
     connection.hasSent(true);
-    // A short rest joins this burst: the write may block the transport, and the rest would have to be copied and queued.
+    // Add a short remainder to this burst: if the write blocked the transport, it would have to be copied and queued.
     const hasShortRest = at < bytes.length && bytes.length - at < burstSizeBytes;
     if (out.length >= burstSizeBytes && !hasShortRest) connection.writeOut();
   }

@@ -1,7 +1,7 @@
 /** Bounds the memory that the streams of all connections hold: unsent responses and incomplete large requests. */
 import { ErrorCode, type Http2Connection, type Http2Stream } from "../http2/index.ts";
 
-/** Shedding goes down to this share of the limit, so that the next few messages do not start it again. */
+/** Shedding continues down to this fraction of the limit, so that the next few messages do not trigger it again. */
 const targetShare = 0.75;
 
 /**

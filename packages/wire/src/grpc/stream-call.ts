@@ -21,7 +21,7 @@ export class GrpcStreamCall extends GrpcServerCall implements StreamCall {
   readonly #gate = new MessageGate(this);
   #writableListener: (() => void) | undefined;
   #needsDrain = false;
-  /** Bytes that the message of `beginMessage` still lacks. */
+  /** The remaining bytes of the message that `beginMessage` has started. */
   #missingBytes = 0;
   #sendDeadline: SendDeadline | undefined = undefined;
   #unread: UnreadLimit | undefined = undefined;

@@ -144,7 +144,7 @@ describe("a unary call", () => {
     assert.equal(call?.peer.address, "127.0.0.1:2");
   });
 
-  it("has no deadline unless the caller names one", () => {
+  it("has no deadline unless the caller sets one", () => {
     const { link, calls } = waiting();
     ask(link, "/t.T/Wait");
     link.settle();

@@ -396,7 +396,7 @@ describe("time is bounded for", () => {
     assert.equal(link.server.connectionCount, 0);
   });
 
-  it("nothing else: a quiet connection with an open stream stays", () => {
+  it("no other state: a quiet connection with an open stream stays open", () => {
     const link = RawLink.greeted();
     link.peer.headers(1, to("/t.T/Open"));
     link.advance(3_600_000);

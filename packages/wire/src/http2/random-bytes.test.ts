@@ -68,7 +68,7 @@ describe("a server that gets random bytes", () => {
     );
   });
 
-  it("ends the connection when they are there from the start", () => {
+  it("closes the connection if they come before the preface", () => {
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 200 }), (bytes) => {
         fc.pre(bytes[0] !== 0x50);

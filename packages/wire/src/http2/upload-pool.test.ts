@@ -35,7 +35,7 @@ function start() {
   return { handlers, uploadPool, send, run, unsentBytes, okCount: () => results.filter(({ ok }) => ok).length };
 }
 
-test("large requests stay with their senders while the handlers have no room, and small ones pass them", () => {
+test("large requests are throttled while the handlers have no capacity, and small ones overtake them", () => {
   const { handlers, send, run, unsentBytes, okCount } = start();
   handlers.hasRoom = false;
   for (let link = 0; link < 20; link++) send(link, mib);

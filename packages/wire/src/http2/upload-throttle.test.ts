@@ -44,7 +44,7 @@ describe("large requests that share a connection", () => {
     fc.assert(property, { numRuns: 8 });
   });
 
-  it("stay with the sender while the handler is behind, and small ones pass them", () => {
+  it("are throttled while the handler is behind, and small ones overtake them", () => {
     const { link, pending, send, unsentBytes, okCount } = start();
     const message = new Uint8Array(500_000);
     for (let count = 0; count < 200; count++) send("Later", message);

@@ -22,7 +22,7 @@ const responseWaitMs = 5_000;
 
 /** Flow control of the connection, as the throttle drives it. */
 export interface ThrottledWindows {
-  /** Announces another initial window, and gives every stream the credit that is due under it. */
+  /** Announces a new initial window size, and grants every stream the flow-control credit that is due under it. */
   setInitialWindow(sizeBytes: number): void;
   /** Gives a stream the credit that is due to it. */
   credit(stream: Http2Stream): void;
@@ -61,7 +61,7 @@ export class UploadThrottle {
     this.#windows = windows;
   }
 
-  /** The initial window of a stream at present. */
+  /** The current initial window size of a stream. */
   get initialWindowSize(): number {
     return this.#isThrottled ? throttledWindowSize : this.#connection.limits.streamWindowSize;
   }
@@ -164,7 +164,7 @@ export class UploadThrottle {
     this.#windows.setInitialWindow(throttledWindowSize);
   }
 
-  /** Returns whether the pool lets a message be received. If it does not, it adjusts the throttle as soon as it does. */
+  /** Returns whether the pool lets a message be received. If not, the throttle is adjusted once the reservation is granted. */
   #hasReservation(upload: Upload): boolean {
     upload.reservation ??= this.#pool?.reserve(upload.sizeBytes, () => this.#adjust());
     return upload.reservation?.isGranted ?? true;

@@ -99,7 +99,7 @@ describe("this server and @grpc/grpc-js return the same responses to the same ca
       return new Promise((resolve) => client.unary(path, message, options, (result) => resolve(summary(result))));
     });
 
-  it("messages of every kind of length", async () => {
+  it("messages of various lengths", async () => {
     for (const size of [0, 1, 16_379, 16_384, 70_000, 2 * 1024 * 1024]) {
       const message = Buffer.alloc(size, "etcd");
       assert.equal(await unary("/d.D/Echo", message), message.toString("base64"));

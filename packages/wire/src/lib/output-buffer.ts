@@ -6,7 +6,7 @@
 import { connectionBuffers } from "./buffer-pool.ts";
 
 const keptSizeBytes = 256 * 1024;
-/** Most arrays that are remembered for `reclaim`. Further ones are left to the garbage collector. */
+/** Maximum number of arrays that are tracked for `reclaim`. Further ones are left to the garbage collector. */
 const lentCountMax = 4;
 
 /** Growing array of outgoing bytes; `bytes[0, length)` is filled. */

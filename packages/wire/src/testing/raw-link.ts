@@ -34,7 +34,7 @@ export class RawLink {
     this.peer = new RawPeer(this.peerEnd);
   }
 
-  /** A link whose handshake is done. */
+  /** Returns a link that has completed the HTTP/2 handshake. */
   static greeted(
     limits: Partial<WireLimits> = {},
     settings: readonly (readonly [number, number])[] = [],

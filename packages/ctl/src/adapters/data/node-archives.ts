@@ -11,7 +11,7 @@ import {
 } from "@etcd-ts/server/node";
 import type { Archives } from "../../ports/index.ts";
 
-/** Gives access to the archives that this machine can reach. */
+/** Implements `Archives` for local folders and S3 buckets. */
 export const nodeArchives: Archives = {
   isUrl: isArchiveUrl,
   list: listArchive,

@@ -1,5 +1,5 @@
 /**
- * Data files on this machine's disk. A folder of its own, so that `etcdctl` does not carry the server's storage along.
+ * Data files on the local disk. They are in a separate folder, so that the `etcdctl` bundle excludes the storage engine.
  */
 import { open, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -22,7 +22,7 @@ import { hashFile } from "./hash-file.ts";
 
 const descriptors = new WeakMap<DataFile, number>();
 
-/** Gives access to data files of this machine. */
+/** Implements `DataFiles` on the local file system. */
 export const nodeDataFiles: DataFiles = {
   async open(path) {
     const handle = await open(path, "r");

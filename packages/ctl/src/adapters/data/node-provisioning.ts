@@ -11,7 +11,7 @@ const responseLengthMax = 1 << 20;
 /** The errors of a connection that the server has ended, with or without a TLS alert. */
 const closedByServer = /^(ECONNRESET|EPIPE|ERR_SSL_.*ALERT.*)$/;
 
-/** Gives `etcdutl init` and `etcdutl cert` this machine's cryptography, disk and network. */
+/** Implements `Provisioning` with Node's cryptography, file system and network. */
 export const nodeProvisioning: Provisioning = {
   pki: nodePki,
   openFolder: openClusterFolder,

@@ -30,7 +30,7 @@ export interface MemberAddress {
 export interface Member extends MemberAddress {
   readonly kind: "member";
   readonly folder: string;
-  /** Further hosts under which clients reach it. */
+  /** Additional host names and addresses at which clients reach the member. */
   readonly sans: readonly string[];
   /** The number of initial members, or 0 for a member that was added later. */
   readonly bootstrapExpect: number;
@@ -47,7 +47,7 @@ export interface User {
   validityMs: number;
 }
 
-/** Anyone who has a folder with certificates. */
+/** A member or user, each of which has a folder with certificates. */
 export type Holder = Member | User;
 
 /** A certificate that was issued. It stays in the record until it expires, so that it can be revoked after a renewal. */

@@ -65,7 +65,7 @@ const memberFlags: readonly Flag[] = [
   validityFlag,
 ];
 
-/** Describes `etcdutl init` and runs it. */
+/** Defines the command `etcdutl init`. */
 export const initCommand: Command<UtlSession> = {
   use: "init DIR NAME=HOST...",
   short: "Writes the configuration and certificates of a secure cluster",

@@ -11,7 +11,7 @@ import { readValidityMs, validityFlag } from "./validity-flag.ts";
 /** A name is a folder and a common name, and needs no quotes in a shell. */
 const userName = /^[\p{L}\p{N}_][\p{L}\p{M}\p{N}_.@:+-]{0,63}$/u;
 
-/** Describes `etcdutl cert issue` and runs it. */
+/** Defines the command `etcdutl cert issue`. */
 export const issueCommand: Command<UtlSession> = {
   use: "issue DIR USER",
   short: "Issues a client certificate that logs in as USER",

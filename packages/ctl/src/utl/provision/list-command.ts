@@ -13,7 +13,7 @@ interface Listed {
   readonly status: "valid" | "expired" | "revoked";
 }
 
-/** Describes `etcdutl cert list` and runs it. */
+/** Defines the command `etcdutl cert list`. */
 export const listCommand: Command<UtlSession> = {
   use: "list DIR",
   short: "Lists the certificates and when they expire",

@@ -65,7 +65,7 @@ function parseMember(arg: string): { name: string; host: string } {
 
 interface WantedPort {
   readonly port: number;
-  /** Whether the flag gave it for this member alone, so that it must not be moved. */
+  /** Whether the port was set explicitly for this member, and so must not be changed. */
   readonly isFixed: boolean;
 }
 

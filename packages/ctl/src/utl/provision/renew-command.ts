@@ -8,7 +8,7 @@ import { findHolder } from "./find-holder.ts";
 import { issueCertificates } from "./holder-files.ts";
 import { readValidityMs, validityFlag } from "./validity-flag.ts";
 
-/** Describes `etcdutl cert renew` and runs it. */
+/** Defines the command `etcdutl cert renew`. */
 export const renewCommand: Command<UtlSession> = {
   use: "renew DIR [NAME...]",
   short: "Renews the certificates of all members and users, or of the named ones",

@@ -9,7 +9,7 @@ import { findHolder } from "./find-holder.ts";
 import { issueCertificates } from "./holder-files.ts";
 import { refusal } from "./refusal.ts";
 
-/** Describes `etcdutl cert revoke` and runs it. */
+/** Defines the command `etcdutl cert revoke`. */
 export const revokeCommand: Command<UtlSession> = {
   use: "revoke DIR NAME",
   short: "Revokes all certificates of a user or member",

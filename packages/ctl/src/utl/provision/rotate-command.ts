@@ -12,7 +12,7 @@ import { issueCertificates } from "./holder-files.ts";
 import { refusal } from "./refusal.ts";
 import { type Expectation, findRotationProblems } from "./rotation-checks.ts";
 
-/** Describes `etcdutl cert rotate` and runs it. */
+/** Defines the command `etcdutl cert rotate`. */
 export const rotateCommand: Command<UtlSession> = {
   use: "rotate DIR",
   short: "Replaces the CAs and all keys, in steps and without downtime",

@@ -6,7 +6,7 @@ import { dayMs } from "./cluster-cas.ts";
 import { refusal } from "./refusal.ts";
 
 const validityMsMin = 1000;
-/** The validity of a CA. */
+/** The maximum validity, which is that of a CA. */
 const validityMsMax = 3650 * dayMs;
 
 /** Sets how long new certificates are valid. */

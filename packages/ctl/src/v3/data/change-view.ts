@@ -50,7 +50,7 @@ export function changeLines(change: KeyChange, decoder?: ValueDecoder): string {
     return `  ${lineSigns[line.kind]} ${terminalText(bytesOf(line.text), { isMultiline: true })}\n`;
   });
 
-  // A Secret's metadata changes along with its data, and must not pass for the whole difference.
+  // A masked Secret shows only its metadata changes, which must not be mistaken for the whole difference.
   const isMasked = decoder !== undefined && hasBoth && `${before}${after}`.includes('"<masked>"');
   return heading + body.join("") + (isMasked ? "    (the masked data may differ too)\n" : "");
 }

@@ -124,7 +124,7 @@ export class ImportRun {
         if (errors.length > 0) break;
         inFlight.push(this.#write(batch).catch((error: unknown) => errors.push(error)));
 
-        // The first batch goes alone, because it may find that nothing must be written.
+        // Write the first batch alone, because its outcome may stop the import.
         if (this.#batchCount === 1 || inFlight.length === batchesInFlightMax) await inFlight.shift();
       }
     } finally {

@@ -20,7 +20,7 @@ import { examineEndpoints, NoExaminationError } from "./examine-cluster.ts";
 /** The exit codes of a Nagios plugin. */
 const exitCodeOf = { ok: 0, warning: 1, critical: 2, unknown: 3 } as const;
 
-/** Describes `etcdctl doctor` and runs it. */
+/** Defines the command `etcdctl doctor`. */
 export const doctorCommand: Command<Session> = {
   use: "doctor",
   short: "Checks whether the cluster is safe, and prints a command for each problem",

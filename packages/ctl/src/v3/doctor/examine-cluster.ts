@@ -12,7 +12,7 @@ import { probeMember, timedPage, versionsAt } from "./probe-member.ts";
 /** The cluster could not be examined at all. */
 export class NoExaminationError extends Error {
   override readonly name = "NoExaminationError";
-  /** `unknown` if the fault is the caller's, such as a wrong password. */
+  /** `unknown` if the caller is at fault, for example with a wrong password. */
   readonly status: "critical" | "unknown";
 
   constructor(status: "critical" | "unknown", message: string) {
@@ -21,7 +21,7 @@ export class NoExaminationError extends Error {
   }
 }
 
-/** An examination, and how far the clock of its author is ahead of the local one. */
+/** An examination, and how far the examining member's clock is ahead of the local one. */
 interface Timed {
   readonly examination: doctorpb.Examination;
   readonly ahead: doctorpb.ClockOffset;
@@ -172,7 +172,7 @@ class Examiner {
     const advertised = given === undefined ? await this.#contacts.of(member.clientUrls) : [];
     const target = given ?? find(advertised);
     if (target === undefined) {
-      // A member that responds on its peer port is up, even if its client URLs are of no use from here.
+      // A member that responds on its peer port is up, even if its client URLs are unreachable from here.
       const isKnown = timed.examination.members.some(({ report }) => report !== undefined);
       return isKnown ? member : { ...member, error: absenceAt(advertised[0]) };
     }
@@ -203,7 +203,7 @@ async function probeCommit(contact: Reached): Promise<doctorpb.CommitProbe | und
 async function listMembers(contact: Reached): Promise<doctorpb.ExaminedMember[]> {
   const list = (linearizable: boolean) => contact.call(services.Cluster.MemberList, { linearizable });
 
-  // A follower may not have applied the latest membership change. Without a quorum, only its own list can be had.
+  // A follower may not have applied the latest membership change. Without a quorum, fall back to its local list.
   const { members } = await list(contact.status.leader !== 0n).catch(() => list(false));
   return members.map((one) => doctorpb.ExaminedMember.create(one)).sort((a, b) => a.name.localeCompare(b.name));
 }

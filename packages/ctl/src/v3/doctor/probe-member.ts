@@ -17,7 +17,7 @@ export interface ProbeTarget {
 
 const pollMs = 100;
 
-/** Resolves with the member's report, and with its clock's offset from the local one. What fails is listed as unchecked. */
+/** Resolves with the member's report and its clock's offset from the local one. Failed checks are listed as unchecked. */
 export async function probeMember(
   session: Session,
   target: ProbeTarget,

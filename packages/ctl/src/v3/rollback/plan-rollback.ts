@@ -1,4 +1,4 @@
-/** Compares the keys of a prefix at two revisions, and lists the changes that lead from the present back to the past. */
+/** Compares the keys of a prefix at two revisions, and lists the changes that restore the earlier state. */
 import { compareBytes, type KeyChange, type KeyRecord, pairKeys, type SortedRecords } from "@etcd-ts/data";
 
 /** The changes to make, and those that are left out. All are in key order. */

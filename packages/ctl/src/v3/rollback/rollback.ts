@@ -111,7 +111,7 @@ async function readPlan(session: Session, { prefix, past }: Comparison): Promise
   const cluster = { id: clusterId, timeline: backup?.timeline || undefined };
   const plan = await withSource(session, { ...choice, cluster }, compare);
 
-  // A file names no cluster, and clusters with the same peer URLs and token have the same ID, so the keys are evidence too.
+  // Also compare the keys: a file names no cluster, and clusters with the same peer URLs and token share an ID.
   const { fromRevision, toRevision, contradiction } = plan;
   if (fromRevision < toRevision) {
     throw unrelated(`this cluster has never had revision ${toRevision}: it is at ${fromRevision}`);

@@ -12,7 +12,7 @@ import { isInRange, type KeyRange, type Source } from "./source.ts";
 const checksumBytes = 32;
 /** The size of a database is a multiple of this. */
 const blockBytes = 512;
-/** The name of a record that deletes its key has one byte more. */
+/** The size of a revision key in the backend. A tombstone has one more byte. */
 const revisionBytes = 17;
 /** Follows the header of the first page. */
 const boltMagic = { position: 16, bytes: Uint8Array.of(0xed, 0xda, 0x0c, 0xed) };

@@ -42,7 +42,7 @@ export class SafetyChecker {
     else if (other !== id) throw new SafetyViolation(`election safety: ${other} and ${id} lead term ${term}`);
   }
 
-  /** A node has written entries to its log. */
+  /** Records and checks the entries that a node has written to its log. */
   writes(id: bigint, entries: readonly Entry[], storage: MemoryStorage): void {
     for (const entry of entries) {
       const before = storage.term(entry.index - 1);
@@ -56,7 +56,7 @@ export class SafetyChecker {
     }
   }
 
-  /** A node applies an entry, in a term. */
+  /** Records and checks an entry that a node applies in a term. */
   applies(id: bigint, entry: Entry, term: number): void {
     const fingerprint = fingerprintOf(entry);
     const known = this.#applied.get(entry.index);

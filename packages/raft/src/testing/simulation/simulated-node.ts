@@ -69,7 +69,7 @@ export class SimulatedNode {
     return this.#raw.hasReady() || this.#appendWork.length > 0 || this.#applyWork.length > 0;
   }
 
-  /** Shows the checker the role that the node claims. */
+  /** Reports the node's current role to the safety checker. */
   observe(): void {
     const { role, term } = this.#raw.basicStatus();
     if (role === Role.leader) this.#around.checker.leads(this.id, term);
@@ -80,7 +80,7 @@ export class SimulatedNode {
     this.observe();
   }
 
-  /** Does some outstanding work. `crash` is the number of the step before which the node crashes, or more than there are. */
+  /** Does some outstanding work, and crashes before step number `crash`. A number beyond the last step means no crash. */
   work(crash: number): void {
     if (this.#raw.hasReady()) {
       const done = this.#around.config.asyncStorageWrites ? this.#queueReady(crash) : this.#doReady(crash);

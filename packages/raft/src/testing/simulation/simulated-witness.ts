@@ -71,7 +71,7 @@ export class SimulatedWitness {
     this.#calls.push({ node, request });
   }
 
-  /** Moves one request one step on. A node that has restarted is another `RawNode`, so it gets no old responses. */
+  /** Advances one request by one step. A restarted node is a new `RawNode`, so it gets no old responses. */
   advance({ faulty }: { faulty: boolean }): void {
     if (this.isIdle) return;
     const at = faulty ? this.#random.below(this.#calls.length) : 0;

@@ -296,7 +296,7 @@ export class Simulation {
     }
   }
 
-  /** A leader that is no longer a voter keeps leading unless it is configured to step down, so its owner must stop it. */
+  /** Restarts each leader that is no longer a voter, because it keeps leading unless it is configured to step down. */
   #deposeVotedOut(): void {
     for (const node of this.#nodes) {
       if (!node.leads || node.counts(node.id)) continue;

@@ -1,4 +1,4 @@
-// Reading the arguments of trace commands. A trace that cannot be read is a mistake in the trace: these throw.
+// Parses the arguments of trace commands. These functions throw, because a malformed argument is a bug in the trace.
 
 import type { TraceArgument, TraceCase } from "./trace-file.ts";
 

@@ -37,7 +37,7 @@ export class TraceEnvironment {
   }
 }
 
-/** Messages inside a node are not subject to loss. */
+/** Returns whether a message matches a recipient and type. A node's local messages are never dropped. */
 function isFor(message: Message, { id, drop }: Recipient, type: number | undefined): boolean {
   const inside = message.from === message.to || isStorageThread(message.from) || isStorageThread(message.to);
   return message.to === id && !(drop && inside) && (type === undefined || message.type === type);

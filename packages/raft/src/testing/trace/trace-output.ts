@@ -1,6 +1,6 @@
 // The output of a command. Blocks can be indented, and everything except errors can be silenced.
 
-/** The names of log levels, from talkative to silent. Traces hold no log lines, so only the last one changes anything. */
+/** The log levels, most verbose first. Traces contain no log lines, so only the last level has an effect. */
 export const levelNames = ["DEBUG", "INFO", "WARN", "ERROR", "FATAL", "NONE"];
 
 /** Collects the text of one command after the other. */

@@ -21,7 +21,7 @@ import { propose, proposeConfChange } from "./proposals.ts";
 import { stabilize } from "./stabilize.ts";
 import { compact, raftLog, sendSnapshot } from "./storage.ts";
 
-/** The table of contents of the trace language. */
+/** All commands of the trace language, by name. */
 export const commands: Readonly<Record<string, Command>> = {
   _breakpoint: () => undefined,
   "add-nodes": addNodes,

@@ -5,7 +5,7 @@ import { roleNames } from "../describe.ts";
 import { formatProgress } from "../membership-text.ts";
 import type { Command } from "./command.ts";
 
-/** `raft-state`: every node's role, as it sees itself */
+/** Runs the command `raft-state`, which prints each node's own view of its role. */
 export const raftState: Command = ({ nodes, output }) => {
   for (const { raw } of nodes) {
     const { id, role, term, leader, confState } = raw.status();
@@ -15,7 +15,7 @@ export const raftState: Command = ({ nodes, output }) => {
   return undefined;
 };
 
-/** `status ID`: a leader's view of its followers */
+/** Runs the command `status ID`, which prints a leader's view of its followers. */
 export const status: Command = (environment, of) => {
   environment.output.write(formatProgress(environment.node(firstNodeId(of)).raw.status().progress));
   return undefined;
