@@ -15,12 +15,12 @@ import { callsOf } from "./requests.ts";
 import { startV2Load } from "./v2-load.ts";
 import { startWatchLoad } from "./watch-load.ts";
 
-/** One piece of work for the generator's process. */
+/** One job for the load generator process. */
 export interface Job {
-  /** Connections are spread over them evenly. */
+  /** The members' endpoints, over which connections are spread evenly. */
   readonly endpoints: readonly string[];
   readonly load: Load;
-  /** Put every key of the load first. */
+  /** Whether to put every key of the load first. */
   readonly fill: boolean;
   /** Length of the measuring window; 0 measures the filling itself. */
   readonly seconds: number;
@@ -29,7 +29,7 @@ export interface Job {
   readonly client: string;
 }
 
-/** Messages of the generator's process to its parent. */
+/** Messages from the load generator process to its parent. */
 export type Report =
   | { readonly kind: "opened" }
   | { readonly kind: "measured"; readonly measured: Measured }

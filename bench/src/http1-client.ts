@@ -33,7 +33,7 @@ export class Http1Connection {
     });
   }
 
-  /** Sends a request that is encoded already. */
+  /** Sends a request that is already encoded. */
   send(request: string | Buffer, answered: Answered): void {
     this.#answered = answered;
     this.#socket.write(request);

@@ -1,6 +1,6 @@
 /**
- * The table of loads. Each is a plain description that the generator process carries out and the report names; adding
- * a load of an existing kind is adding a line. Keys are drawn from 1,000,000 unless a load says otherwise.
+ * The table of loads. Each is plain data that the generator process runs and the report lists. Adding
+ * a load of an existing kind takes one row. Keys are drawn from 1,000,000 unless a load says otherwise.
  */
 
 /** The kinds of load that consist of unary gRPC calls. */
@@ -26,14 +26,14 @@ export interface Load {
   readonly clients: number;
   readonly valueBytes: number;
   readonly keyCount: number;
-  /** Keys in rising order instead of random ones. */
+  /** Whether keys are used in ascending order instead of at random. */
   readonly sequential?: boolean;
   readonly serializable?: boolean;
-  /** Members of the cluster that serves it; 1 when missing. */
+  /** The number of members in the cluster. Default: 1. */
   readonly members?: number;
   /** Server flags in addition to the default ones. */
   readonly flags?: readonly string[];
-  /** Clients connect over TLS, to a certificate that the server made. */
+  /** Whether clients connect over TLS, with a certificate that the server generates. */
   readonly isSecure?: boolean;
   /** Clients authenticate, and send their token with every call. */
   readonly hasAuth?: boolean;
@@ -43,7 +43,7 @@ export interface Load {
   readonly isGoLike?: boolean;
   /** The total request rate per second; unlimited by default. */
   readonly perSecond?: number | undefined;
-  /** Put all keys before measuring. */
+  /** Whether to put all keys before measuring. */
   readonly filled?: boolean;
   /** A multiplier for the warm-up time; default: 1. */
   readonly unmeasuredTimes?: number;

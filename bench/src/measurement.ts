@@ -24,7 +24,7 @@ export interface Figures {
 export interface Measurement {
   readonly figures: Figures;
   readonly generatorBusy: number;
-  /** Counts of the members before and after, where they were asked for. */
+  /** The members' counters before and after the window, if they were requested. */
   readonly counted?: CountedWindow | undefined;
 }
 
@@ -45,7 +45,7 @@ function sumOf(pids: readonly number[], figure: (pid: number) => number): number
   return pids.reduce((sum, pid) => sum + figure(pid), 0);
 }
 
-/** Carries out a job; rejects when a request failed, because then the figures mean nothing. */
+/** Runs a job. Rejects if a request failed, because that invalidates the figures. */
 export async function measure(
   target: Target,
   { counts = false, ...job }: Omit<Job, "endpoints"> & { readonly counts?: boolean },

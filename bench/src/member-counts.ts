@@ -30,7 +30,7 @@ export interface MemberCounts extends Readonly<Record<CountName, number>> {
 /** The counters of a whole cluster at one time. */
 export interface ClusterCounts {
   readonly members: readonly MemberCounts[];
-  /** Segments with data that went over connections between members: about one for each write; undefined without `ss`. */
+  /** TCP data segments sent between members: about one for each write; undefined without `ss`. */
   readonly peerSegments: number | undefined;
 }
 

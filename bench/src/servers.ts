@@ -23,14 +23,14 @@ export type Binaries = Partial<Record<Side, string>>;
 
 /** Running servers that are measured together: clients are spread over the endpoints, and CPU time and memory are summed. */
 export interface Target {
-  /** Host and port of each, for clients. */
+  /** The client host and port of each member. */
   readonly endpoints: readonly string[];
   readonly pids: readonly number[];
   /** The peer ports; absent for a standalone server. */
   readonly peerPorts?: readonly number[];
 }
 
-/** Leaves room for what the longest load writes. */
+/** Sets a quota large enough for the longest load. */
 export const quotaFlag = `--quota-backend-bytes=${8 * 2 ** 30}`;
 const startTimeoutMs = 120_000;
 

@@ -31,7 +31,7 @@ export async function startV2Load(endpoints: readonly string[], { load, meter, f
   }
 }
 
-/** Sets every key that is this connection's share. */
+/** Sets the keys that are assigned to this connection. */
 async function fillShare(connection: Http1Connection, { load, first }: { load: Load; first: number }): Promise<void> {
   for (let key = first; key < load.keyCount; key += load.connections) await ask(connection, set(pathOf(key), load));
 }

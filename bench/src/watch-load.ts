@@ -12,11 +12,11 @@ import { scanWatchResponse } from "./watch-scan.ts";
 /** Maximum number of events in flight. */
 const eventsAheadMost = 8_000;
 
-/** Watchers on streams, one stream a connection, and a writer; made by `startWatchLoad`. */
+/** A writer and its watchers, with one watch stream per connection. Created by `startWatchLoad`. */
 class FanOut {
   readonly #load: Load;
   readonly #meter: Meter;
-  /** Start of every put of a key, in order: the n-th event of a watcher belongs to the n-th put. */
+  /** The start time of every put of a key, in order: the n-th event of a watcher belongs to the n-th put. */
   readonly #putTimes: number[][];
   readonly #watchersPerKey: number;
   readonly #putsAheadMost: number;
@@ -51,7 +51,7 @@ class FanOut {
     this.#stopped = true;
   }
 
-  /** Watchers `first`, `first + step`, …: on their stream they get the watch ids 0, 1, … */
+  /** Opens a stream for the watchers `first`, `first + step`, …, which get the watch IDs 0, 1, … */
   #openStream(connection: LoadClient, { first, step }: { first: number; step: number }): void {
     const keys: number[] = [];
     const seen: number[] = [];

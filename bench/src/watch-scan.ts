@@ -16,7 +16,7 @@ const wireVarint = 0;
 const wireBytes = 2;
 let position = 0;
 
-/** Scans one encoded WatchResponse; throws on a field type that it does not have. */
+/** Scans one encoded WatchResponse; throws on an unexpected wire type. */
 export function scanWatchResponse(message: Uint8Array): Readonly<WatchScan> {
   scan.watchId = 0;
   scan.created = false;
@@ -36,7 +36,7 @@ export function scanWatchResponse(message: Uint8Array): Readonly<WatchScan> {
   return scan;
 }
 
-/** Exact up to 2^53; the ids that matter here are small, revisions are not looked at. */
+/** Reads a varint, exactly up to 2^53. That is enough, because watch IDs are small and revisions are ignored. */
 function varint(message: Uint8Array): number {
   let value = 0;
   let scale = 1;

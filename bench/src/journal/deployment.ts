@@ -6,7 +6,7 @@ import { startCluster } from "../servers.ts";
 import { connectWire } from "../wire-client.ts";
 
 const startTimeoutMs = 120_000;
-/** The flag that leaves room for every load. */
+/** The flag that sets a quota large enough for every load. */
 export const quota = `--quota-backend-bytes=${8 * 2 ** 30}`;
 
 /** One running server of any of the compared kinds. */
@@ -19,12 +19,12 @@ export interface Server {
 /** Starts one more server on a database. */
 export type StartServer = (url: string) => Promise<Server>;
 
-/** Returns the way to start journal servers with these flags. */
+/** Returns a function that starts journal servers with these flags. */
 export function journalServers(binary: string, flags: readonly string[] = []): StartServer {
   return (url) => startJournalServer({ binary, url, startTimeoutMs, flags: [quota, ...flags] });
 }
 
-/** Returns the way to start kine, with its default settings except that it keeps its connections to the database open. */
+/** Returns a function that starts kine, with its default settings except that it keeps its connections to the database open. */
 export function kineServers(binary: string): StartServer {
   return async (url) => {
     const endpoint = `127.0.0.1:${(await freePorts(1))[0]}`;
@@ -59,7 +59,7 @@ export class Deployment {
   /** Returns a deployment without servers on a new database, which `stop` drops. */
   static async onDatabase(postgres: PostgresProcess): Promise<Deployment> {
     const database = await postgres.createDatabase();
-    // No deployment pays for the dirty pages of the one before it.
+    // Flush the previous deployment's dirty pages, so that they do not slow this one down.
     await postgres.query("CHECKPOINT");
     return new Deployment(database, () => postgres.query(`DROP DATABASE ${database} WITH (FORCE)`));
   }

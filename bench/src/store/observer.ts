@@ -1,4 +1,4 @@
-/** Runs one operation on a cluster and prints its time, the peak memory, and how puts and the leader fared meanwhile. */
+/** Runs one operation on a cluster and prints its time, the peak memory, and the put latency and leader changes during it. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { PutRequest } from "@etcd-ts/proto";
 import { processFigures } from "@etcd-ts/test";

@@ -366,7 +366,7 @@ const messageAttacks: readonly Attack[] = [
   },
 ];
 
-/** Every attack, in groups from the bytes up. */
+/** All attacks, grouped by protocol layer, lowest first. */
 export const attacks: readonly Attack[] = [
   ...bytesAttacks,
   ...http1Attacks,

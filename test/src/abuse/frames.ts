@@ -32,7 +32,7 @@ export interface Frame {
   readonly length?: number;
 }
 
-/** Encodes one frame, right or wrong. */
+/** Encodes one frame without validating it. */
 export function frame({ type, flags: bits = 0, stream = 0, payload = new Uint8Array(0), length }: Frame): Buffer {
   const bytes = Buffer.alloc(9 + payload.length);
   bytes.writeUIntBE(length ?? payload.length, 0, 3);

@@ -5,10 +5,10 @@
 import { connect, type OutgoingHttpHeaders } from "node:http2";
 import { talk } from "./raw-socket.ts";
 
-/** One gRPC call that may be wrong in any way. */
+/** One gRPC call, which may be malformed in any way. */
 export interface RawCall {
   readonly path: string;
-  /** Bytes of the request stream, as they are. */
+  /** The bytes of the request stream, sent unchanged. */
   readonly body: Uint8Array;
   readonly headers?: OutgoingHttpHeaders;
 }

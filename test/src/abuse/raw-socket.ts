@@ -4,7 +4,7 @@
  */
 import { connect, type Socket } from "node:net";
 
-/** The bytes to send on one connection, and how to leave it. */
+/** The bytes to send on one connection, and how to close it. */
 export interface Talk {
   /** Pieces, written one after the other. */
   readonly pieces: readonly Uint8Array[];

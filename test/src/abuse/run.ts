@@ -195,7 +195,7 @@ async function checkLeaks(server: ServerProcess, before: ProcessFigures): Promis
 async function checkStorm(storm: Storm, { hasCollector }: { hasCollector: boolean }): Promise<void> {
   const { server, seconds } = storm;
 
-  // One short storm first, so that caches and pools have their size before anything is compared.
+  // One short storm first, so that caches and pools reach their full size before anything is compared.
   expectNoComplaints(await runStorm({ ...storm, seconds: Math.min(3, seconds) }));
   const before = processFigures(server.pid);
   const usedBefore = hasCollector ? await usedBytes(server) : undefined;

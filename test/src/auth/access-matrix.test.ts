@@ -1,4 +1,4 @@
-/** Route × dialect × authentication state × credential, on a real member. New routes and methods are part of it by the server's tables. */
+/** Route × dialect × authentication state × credential, on a real member. It reads the server's tables, so new routes and methods are included. */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,7 +13,7 @@ import { basic, type Credential, httpCall, isRefusal, type Reply } from "./http-
 import { type Audience, clientProbes, type Probe, peerProbes, plainDashboardProbes } from "./route-probes.ts";
 import { type Listener, makeCertificates, SecuredMember } from "./secured-member.ts";
 
-/** Whether every credential tries every dialect; otherwise only the anonymous client does, and the others share them. */
+/** Whether every credential tries every dialect; otherwise only the anonymous client does, and the dialects are divided among the others. */
 const isFull = process.env["ETCD_TS_FULL_MATRIX"] === "1";
 
 after(endAll);

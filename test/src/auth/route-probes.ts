@@ -1,8 +1,8 @@
 /** Requests for every row of the route tables, each with its allowed callers. No request changes the permissions for the next. */
 
 /**
- * The clients that may make a request, stated apart from the server's tables. `keys` and `admin`: what v2's own authentication covers. `cluster`:
- * members and statistics. `v3Root`: what only v3's root role opens. `v3User`: any v3 user with a token.
+ * The clients that may make a request, stated independently of the server's tables. `keys` and `admin`: what v2's own authentication covers. `cluster`:
+ * members and statistics. `v3Root`: only users with v3's root role. `v3User`: any v3 user with a token.
  */
 export type Audience = "everybody" | "keys" | "admin" | "cluster" | "v3Root" | "v3User";
 
@@ -49,7 +49,7 @@ export const clientProbes: readonly Probe[] = [
   ["POST /v3beta/cluster/member/list", "v3User", {}],
 ];
 
-/** The probes of what replaces the dashboard under `--enable-dashboard=false`. */
+/** The probes of the routes that replace the dashboard under `--enable-dashboard=false`. */
 export const plainDashboardProbes: readonly Probe[] = [["GET /mod/dashboard/", "cluster"]];
 
 /** The probes of the peer listener of a 0.4 member. */

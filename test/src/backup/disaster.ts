@@ -24,7 +24,7 @@ export interface DisasterOptions {
   readonly random: SeededRandom;
 }
 
-/** Runs the scenario, and returns a line about it. */
+/** Runs the scenario, and returns a one-line summary. */
 export async function runDisaster({ destination, points, random }: DisasterOptions): Promise<string> {
   const { url } = destination;
   const flags = ["--backup-url", url, "--backup-snapshot-interval", "3s", "--log-level", "info"];

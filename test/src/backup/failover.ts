@@ -16,7 +16,7 @@ const configMaps = "/api/v1/namespaces/default/configmaps";
 const objectsMax = 2_000;
 const binary = bin("etcd");
 
-/** Runs the scenario in an empty folder, and returns a line about it. */
+/** Runs the scenario in an empty folder, and returns a one-line summary. */
 export async function runFailover(dir: string): Promise<string> {
   await makeCa(dir, "ca");
   await makeCert(dir, "kube-apiserver", "ca");

@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { bin, EtcdClient, eventually, ServerProcess } from "../harness/index.ts";
 import { attempt, snapshot } from "./commands.ts";
 
-/** Runs the scenario in an empty folder, and returns a line about it. */
+/** Runs the scenario in an empty folder, and returns a one-line summary. */
 export async function runMistakes(dir: string): Promise<string> {
   const archive = join(dir, "archive");
   const keyFile = join(dir, "key");

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { ProcessCluster } from "../harness/index.ts";
 import { printed, snapshot } from "./commands.ts";
 
-/** Runs the scenario in an empty folder, with `binary` as two of three members, and returns a line about it. */
+/** Runs the scenario in an empty folder, with `binary` as two of three members, and returns a one-line summary. */
 export async function runMixed(dir: string, binary: string): Promise<string> {
   const url = `file://${join(dir, "archive")}`;
   const cluster = new ProcessCluster();

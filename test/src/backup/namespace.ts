@@ -13,7 +13,7 @@ import { memberFlags, printed, snapshot } from "./commands.ts";
 const namespace = "/api/v1/namespaces/shop";
 const names = ["cart", "prices", "stock"];
 
-/** Runs the scenario in an empty folder, and returns a line about it. */
+/** Runs the scenario in an empty folder, and returns a one-line summary. */
 export async function runNamespace(dir: string): Promise<string> {
   await makeCa(dir, "ca");
   await makeCert(dir, "kube-apiserver", "ca");

@@ -2,7 +2,7 @@
 import { freePorts } from "../harness/index.ts";
 import { runPage } from "../process/index.ts";
 
-/** Runs the runbooks in an empty folder, on free ports, and returns a line about it. */
+/** Runs the runbooks in an empty folder, on free ports, and returns a one-line summary. */
 export async function runRunbooks(dir: string): Promise<string> {
   const [client = "", peer = ""] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   const env = {

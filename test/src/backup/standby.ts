@@ -16,7 +16,7 @@ const root = "--user root:secret";
 const alice = "--user alice:secret";
 const binary = bin("etcd");
 
-/** Runs the scenario in an empty folder, and returns a line about it. */
+/** Runs the scenario in an empty folder, and returns a one-line summary. */
 export async function runStandby(dir: string): Promise<string> {
   const destination = await openS3(dir);
   try {

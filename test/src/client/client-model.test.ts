@@ -6,7 +6,7 @@ import { checkAgainstModel } from "./client-model.ts";
 const seedCount = Number(process.env["ETCD_TS_CLIENT_SEEDS"] ?? 4);
 
 for (let seed = 1; seed <= seedCount; seed++) {
-  test(`watches, leases and locks keep their promises under faults, seed ${seed}`, async () => {
+  test(`watches, leases and locks keep their guarantees under faults, seed ${seed}`, async () => {
     const { events, leases, locks } = await checkAgainstModel(seed);
     assert.ok(events > 100 && leases > 5 && locks > 5, `too little was checked: ${[events, leases, locks]}`);
   });

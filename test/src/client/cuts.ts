@@ -90,7 +90,7 @@ async function checkWatchers({ isOver, direct, cut }: Ordeal): Promise<number> {
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-/** Longer than any outage, and than a queue of three is. */
+/** The lock timeout: longer than any outage, and than the wait in a queue of three clients. */
 const lockMs = 60_000;
 
 /** Counts holders from when they acquire the lock until they release it or are notified that they may have lost it. */

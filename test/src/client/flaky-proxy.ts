@@ -10,7 +10,7 @@ export interface Faults {
   readonly random: SeededRandom;
   /** Maximum number of bytes that a connection carries before it breaks. */
   readonly bytesMax: number;
-  /** Share of the breaks in which the connection stays open and nothing passes any more. */
+  /** Fraction of the breaks in which the connection stays open but forwards no more data. */
   readonly hangShare: number;
 }
 
@@ -36,7 +36,7 @@ export class FlakyProxy {
     return new Promise((resolve) => server.listen(0, "127.0.0.1", () => resolve(proxy)));
   }
 
-  /** Host and port that a client is to be given. */
+  /** The host and port that clients connect to. */
   get endpoint(): string {
     const address = this.#server.address();
     return `127.0.0.1:${typeof address === "object" ? address?.port : ""}`;

@@ -3,19 +3,19 @@
  * on etcd-ts and on the real etcd, with the same addresses, so that IDs and their order are equal too.
  */
 
-/** One call of etcdctl, or something done to a member. */
+/** One etcdctl command, or an action on a member. */
 export interface ClusterStep {
   /** Arguments, split at spaces; `$m1` is a member's id, `$m1.peer` its peer URL, `$m1.client` its client endpoint. */
   readonly args?: string;
   /** The names of the members to use as endpoints, in order; default: all initial members. */
   readonly to?: string;
-  /** The call is made again until its exit code is 0, because it has to wait for something. */
+  /** Whether to retry the command until its exit code is 0. */
   readonly isAwaited?: boolean;
-  /** The call is made again until its output matches. */
+  /** Retries the command until its output matches this pattern. */
   readonly until?: RegExp;
   /** Whether the output lines may come in any order. */
   readonly isUnordered?: boolean;
-  /** Instead of a call: starts or kills a member, or waits until a member leads. */
+  /** Replaces the command: starts, kills or restarts a member, or waits until it is the leader. */
   readonly act?: { readonly what: "start" | "kill" | "restart" | "lead"; readonly member: string };
 }
 

@@ -11,7 +11,7 @@ const bootstrapMembers = ["m1", "m2", "m3"];
 const names = [...bootstrapMembers, "m4"];
 const patienceMs = 90_000;
 const againMs = 250;
-/** Changes of the membership are refused until the members have been connected for five seconds. */
+/** Membership changes are refused until the members have been connected for five seconds. */
 const connectedMs = 6_000;
 
 const masks: readonly (readonly [RegExp, string])[] = [
@@ -161,7 +161,7 @@ class Session {
     for (const [name, id] of this.#ids) {
       if (bootstrapMembers.includes(name)) continue;
       const decimal = BigInt(`0x${id}`).toString();
-      // etcdctl puts spaces in front of ids that are short by chance.
+      // etcdctl pads IDs of fewer than 16 digits with spaces.
       text = text
         .replaceAll(id.padStart(16, " "), `<${name}>`)
         .replaceAll(id, `<${name}>`)
@@ -174,7 +174,7 @@ class Session {
   }
 }
 
-/** The items of a JSON list are put in order as lines are; where the list begins and ends does not matter then. */
+/** Splits rows at commas, quotes and list brackets, so that the items of a JSON list can be sorted like lines. */
 function parts(rows: readonly string[]): string[] {
   return rows.flatMap((row) => row.replace(/\[(?=\{)|(?<=\})\]|"/g, ",").split(","));
 }

@@ -3,17 +3,17 @@
  * and the real etcd, and the output must be equal except for IDs, times and sizes.
  */
 
-/** One call of etcdctl with the API of v3. */
+/** One etcdctl command that uses the v3 API. */
 export interface Step {
-  /** Arguments, split at spaces; a list where an argument holds a space. `$name` is what an earlier step saved. */
+  /** Arguments, split at spaces; use a list if an argument contains one. `$name` is a value that an earlier step saved. */
   readonly args: string | readonly string[];
-  /** Text to type; the standard input stays open after it when `untilLines` is given. */
+  /** Text for standard input, which then stays open if `untilLines` is set. */
   readonly stdin?: string;
   /** For a command that never exits: interrupt it once it has printed at least this many lines and is idle. */
   readonly untilLines?: number;
   /** Saves the first group of a match in the output under a name. */
   readonly save?: { readonly name: string; readonly match: RegExp };
-  /** The output is a protobuf message; its header holds ids and is left out. */
+  /** Whether the output is a protobuf message. Its header contains IDs, and is not compared. */
   readonly isProtobuf?: boolean;
   /** Takes a minute; runs only with `--with-perf`. */
   readonly isPerf?: boolean;
@@ -164,7 +164,7 @@ const maintenanceSteps: readonly Step[] = [
   { args: "check perf --load s", isPerf: true },
 ];
 
-/** All steps with the API of v3, in order. */
+/** All steps that use the v3 API, in order. */
 export const etcdctlSteps: readonly Step[] = [
   ...keySteps,
   ...deletionSteps,

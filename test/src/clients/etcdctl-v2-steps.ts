@@ -3,11 +3,11 @@
  * etcd-ts and the real etcd with `--enable-v2`, and the output must be equal except for IDs and Raft's counters.
  */
 
-/** One call of etcdctl with the API of v2. */
+/** One etcdctl command that uses the v2 API. */
 export interface V2Step {
-  /** Arguments, split at spaces; a list where an argument holds a space. `$member` is the id of the only member. */
+  /** Arguments, split at spaces; use a list if an argument contains one. `$member` is the ID of the only member. */
   readonly args: string | readonly string[];
-  /** Calls made, one after the other, when the first one waits for changes. */
+  /** Commands to run in order while this one waits for changes. */
   readonly during?: readonly string[];
   /** For a command that never exits: interrupt it once it has printed this many lines. */
   readonly untilLines?: number;

@@ -1,6 +1,6 @@
 /**
- * Runs etcdctl against a server and reduces what it prints to what must be equal between two servers: ids, hashes, times,
- * sizes, terms, raft indexes and versions are masked, everything else counts, the exit code included.
+ * Runs etcdctl against a server and normalizes its output for comparison with another server's. IDs, hashes, times,
+ * sizes, terms, Raft indexes and versions are masked. Everything else must be equal, including the exit code.
  */
 import { printedId, type ServerProcess } from "../harness/index.ts";
 import { etcdctlSteps, type Step } from "./etcdctl-steps.ts";
@@ -16,7 +16,7 @@ const stepTimeoutMs = 15_000;
 const silenceMs = 200;
 const perfTimeoutMs = 120_000;
 
-/** The masks, in order; each replaces what differs between any two servers. */
+/** The masks, in order; each replaces a value that differs between any two servers. */
 const masks: readonly (readonly [RegExp, string])[] = [
   [/127\.0\.0\.1:\d+/g, "<endpoint>"],
   [
@@ -87,7 +87,7 @@ function withoutHeader(message: Buffer): Buffer {
   return message.subarray(2 + (message[1] ?? 0));
 }
 
-/** Replaces what differs between any two servers. Table cells are masked by column, and their frames left out. */
+/** Masks the values that differ between any two servers. Table cells are masked by column, and table borders are removed. */
 export function mask(output: string): string {
   let text = output;
   for (const [pattern, replacement] of masks) text = text.replace(pattern, replacement);

@@ -113,7 +113,7 @@ class Side {
     return (await this.#client.call(KV.Txn, { success })).header?.revision ?? 0;
   }
 
-  /** Restores the leases of the pool and revokes all others, whose ids are random. Returns those of the pool that were gone. */
+  /** Restores the leases of the pool and revokes all others, whose ids are random. Returns the pool's leases that were missing. */
   async #resetLeases(): Promise<string[]> {
     const ids = (await this.#client.call(Lease.LeaseLeases, {})).leases.map(({ id }) => id);
     for (const id of ids) if (!leasePool.includes(id)) await this.#client.call(Lease.LeaseRevoke, { id });

@@ -1,6 +1,6 @@
 /**
  * Seeded command lines for `etcdctl`, with standard input and environment. Every text here is a byte string, one character per byte, so
- * that it can hold what is not UTF-8. Most choices are valid, so that a line usually has one oddity and reaches the server.
+ * that it can hold invalid UTF-8. Most choices are valid, so that a line usually has one unusual part and reaches the server.
  */
 import type { SeededRandom } from "../harness/index.ts";
 
@@ -15,14 +15,14 @@ export interface GeneratedLine {
 const utf8 = (text: string): string => Buffer.from(text).toString("latin1");
 const unicodeSpaces = [..."\u0085\u00a0\u2003\u2028\u3000\ufeff"].map(utf8);
 
-/** Keys that exist before each watch. Those with a space in them reach across `m` if they are cut there. */
+/** Keys that exist before each watch. If one is wrongly split at its whitespace, it becomes a range that includes `m`. */
 export const keyPool: readonly string[] = [
   ...["a", "a/b", "m", "z", "k=v", "it's", 'q"q', "a\\n", "a z", "a\tz", "a\vz", "a\rz", "a\xff", "\xff\xff", "\xc2"],
   ...[utf8("\u00e9\u{1f600}"), ...unicodeSpaces.map((space) => `a${space}z`)],
 ];
-/** Ids of the leases that exist before each line. */
+/** IDs of the leases that exist before each line. */
 export const leasePool: readonly bigint[] = [0x1fn, 0x10n, 2n ** 63n - 1n];
-/** Stands for the revision at which `keyPool` was put. */
+/** Placeholder for the revision at which `keyPool` was put. */
 export const poolRevision = "<revision>";
 
 const oddWords = [
@@ -130,7 +130,7 @@ export class LineGenerator {
     return Object.fromEntries(entries.flatMap((entry) => this.#maybe(0.06, entry)));
   }
 
-  /** Returns a put, a get or a del; `spell` writes each key and value. */
+  /** Returns a put, a get or a del; `spell` formats each key and value. */
   #request(spell: (word: string) => string): string[] {
     const key = (): string => spell(this.#key());
     const range = (): string[] => [...this.#switch("prefix"), ...this.#maybe(0.3, ...this.#switch("from-key"))];

@@ -5,7 +5,7 @@
 
 /** One command line to be compared. */
 export interface OwnStep {
-  /** Arguments, split at spaces; a list where an argument holds a space. `$name` is what an earlier step saved. */
+  /** Arguments, split at spaces; use a list if an argument contains one. `$name` is a value that an earlier step saved. */
   readonly args: string | readonly string[];
   /** Text that is written to standard input. */
   readonly stdin?: string;

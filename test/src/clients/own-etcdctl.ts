@@ -1,7 +1,7 @@
 /**
  * Compares our etcdctl with the real one, command by command: the same command lines against two fresh servers of the same kind. Times,
- * sizes, raft's counters and leases' ids are masked, as they differ between any two runs; all else that they print must be the same,
- * and so must the exit code. Of stderr the logs of Go's client are left out.
+ * sizes, Raft counters and lease IDs are masked, because they differ between runs. All other output must be the same,
+ * and so must the exit code. The log lines of Go's client are removed from stderr.
  */
 import { runProgram, ServerProcess } from "../harness/index.ts";
 import { type OwnStep, ownEtcdctlSteps } from "./own-etcdctl-steps.ts";
@@ -19,7 +19,7 @@ const isKnown = `(?!${knownIds.join("|")})`;
 const masks: readonly (readonly [RegExp, string])[] = [
   [new RegExp(`\\b${isKnown}[0-9a-f]{13,16}\\b`, "g"), "<id>"],
   [new RegExp(`("(?:ID|id|Lease|lease)" ?: ?)${isKnown}\\d+`, "g"), "$1<id>"],
-  // The raft term in a protobuf header, after the member's id and the revision.
+  // The Raft term in a protobuf header, after the member ID and the revision.
   [/(?<=d985a1ae8bfbb3d8cf01(?:18[0-9a-f]{2})?)200\d/g, "<term>"],
   [/"key":"b2ZmaWNl[^"]*"/g, '"key":"<office>"'],
   [/(?<=2f2f3132372e302e302e313a)(3\d){4,5}/g, "<port>"],
@@ -53,7 +53,7 @@ interface Shown {
   readonly text: string;
 }
 
-/** Compares two programs on servers made by `binary`; returns what differs. */
+/** Compares two programs, each on its own server started from `binary`. Returns the differences. */
 export async function compareEtcdctl(
   binary: string,
   programs: { readonly ours: readonly string[]; readonly real: readonly string[] },

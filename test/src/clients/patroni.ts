@@ -22,7 +22,7 @@ export type PatroniApi = "etcd" | "etcd3";
 
 type Server = Pick<ServerProcess, "endpoint">;
 
-/** How a run differs from that of the system's Patroni without authentication. */
+/** Options of a run. By default it uses the system's Patroni, without authentication. */
 interface PatroniOptions {
   readonly command?: readonly string[];
   readonly login?: { readonly username: string; readonly password: string };

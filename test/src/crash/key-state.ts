@@ -23,7 +23,7 @@ export interface Acknowledged {
   readonly effects: readonly Effect[];
 }
 
-/** The values that keys hold after the effects; the given map stays as it is. */
+/** Returns the keys' values after the effects, without changing the given map. */
 export function applied(values: ReadonlyMap<string, string>, effects: readonly Effect[]): Map<string, string> {
   const after = new Map(values);
   for (const { key, value } of effects) {

@@ -7,7 +7,7 @@ import type { Scenario } from "./scenario.ts";
 
 const noticedMsMax = 2_000;
 const putCount = 500;
-/** Places across a graph where the pointer looks for a figure. */
+/** The number of pointer positions across a graph at which the test looks for a value. */
 const places = 60;
 
 export const clusterScenario: Scenario = {

@@ -15,12 +15,12 @@ const rowsMax = 60;
 const loadsPerStepMax = 3;
 /** The keys to press in order; undefined means a turn of the mouse wheel. */
 const keys = [undefined, undefined, "PageDown", undefined, "End", undefined, "PageUp", "Home"];
-/** Runs in the page: resolves with the number of rows when what was scrolled is painted. */
+/** Runs in the page: resolves with the number of rows once the scrolled content is painted. */
 const rowsInNextFrame = `new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)))
   .then(() => document.querySelectorAll("[role=treeitem]").length)`;
 const putsPerTxn = 128;
 const txnsAtOnce = 32;
-/** Keys of one folder; as many folders as there are keys in each, or more. */
+/** The number of consecutive key numbers that map to one folder. */
 const perFolder = 1_000;
 
 export const manyKeysScenario: Scenario = {
@@ -57,7 +57,7 @@ export const manyKeysScenario: Scenario = {
   },
 };
 
-/** Puts half of the keys into folders, and half side by side. */
+/** Puts half of the keys into folders, and half at the top level. */
 async function fill(client: EtcdClient, keyCount: number): Promise<void> {
   const nameOf = (at: number) =>
     at % 2 === 0 ? `flat${String(at).padStart(8, "0")}` : `tree/${Math.floor(at / perFolder)}/${at}`;

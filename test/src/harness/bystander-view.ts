@@ -65,7 +65,7 @@ export class BystanderView {
     });
   }
 
-  /** Returns the member after this one, in a circle. */
+  /** Returns the member after this one, wrapping around to the first. */
   after(contact: Contact | undefined): Contact {
     const index = contact === undefined ? -1 : this.contacts.indexOf(contact);
     return this.contacts[(index + 1) % this.contacts.length]!;

@@ -7,7 +7,7 @@ import type { Message, Stream } from "./etcd-client.ts";
 
 /** How long a reachable member may keep a watch open without delivering an acknowledged write. */
 const silenceMs = 10_000;
-/** Least time on a member before the watch returns to the one it prefers. */
+/** Minimum time on a member before the watch returns to the one it prefers. */
 const stayMs = 2_000;
 
 /** Follows the counter from a revision on, across members. */

@@ -25,7 +25,7 @@ const busyMachineWarning = /request stats|took too long|slow fdatasync/;
 const directories = new Set<string>();
 process.on("exit", () => directories.forEach(removeDirectory));
 
-/** The host and ports of a member, and the way to run commands there. */
+/** The host and ports of a member, and the command prefix that runs programs there. */
 export interface Place {
   readonly host: string;
   /** The client port and the peer port. */

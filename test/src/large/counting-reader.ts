@@ -93,7 +93,7 @@ class MessageScanner {
     this.#held = rest;
   }
 
-  /** Whether a message begins here that can be scanned: the pieces of a stream as a whole only. */
+  /** Whether a message can be scanned: its prefix has arrived and, for a stream, all of its body. */
   #hasMessage(rest: Buffer): boolean {
     return rest.length >= 5 && (!this.#isStream || rest.length >= 5 + rest.readUInt32BE(1));
   }

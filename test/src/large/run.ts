@@ -61,7 +61,7 @@ async function load(server: ServerProcess, plan: Plan): Promise<void> {
   };
   await Promise.all(Array.from({ length: loaders }, put));
   client.close();
-  // Wait until the live store has committed.
+  // Wait until the backend has committed.
   await sleep(1000);
 }
 

@@ -15,7 +15,7 @@ interface Joining {
   readonly name: string;
   readonly dir: string;
   readonly ports: readonly number[];
-  /** Ports of the peers that it asks. */
+  /** Ports of the peers that the member contacts. */
   readonly peers?: readonly number[];
   readonly more?: readonly string[];
 }

@@ -37,7 +37,7 @@ const restricted: Readonly<Record<string, readonly string[]>> = {
   "auto-compaction-retention": ["0", "1", "1.5h", "596h31m23.648s", "2562047h", "2147483648"],
 };
 
-/** These depend on each other and are the same in a cluster: odd, not a multiple, and the extremes that a busy machine can keep. */
+/** These depend on each other and are equal in a cluster. The values are odd, not multiples, or the extremes that a busy machine can meet. */
 const timingFlags = ["heartbeat-interval", "election-timeout"];
 const timings = [
   [53, 521],

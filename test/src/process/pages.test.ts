@@ -8,7 +8,7 @@ import { Program, ServerProcess, skipWithout } from "../harness/index.ts";
 import { freshDirectory, startMember } from "./start-member.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
-/** Blocks that a page's reader can run on a member that serves, without a name or a file of their own. */
+/** Matches the commands that work against any running member, and need no name or file from the reader. */
 const runnable = /^(export |rev=|etcdctl |etcdutl |curl |$)/;
 const waits = /^etcdctl watch|wait=true/;
 

@@ -50,7 +50,7 @@ test("a member with another machine's certificate is rejected, and logged once",
   const [first, second] = await found(t, []);
   const line = await first!.logged("rejected connection on peer endpoint");
   assert.match(String(line["error"]), /x509: certificate is valid for 192\.0\.2\.7, not 127\.0\.0\.1/);
-  // Its streams are asked for again and again, so there were more attempts before it says this.
+  // The second member retries its streams, so it has made several attempts when it logs this.
   await second!.logged("failed to reach a peer");
   const rejections = () => first!.log.filter(({ msg }) => msg === "rejected connection on peer endpoint");
   assert.equal(rejections().length, 1);

@@ -61,7 +61,7 @@ test("an exported store runs in etcd 3.4, and then in etcd-ts again", {
   skip: skipWithout("etcd"),
 }, async (t) => {
   const place = { ports: [...(await freePorts(2))] as [number, number], dataDir: join(freshDirectory(t), "m") };
-  // Several snapshots, behind which the log of etcd cannot begin without the database.
+  // Forces several snapshots, so that etcd needs the exported database and cannot just replay the log.
   const flags = ["--compat", "3.4", "--snapshot-count", "5", "--snapshot-catchup-entries", "1"];
   const first = await ServerProcess.start({ binary: bin("etcd"), ...place, flags });
   for (let at = 0; at < 12; at++) await etcdctl(first, `put k${at} before`);

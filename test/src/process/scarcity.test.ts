@@ -112,7 +112,7 @@ test("connections leaked on every listener leave room for files, peers and probe
     cluster.run(second),
   ]);
   await cluster.lead(first);
-  // HTTP/1.1 requests alone on the peer port: it closes the other kinds by itself.
+  // Leak no HTTP/2 connections on the peer port, because the member closes those itself.
   await leak(t, first.ports[1], leftovers.slice(0, 3));
   await leak(t, metricsPort);
   const endLeak = await leak(t, first.ports[0]);

@@ -38,7 +38,7 @@ test("a second process on a data directory logs that it waits for the first, the
   await second.stop();
 });
 
-test("a signal ends a process that still waits to start", async (t) => {
+test("a signal stops a process that is still waiting to start", async (t) => {
   const dataDir = freshDirectory(t);
   const first = await startMember(dataDir);
   const second = new EtcdProcess(memberFlags(dataDir));

@@ -1,5 +1,5 @@
 /**
- * The drives of one simulated host: the disk of the log and of snapshots, and the live store. Both outlive the processes that use them; a
+ * The drives of one simulated host: the disk of the log and of snapshots, and the backend. Both outlive the processes that use them; a
  * power cut loses what was not synced, in any subset. They can be slow, full, damaged or new.
  */
 import type { Backend, Clock } from "@etcd-ts/server";
@@ -42,7 +42,7 @@ export class Drives {
     return this.#disk;
   }
 
-  /** Committed content of the live store. */
+  /** Committed content of the backend. */
   get store(): MemoryDisk {
     return this.#store;
   }
@@ -67,7 +67,7 @@ export class Drives {
     return this.#delayMs({ kind: "datasync" });
   }
 
-  /** Opens the live store for that process. */
+  /** Opens the backend for that process. */
   openBackend(user: DriveUser): Backend {
     this.#backend = new MemoryBackend({ disk: this.#store, beforeCommit: () => this.#commitDelay(user) });
     return this.#backend;

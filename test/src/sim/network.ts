@@ -22,7 +22,7 @@ import type { World } from "./world.ts";
 export interface Weather {
   readonly lossShare: number;
   readonly duplicateShare: number;
-  /** Longest delay beyond the usual. */
+  /** The maximum delay that is added to the normal latency. */
   readonly delayMs: number;
 }
 

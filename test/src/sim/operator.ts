@@ -103,7 +103,7 @@ export class Operator {
     }
   }
 
-  /** A new voter may be needed for the quorum before it has started: any list that names it is proof enough. */
+  /** A new voter may be needed for the quorum before it has started: any member list that includes it confirms the addition. */
   async #add(index: number, isLearner: boolean): Promise<void> {
     for (;;) {
       const request = { peerUrls: [Network.urlOf(index)], isLearner };

@@ -3,10 +3,10 @@
  * without needing either event loop. A pulse that stops means an event that never ends.
  */
 
-/** Fields of the memory, in numbers of 64 bits. */
+/** The index of each 64-bit field in the shared memory. */
 const fields = { beats: 0, nowMs: 1 } as const;
 
-/** The pulse, on either side. */
+/** A view of the shared memory, for the thread or its supervisor. */
 export class Pulse {
   readonly memory: SharedArrayBuffer;
   readonly #numbers: Float64Array;

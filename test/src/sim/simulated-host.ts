@@ -31,7 +31,7 @@ export type CrashKind = "power" | "kill" | "stop";
 
 /** A deliberate bug in a member, which the checks must detect. It is applied again for each process run. */
 export interface Mutation {
-  /** Replaces the member's ports; `store` is the disk of its live store. */
+  /** Replaces the member's ports; `store` is the disk of its backend. */
   ports?(ports: MemberPorts, store: MemoryDisk): MemberPorts;
   tampering?(): Tampering;
   /** Modifies a member that has just started, or the route to its v2 API. */

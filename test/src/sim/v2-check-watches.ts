@@ -9,7 +9,7 @@ import type { V2EventJson, V2History, V2WatchLog } from "./v2-history.ts";
 import { type V2Log, withoutTtl } from "./v2-log.ts";
 import { isBelow } from "./v2-model.ts";
 
-/** Number of events that a member keeps. */
+/** The number of events in a member's v2 history. */
 const historyMax = 1000;
 
 /** Facts from other checks that watches are compared with. */

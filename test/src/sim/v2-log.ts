@@ -15,7 +15,7 @@ interface Sighting {
   readonly index: number;
 }
 
-/** The log of the tree. */
+/** The events of the v2 tree by index, and the time at which clients first observed each index. */
 export class V2Log {
   readonly complaints: string[] = [];
   /** Events on client keys by index, without the namespace. Undefined marks an event on the members' own records. */
@@ -23,7 +23,7 @@ export class V2Log {
   /** The newest index that is known. */
   readonly last: number;
   readonly #observations: readonly Sighting[];
-  /** Highest index among the first n sightings. */
+  /** Highest index among the first n observations. */
   readonly #highest: number[] = [];
   /** For each index, the first observation of it or a later one. */
   readonly #known: Sighting[] = [];

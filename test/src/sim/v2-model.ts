@@ -25,7 +25,7 @@ export type Predicted =
 
 const rootNode: ModelNode = { dir: true, value: "", created: 0, modified: 0, expiration: "" };
 
-/** The tree of v2 as a map, with the API's rules. */
+/** A model of the v2 tree: a map of nodes that follows the API's rules. */
 export class V2Model {
   readonly nodes = new Map<string, ModelNode>([["/", rootNode]]);
 
@@ -171,7 +171,7 @@ export class V2Model {
     };
   }
 
-  /** A node with its visible children; theirs too when recursive. */
+  /** Returns a node with its visible children, or with all visible descendants if recursive. */
   #listing(key: string, recursive: boolean): V2NodeJson {
     const node = this.nodes.get(key)!;
     const own = this.#shown(key, node);

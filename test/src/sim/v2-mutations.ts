@@ -11,7 +11,7 @@ const eventTag = 0x65;
 const syncMethod = "SYNC";
 const nanosPerMs = 1_000_000n;
 
-/** Changes the requests of the log before the tree of one member sees them. */
+/** Returns a hook that changes each v2 request before a member applies it. */
 export function applying(change: (request: Request, store: Store, life: Life) => Request) {
   return ({ v2 }: Member, life: Life): void => {
     const apply = v2.apply.bind(v2);

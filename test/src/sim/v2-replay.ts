@@ -15,7 +15,7 @@ const noTime = "0001-01-01T00:00:00Z";
 /** The error code that leaves the outcome of a request unknown. */
 const unknownOutcome = 300;
 
-/** The recorded history, and the log that was made of it. */
+/** The recorded history, and the event log derived from it. */
 export interface ReplayParts {
   readonly history: V2History;
   readonly log: V2Log;

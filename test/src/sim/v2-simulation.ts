@@ -19,7 +19,7 @@ const dumpEveryIndexes = 300;
 const overdueMs = 2_000;
 const decoder = new TextDecoder();
 
-/** The parts that are shared with the rest. */
+/** The world, hosts and dialect that the v2 part shares with the main simulation. */
 export interface V2Parts {
   readonly world: World;
   readonly hosts: readonly SimulatedHost[];

@@ -1,4 +1,4 @@
-/** Steps of the v2 API: plain data, as in step.ts. Values and indexes to compare with are known only when a step is done. */
+/** Steps of the v2 API: plain data, as in step.ts. Values and indexes to compare with are known only when a step runs. */
 
 /** The condition of a request: the client's last seen state of the key, or a state that never existed. */
 export type V2Compare = "none" | "seenValue" | "seenIndex" | "seenBoth" | "wrongValue" | "wrongIndex";

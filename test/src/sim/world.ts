@@ -14,7 +14,7 @@ const eventsPerSecondMax = 200_000;
 
 const immediatesAtOnce = 64;
 let immediates = 0;
-/** Calls that wait for an immediate, in order; in a schedule on its own there is never more than one. */
+/** Callbacks that wait for an immediate, in order. A schedule that runs alone never has more than one. */
 const waiting: (() => void)[] = [];
 
 /** Owns the simulation's global clock, and advances it. */

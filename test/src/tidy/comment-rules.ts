@@ -1,5 +1,5 @@
 /**
- * Comments: a file opens with one, none is a reminder, none is code that was switched off. Fenced examples in doc
+ * Rules for comments: every file starts with one, and none is a to-do note or commented-out code. Fenced examples in doc
  * comments are documentation, not dead code, and are left alone. Doc comments say the contract first.
  */
 import ts from "typescript";
@@ -32,7 +32,7 @@ export function commentsOf(source: Source): Comment[] {
   return [...found.values()].sort((left, right) => left.offset - right.offset);
 }
 
-/** Refuses reminders: an open question belongs into an issue. */
+/** Rejects to-do comments, because open questions belong in an issue. */
 export const reminderRule: Rule = (source) => {
   const findings: Finding[] = [];
   for (const { offset, text } of commentsOf(source)) {
@@ -45,7 +45,7 @@ export const reminderRule: Rule = (source) => {
   return findings;
 };
 
-/** Refuses code that was commented out: version control remembers it. */
+/** Rejects commented-out code, which version control already keeps. */
 export const deadCodeRule: Rule = (source) => {
   const findings: Finding[] = [];
   for (const { offset, text } of commentsOf(source)) {
@@ -58,7 +58,7 @@ export const deadCodeRule: Rule = (source) => {
   return findings;
 };
 
-/** Least words of a doc comment. */
+/** The minimum number of words in a doc comment. */
 export const contractWordsMin = 5;
 const riddle = /^(what|who|whom|whose|whoever)$/i;
 
@@ -104,7 +104,7 @@ function parses(line: string): boolean {
   return diagnostics?.length === 0;
 }
 
-/** Asks for a comment at the top of every file but tests, generated files and files that only re-export. */
+/** Requires a comment at the top of every file except tests, generated files and files that only re-export. */
 export const openingRule: Rule = (source) => {
   const exempt = isTest(source.path) || isGenerated(source.path) || source.tree.statements.every(isReExport);
   if (exempt || /^(#!.*\n)?\s*\/[/*]/.test(source.text)) return [];

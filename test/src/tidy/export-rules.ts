@@ -1,11 +1,11 @@
 /**
  * Exports: named ones only, and documented. The share of documented exports is measured over each workspace; single
- * gaps are allowed until the share falls below the bound, so that a trivial constant needs no ceremony.
+ * gaps are allowed until the share falls below the minimum, so that a trivial constant needs no comment.
  */
 import ts from "typescript";
 import { type Finding, findingAt, isGenerated, isTest, type Rule, type Source } from "./source.ts";
 
-/** Least share of exported symbols that carry a doc comment. */
+/** The minimum share of exported symbols that have a doc comment. */
 export const documentedShareMin = 0.95;
 
 /** One exported declaration and whether it is documented. */

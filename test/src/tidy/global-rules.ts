@@ -1,7 +1,7 @@
 /**
- * Determinism: outside `adapters/` nothing reads the clock, the dice, the process or the event loop, so that a member
- * runs the same way twice from one seed. The check is by name and scope-blind in the safe direction: a name that the
- * file declares itself, anywhere, is taken for the file's own. In the dashboard the browser's own names belong into `adapters/` too.
+ * Determinism: outside `adapters/` nothing uses the clock, randomness, the process or the event loop, so that a member
+ * runs the same way twice from one seed. The check is by name and ignores scopes: a name that the
+ * file declares itself, anywhere, never counts as a global. In the dashboard, browser globals also belong in `adapters/`.
  */
 import ts from "typescript";
 import { type Finding, findingAt, isBelow, isTest, type Rule, type Source, walkTree } from "./source.ts";
@@ -45,7 +45,7 @@ const browserNames = new Set([
 
 const bannedMembers = new Set(["Date.now", "Math.random", "AbortSignal.timeout"]);
 
-/** Checks production code and `testing/` folders of the packages; tools in `test/` and `bench/` are free. */
+/** Checks production code and `testing/` folders of the packages; tools in `test/` and `bench/` are exempt. */
 export const globalRule: Rule = (source) => {
   if (!source.path.startsWith("packages/") || isTest(source.path) || isBelow(source.path, "adapters")) return [];
   const isRoot = source.path === "packages/server/src/main.ts";

@@ -1,7 +1,7 @@
 /**
  * The directions of imports: docs/architecture.md as code. Packages point only downward, the folders of `packages/server/src` too, one folder
- * reaches another only through its `index.ts`, and the world (`node:*`, npm) enters only where it is listed. Tests and `testing/` folders may
- * also import their own level and more of the world, but never a higher level. Production code may not import them.
+ * reaches another only through its `index.ts`, and external modules (`node:*`, npm) are allowed only where listed. Tests and `testing/` folders may
+ * also import their own level and more external modules, but never a higher level. Production code may not import them.
  */
 import ts from "typescript";
 import {
@@ -87,7 +87,7 @@ const libraries: Readonly<Record<string, readonly string[]>> = {
 const corePackages = new Set(["raft", "wire", "proto", "bbolt"]);
 const testingModules = new Set(["test", "assert", "assert/strict", "fs", "path", "url", "zlib"]);
 
-/** Where a file stands: its workspace, and its folders below `src`. */
+/** The location of a file: its workspace, and its folders below `src`. */
 interface Place {
   readonly workspace: string;
   readonly folders: readonly string[];
@@ -117,7 +117,7 @@ export function importsOf(source: Source): { specifier: string; offset: number }
   return found;
 }
 
-/** Finds files that import each other in a circle, types included: none is understood alone then. */
+/** Finds import cycles, including those of type imports. No file in a cycle can be understood alone. */
 export function circleFindings(sources: readonly Source[]): Finding[] {
   const byPath = new Map(sources.map((source) => [source.path, source]));
   const findings: Finding[] = [];
@@ -165,7 +165,7 @@ function judge(source: Source, place: Place, specifier: string): string | undefi
   return judgeOutside(source, place, specifier);
 }
 
-/** Tests, `testing/` folders and the tool workspaces see more than production code does. */
+/** Tests, `testing/` folders and the tool workspaces may import more than production code. */
 function isTooling(source: Source, place: Place): boolean {
   return isTest(source.path) || isTestMaterial(source.path) || !source.path.startsWith(`packages/${place.workspace}`);
 }

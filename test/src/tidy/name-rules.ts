@@ -1,5 +1,5 @@
 /**
- * Names of files and folders: kebab-case, after the main export, and never a drawer for everything
+ * Names of files and folders: kebab-case, after the main export, and never a catch-all name
  * ("utils", "helpers", "common"). Names of constants: `camelCase`, whatever they hold, units and bounds last.
  */
 import ts from "typescript";
@@ -25,7 +25,7 @@ export const fileNameRule: Rule = ({ path }) => {
 
 const camelCase = /^[a-z][a-zA-Z0-9]*$/;
 
-/** Asks for `camelCase` in every constant of a file, but for tables with a type of the same name: `Role` and `Role.leader`. */
+/** Requires `camelCase` for every top-level constant, except tables with a type of the same name: `Role` and `Role.leader`. */
 export const constantNameRule: Rule = (source) => {
   if (isGenerated(source.path)) return [];
   const types = new Set(source.tree.statements.filter(ts.isTypeAliasDeclaration).map(({ name }) => name.text));

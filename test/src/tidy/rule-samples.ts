@@ -1,6 +1,6 @@
 /**
- * Shows a rule failing and passing on small files that exist only in memory. A rule that nobody has seen fail is
- * decoration, so every rule's test is a list of such samples.
+ * Shows a rule failing and passing on small files that exist only in memory. A rule that is never seen to fail may check
+ * nothing, so every rule's test is a list of such samples.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,18 +1,18 @@
 /**
- * Sizes: a function fits on a screen (70 lines), a file in one head (500). Generated files are exempt; so are tables,
+ * Size limits: a function has at most 70 lines, and a file at most 500. Generated files are exempt; so are tables,
  * that is files whose lines are mostly one literal. In tests the bound of 150 lines is for a `describe` body, and a
  * single test keeps the 70 lines.
  */
 import ts from "typescript";
 import { type Finding, findingAt, isGenerated, isTest, lineOf, type Rule, type Source, walkTree } from "./source.ts";
 
-/** Most lines of one function, its signature and braces included. */
+/** The maximum number of lines in a function, its signature and braces included. */
 export const functionLinesMax = 70;
-/** Most lines of a `describe` or `suite` callback. */
+/** The maximum number of lines in a `describe` or `suite` callback. */
 export const suiteLinesMax = 150;
-/** Most lines of one file. */
+/** The maximum number of lines in a file. */
 export const fileLinesMax = 500;
-/** Share of a file's lines inside literals from which on it counts as a table. */
+/** A file counts as a table if at least this share of its lines is inside literals. */
 const tableShare = 0.8;
 
 /** Checks every function of a file against its bound. */

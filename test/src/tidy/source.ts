@@ -11,7 +11,7 @@ export interface Source {
   readonly tree: ts.SourceFile;
 }
 
-/** One broken rule at one place. */
+/** One violation of a rule, and its location. */
 export interface Finding {
   readonly rule: string;
   readonly path: string;
@@ -20,10 +20,10 @@ export interface Finding {
   readonly message: string;
 }
 
-/** A rule looks at one file and lists what breaks it; an empty list means the file is fine. */
+/** A rule checks one file and returns its violations, or an empty list. */
 export type Rule = (source: Source) => Finding[];
 
-/** Parses a file's text; syntax errors are the compiler's business and are ignored here. */
+/** Parses a file's text; syntax errors are ignored, because the compiler reports them. */
 export function parseSource(path: string, text: string): Source {
   const kind = path.endsWith(".mjs") ? ts.ScriptKind.JS : path.endsWith(".tsx") ? ts.ScriptKind.TSX : ts.ScriptKind.TS;
   return { path, text, tree: ts.createSourceFile(path, text, ts.ScriptTarget.ES2023, true, kind) };

@@ -1,6 +1,6 @@
 /**
- * Tests all run: none is switched off, none hides the others. A part that is missing on a machine (the real etcd,
- * say) is the concern of a run-time `skip` with its reason, which continuous integration refuses.
+ * Every test must run: none is disabled or marked as the only one. If a machine lacks a tool (Go etcd, for
+ * example), the test uses a run-time `skip` with a reason, which fails the run in CI.
  */
 import ts from "typescript";
 import { type Finding, findingAt, isTest, type Rule, walkTree } from "./source.ts";
@@ -8,7 +8,7 @@ import { type Finding, findingAt, isTest, type Rule, walkTree } from "./source.t
 const runners = new Set(["test", "it", "describe", "suite"]);
 const switches = new Set(["only", "skip", "todo"]);
 
-/** Refuses `test.only`, `test.skip`, `test.todo` and their kin. */
+/** Rejects `.only`, `.skip` and `.todo` on `test`, `it`, `describe` and `suite`. */
 export const switchedOffRule: Rule = (source) => {
   if (!isTest(source.path)) return [];
   const findings: Finding[] = [];

@@ -44,13 +44,13 @@ test("at least 95 % of the exports of each workspace are documented", () => {
   expectNone(documentationFindings(sources));
 });
 
-test("no files import each other in a circle", () => expectNone(circleFindings(sources)));
+test("there are no import cycles", () => expectNone(circleFindings(sources)));
 
-test("no tracked file holds a machine's path or a registry's host", () => {
+test("no tracked file contains a machine-specific path or a private registry host", () => {
   expectNone(trackedPaths().flatMap((path) => textFindings(path, readText(path) ?? "")));
 });
 
-test("docs/architecture.md names only files that there are", () => {
+test("docs/architecture.md names only files that exist", () => {
   const named = [...(readText("docs/architecture.md") ?? "").matchAll(/`([\w/.-]+\.ts)`/g)].map(([, path]) => path);
   assert.ok(named.length > 10);
   const tracked = trackedPaths();

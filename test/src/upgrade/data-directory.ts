@@ -18,7 +18,7 @@ interface Session {
   readonly hasAuth: boolean;
 }
 
-/** Fills a member of the release, ends it by `signal`, and starts the working tree on its directory twice, with a rollback attempt between. Throws at any difference. */
+/** Fills a member of the release, stops it with `signal`, and starts the working tree on its directory twice, with a rollback attempt between. Throws at any difference. */
 export async function checkDataDirectory(release: Release, signal: "SIGTERM" | "SIGKILL"): Promise<string> {
   const dataDir = mkdtempSync(join(tmpdir(), "etcd-upgrade-"));
   const [clientPort = 0, peerPort = 0] = await freePorts(2);
@@ -67,7 +67,7 @@ async function expectRefusal({ server }: Session): Promise<void> {
   assert.deepEqual(await server.exited, { code: 1, signal: null });
 }
 
-/** The revisions that can be read from the filled store. */
+/** The range of revisions that is readable after `fill`. */
 interface Revisions {
   readonly compacted: number;
   readonly newest: number;

@@ -53,7 +53,7 @@ async function upgradePair(stage: Stage): Promise<void> {
   await expectWitnessReady(first);
 }
 
-/** Makes a member the leader and ends it. The other one must continue alone. */
+/** Makes a member the leader, then stops it with `signal`. The other one must continue alone. */
 async function loseLeader(stage: Stage, member: ClusterMember, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
   await serveUnder(stage, member);
   await expectWitnessReady(member);

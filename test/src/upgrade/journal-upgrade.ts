@@ -23,7 +23,7 @@ export async function checkJournalUpgrade(release: Release): Promise<string> {
     const { name, ports } = member;
     const options = { binary: join(root, "bin/etcd"), url: postgres.url(), dataDir: cluster.dataDirOf(member) };
     const server = await startJournalServer({ ...options, name, ports, flags, startTimeoutMs: 60_000 });
-    // A restart ends the simple tokens, so the writers may use the server only after a new login.
+    // A restart invalidates simple tokens, so the writers may use the server only after a new login.
     if (root === workingTree) await logIn(member);
     member.process = server;
   };

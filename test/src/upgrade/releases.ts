@@ -49,7 +49,7 @@ export interface Build {
   readonly knownCrash?: string;
 }
 
-/** The build that every upgrade ends with. */
+/** The working tree's build, which is the target of every upgrade. */
 export const upgraded: Build = { root: workingTree };
 
 /** A released commit that has been built. */

@@ -1,5 +1,5 @@
 /**
- * Upgrades three members of a release to the working tree, one at a time, under v2 and v3 writes. It passes through each mix with an old
+ * Upgrades three members of a release to the working tree, one at a time, under v2 and v3 writes. It tests each mix of versions with an old
  * and with a new leader, and has snapshots sent in both directions.
  */
 import assert from "node:assert/strict";
@@ -23,7 +23,7 @@ const snapshotCount = 40;
 const commonFlags = [`--snapshot-count=${snapshotCount}`, "--snapshot-catchup-entries=10", "--log-level=info"];
 const attemptsMax = 4;
 
-/** The cluster under test, and what runs against it. */
+/** The cluster under test, with its supervisor and write load. */
 export interface Stage {
   readonly release: Release;
   readonly cluster: ProcessCluster;
@@ -152,7 +152,7 @@ export async function catchUpBySnapshot(stage: Stage, member: ClusterMember, bui
   await load.expectProgress();
 
   await eventually(`${member.name} is sent a snapshot`, async () => {
-    // The known crash proves the snapshot, and may have kept the sender from counting it.
+    // The known crash shows that a snapshot was installed, even if the sender did not count it.
     if (supervisor.crashes.includes(member, crashesBefore)) return true;
     return (await snapshotsSent()).some((count, index) => count > sentBefore[index]!) || undefined;
   });

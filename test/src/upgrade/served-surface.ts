@@ -48,7 +48,7 @@ function pathsIn(root: string): string[] {
   const literals = serverSourcesOf(root).flatMap((path) => [
     ...readFileSync(path, "utf8").matchAll(/"(\/[a-z][\w/.-]*)"/g),
   ]);
-  // Profiles and event streams do not end soon.
+  // Profiles and event streams would keep the request open.
   return literals.map(([, path]) => path!).filter((path) => !/pprof|watch|changes/.test(path));
 }
 

@@ -1,4 +1,4 @@
-/** The supervisor excuses only the known crash of a release, whenever it happens. */
+/** The supervisor tolerates only the known crash of a release, whenever it happens. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { setImmediate as settle } from "node:timers/promises";

@@ -1,4 +1,4 @@
-/** Starts and stops the members of a cluster that is being upgraded, and accounts for every exit. */
+/** Starts and stops the members of a cluster that is being upgraded, and reports every unexpected exit. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type ClusterMember, eventually, type ProcessCluster, type ServerProcess } from "../harness/index.ts";
@@ -9,7 +9,7 @@ const startTimeoutMs = 60_000;
 
 /** Restarts a member after the known crash of its release, as a service manager would. Any other exit that it did not ask for is a failure. */
 export class Supervisor {
-  /** The member of each known crash. */
+  /** The members that had the known crash, once per crash. */
   readonly crashes: ClusterMember[] = [];
   /** Rejects at the first unexpected exit. */
   readonly failed: Promise<never>;
@@ -42,7 +42,7 @@ export class Supervisor {
     await this.#throwIfFailed();
   }
 
-  /** Ends a member. Throws if SIGTERM does not lead to a graceful shutdown. */
+  /** Stops a member. Throws if SIGTERM does not lead to a graceful shutdown. */
   async stop(member: ClusterMember, signal: "SIGTERM" | "SIGKILL" = "SIGTERM"): Promise<void> {
     // After a known crash, the new process may not handle signals yet.
     if (this.crashes.includes(member))

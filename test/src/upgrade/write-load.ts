@@ -64,7 +64,7 @@ export class WriteLoad {
     this.expectNoRejection();
   }
 
-  /** Throws if a write has failed for another reason than an outage. */
+  /** Throws if a write has failed for any reason other than an outage. */
   expectNoRejection(): void {
     assert.ok(this.#rejections.length === 0, `writes were rejected:\n${this.#rejections.slice(0, 3).join("\n")}`);
   }

@@ -1,4 +1,4 @@
-/** The loss of any one of two members and their witness, or of one of two sites. After each, writes resume within 5 s, and hashes agree. */
+/** Fails one of two members, their witness, or one of two sites. After each fault, writes must resume within 5 s and hashes must match. */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Destination, openFolder } from "../backup/index.ts";
@@ -12,14 +12,14 @@ import { expectStatus, withCluster } from "./with-cluster.ts";
 const outageMsMax = 5_000;
 const probeEveryMs = 100;
 
-/** A scratch folder, the network, and the output. */
+/** The context of a scenario: a temporary folder, the network, and a function that prints progress. */
 export interface Stage {
   readonly dir: string;
   readonly arena: Arena;
   print(line: string): void;
 }
 
-/** A running witness store, and the places of members that reach it. */
+/** A running witness store. `place` returns the host and ports for a member that can reach it. */
 interface Store extends Pick<Destination, "url" | "start" | "stop"> {
   place(name: string): Promise<Place>;
 }
@@ -101,7 +101,7 @@ export async function runSites(stage: Stage): Promise<void> {
   });
 }
 
-/** Injects a fault into a ready cluster, repairs it, and checks that the cluster is ready again. Returns a line about it. */
+/** Injects a fault into a ready cluster, repairs it, and checks that the cluster is ready again. Returns a one-line summary. */
 async function survive(
   cluster: ProcessCluster,
   { fault, write }: { fault: Fault; write(): Promise<unknown> },

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { s3Environment } from "../backup/index.ts";
 import { eventually, freePorts, Program } from "../harness/index.ts";
 
-/** A server with one bucket. Its objects outlast `stop`. */
+/** A server with one bucket. Its objects persist after `stop`. */
 export interface Minio {
   readonly port: number;
   /** Returns the URL of a witness, through a proxy's port or directly. */

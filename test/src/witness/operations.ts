@@ -9,7 +9,7 @@ import { bin, type ClusterMember, eventually, type ProcessCluster, ServerProcess
 import { openMinio } from "./minio.ts";
 import { expectStatus, withCluster } from "./with-cluster.ts";
 
-/** MinIO meets the contract of the port and is accepted. rclone, which ignores conditions, is refused. */
+/** MinIO meets the witness store's contract and is accepted. rclone, which ignores the conditions of writes, is refused. */
 export async function runStores(dir: string): Promise<void> {
   const [minio, rclone] = await Promise.all([openMinio(dir), openS3(dir)]);
   try {
@@ -28,7 +28,7 @@ export async function runStores(dir: string): Promise<void> {
   }
 }
 
-/** A clone, a deleted record, and the failure that is not survived, with the recovery from it. */
+/** Tests a cloned member, a deleted witness record, and quorum recovery after the loss of the member that holds the witness. */
 export async function runMistakes(dir: string): Promise<void> {
   const folder = join(dir, "witness");
   const url = `file://${folder}`;
@@ -138,7 +138,7 @@ export async function runMixed(dir: string): Promise<void> {
   });
 }
 
-/** The copy runs on other ports, and cannot reach the cluster, which is stopped meanwhile. */
+/** The copy runs on other ports, and cannot reach the cluster, which is stopped during this check. */
 async function refuseClone(cluster: ProcessCluster, dataDir: string): Promise<void> {
   const original = cluster.members[0]!;
   await original.process?.kill("SIGTERM");

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { type ClusterMember, eventually } from "../harness/index.ts";
 import { withCluster } from "./with-cluster.ts";
 
-/** Without a handover, writes pause for this long. A busy machine stays well below half of it. */
+/** Without a leadership transfer, writes pause for this long. A busy machine stays well below half of it. */
 const electionMs = 5_000;
 
 /** No write on the remaining member fails or pauses, and the last member to restart survives a crash of the other. */

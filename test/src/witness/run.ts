@@ -1,6 +1,6 @@
 /**
  * A witness with real processes. `folder` and `s3` inject faults under kube-apiserver, `sites` loses one of two sites, `stores` tests real
- * S3 servers, and `restart`, `mistakes`, `mixed`, `backup` and `join` play an operator. `--sample` runs `stores` and two faults of `s3`.
+ * S3 servers, and `restart`, `mistakes`, `mixed`, `backup` and `join` run operator procedures. `--sample` runs `stores` and two faults of `s3`.
  */
 import { useTestCredentials } from "../backup/index.ts";
 import { openArena } from "../chaos/index.ts";

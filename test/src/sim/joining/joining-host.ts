@@ -52,7 +52,7 @@ export class JoiningHost {
   /** Flags of this host alone. */
   options: Partial<JoiningOptions> = {};
   disk: FakeDisk;
-  /** The live stores by member ID, which stand for the `store` folders on the disk. */
+  /** The backends by member ID, which stand for the `store` folders on the disk. */
   stores = new Map<bigint, MemoryDisk>();
   process: { clock: LifeClock; end: ProcessEnd; options: JoiningOptions; member?: Member } | undefined;
   /** The message with which the last start was refused. */

@@ -25,7 +25,7 @@ export interface Authors {
   readonly complaints: readonly string[];
 }
 
-/** Finds an author for every revision. */
+/** Finds the author of every revision: the operation that caused it. */
 export function findAuthors(history: History, model: KeyModel, timeline: Timeline): Authors {
   const finder = new AuthorFinder(history, model, timeline);
   finder.placeAcknowledged();

@@ -2,7 +2,7 @@
 import type { Call, History } from "../history.ts";
 import { endOf } from "./outcome.ts";
 
-/** The compactions of a history. */
+/** The compaction calls of a history, queried by time. */
 export class Compactions {
   readonly #calls: Call<"compact">[];
 

@@ -37,7 +37,7 @@ export async function followAdvice(world: OperationsWorld, { terminal, diagnosis
   }
 }
 
-/** Recovers the quorum on a machine and starts it. The operator accepts a loss now and then, and when a refusal offers that for a lost member. */
+/** Recovers the quorum on a machine and starts it. The operator accepts data loss in one case in five, and whenever a refusal suggests it for a lost member. */
 export async function recoverOn(world: OperationsWorld, machine: Machine): Promise<void> {
   const { plan } = await recoverQuorum(world, { machine, acceptsLoss: world.oneIn(5) });
   if (plan?.refusal?.includes("if it is lost too")) await recoverQuorum(world, { machine, acceptsLoss: true });
