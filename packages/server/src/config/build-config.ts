@@ -33,14 +33,14 @@ const gib = 2 ** 30;
 const quotaBytesDefault = 2 * gib;
 const quotaBytesAdvised = 8 * gib;
 const requestBytesAdvised = 10 * 2 ** 20;
-/** Half of the largest record of the log: a request is wrapped, and may be carried with others. */
+/** Half of the maximum WAL record size, because a request is wrapped and may be batched with others. */
 const requestBytesMax = 128 * 2 ** 20;
 const hourMs = 3_600_000;
 const bcryptCostDefault = 10;
 
 interface BuildOptions {
   readonly warn: (line: string) => void;
-  /** This machine's address as others see it, for members that listen on 0.0.0.0; `undefined`: unknown. */
+  /** This host's externally reachable address, for members that listen on 0.0.0.0; undefined if it is unknown. */
   readonly defaultHost: string | undefined;
 }
 
@@ -143,7 +143,7 @@ function readMember(settings: Settings, { warn }: BuildOptions) {
   };
 }
 
-/** The first advertised peer address that is one of a network, when the feature gate selects it as the source address. */
+/** Returns the first advertised peer IP that is not loopback or unspecified, if `SetMemberLocalAddr` is enabled. */
 function localPeerAddress(settings: Settings): string | undefined {
   if (settings.gates("feature-gates").get("SetMemberLocalAddr") !== true) return undefined;
   const hosts = settings.urls("initial-advertise-peer-urls").map(({ host }) => host);
@@ -215,7 +215,7 @@ function readLimits(settings: Settings, { warn }: BuildOptions) {
   };
 }
 
-/** The comparisons of the members' data; two of them are switched on by feature gates, which 3.4 and 3.5 had as flags. */
+/** Reads the settings of the corruption and downgrade checks. Two are feature gates, which were flags in 3.4 and 3.5. */
 function readChecks(settings: Settings) {
   const gates = settings.gates("feature-gates");
   const isOn = (gate: string, flag: string) => gates.get(gate) ?? settings.switch(flag);
@@ -246,7 +246,7 @@ function readTimes(settings: Settings) {
   };
 }
 
-/** A bare number means hours or revisions, by mode; periodic retention may also be a duration. */
+/** Reads the retention: a bare number means hours or revisions, depending on the mode. Periodic mode also accepts a duration. */
 function readAutoCompaction(settings: Settings, warn: BuildOptions["warn"]): Parsed<AutoCompaction> {
   const text = settings.text("auto-compaction-retention") || "0";
   const isRevision = settings.text("auto-compaction-mode") === "revision";
@@ -282,7 +282,7 @@ function readDialects(settings: Settings, flag: string): Parsed<ClientListenUrl[
   return { ok: true, value: urls };
 }
 
-/** Only client listeners have dialects; elsewhere a query would be dropped in silence. */
+/** Only client listeners have dialects. A query string in any other URL would be silently ignored. */
 function strayQuery(settings: Settings): string | undefined {
   for (const flag of ["listen-peer-urls", "listen-metrics-urls"]) {
     const url = settings.urls(flag).find((one) => one.query.size > 0);

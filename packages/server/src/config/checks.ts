@@ -20,7 +20,7 @@ type Check = (settings: Settings, origin: Origin) => string | undefined;
 
 const electionMsMax = 50_000;
 
-/** The first reason not to start with these settings. */
+/** Validates the settings, and returns the first error, if any. */
 export function checkSettings(settings: Settings, origin: Origin): string | undefined {
   for (const check of checks) {
     const refusal = check(settings, origin);

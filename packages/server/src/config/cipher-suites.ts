@@ -33,7 +33,7 @@ const openSslNames: Readonly<Record<string, string>> = {
   TLS_CHACHA20_POLY1305_SHA256: "TLS_CHACHA20_POLY1305_SHA256",
 };
 
-/** OpenSSL's name of a suite, empty for one that it does not have, or `undefined` for a name that Go does not know. */
+/** Returns OpenSSL's name for a cipher suite: empty if OpenSSL lacks it, or undefined if Go does not know the name. */
 export function openSslCipherName(goName: string): string | undefined {
   return Object.hasOwn(openSslNames, goName) ? openSslNames[goName] : undefined;
 }

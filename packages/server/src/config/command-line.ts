@@ -7,7 +7,7 @@ import type { Parsed } from "../state/membership/index.ts";
 import { quote } from "../state/membership/index.ts";
 import { type FlagRow, flagRows } from "./flag-table.ts";
 
-/** One flag as it was typed; `row` is undefined for `config-file` and `version`. */
+/** One flag from the command line; `row` is undefined for `config-file` and `version`. */
 export interface TypedFlag {
   readonly name: string;
   readonly row: FlagRow | undefined;
@@ -19,7 +19,7 @@ export type CommandLine = { readonly kind: "help" } | { readonly kind: "flags"; 
 const refuse = (error: string) => ({ ok: false, error }) as const;
 const accept = (value: CommandLine) => ({ ok: true, value }) as const;
 
-/** Finds the flags in the words after the program's name; each word is used once, so the work is linear. */
+/** Parses the flags in the command-line arguments, in one pass. */
 export function parseCommandLine(
   argv: readonly string[],
   rowOf: (name: string) => FlagRow | undefined = (name) => flagRows.get(name),
@@ -46,12 +46,12 @@ export function parseCommandLine(
   return accept({ kind: "flags", flags });
 }
 
-/** The names of all words that look like flags, before it is known which release's flags they are. */
+/** Returns the names of all arguments that look like flags, before the emulated release is known. */
 export function namesOf(argv: readonly string[]): string[] {
   return argv.filter(isFlag).map((word) => split(word).name);
 }
 
-/** Go's error for a flag it does not know. */
+/** Returns Go's error message for an unknown flag. */
 export function notDefined(name: string): string {
   return `flag provided but not defined: -${redactDatabaseUrl(name)}`;
 }
@@ -60,7 +60,7 @@ function isFlag(word: string): boolean {
   return word.length >= 2 && word.startsWith("-");
 }
 
-/** Takes off one or two dashes and cuts at the first `=` that is not the first character. */
+/** Strips one or two dashes, and splits at the first `=` that is not the first character. */
 function split(word: string): { name: string; value: string | undefined } {
   const bare = word.slice(word.startsWith("--") ? 2 : 1);
   const at = bare.indexOf("=", 1);

@@ -3,7 +3,7 @@ export const compats = ["0.2", "0.3", "0.4", "2.3", "3.4", "3.7"] as const;
 /** A release that `--compat` may name. */
 export type Compat = (typeof compats)[number];
 
-/** The releases before 2.0, with a command line of their own. */
+/** The releases before 2.0, which have different command-line flags. */
 export type LegacyCompat = Extract<Compat, `0.${string}`>;
 
 /** Whether a release came before 2.0. */

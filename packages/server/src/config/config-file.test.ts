@@ -140,12 +140,12 @@ for (const text of [
   test(`an unknown key that adds no protection is a warning: ${JSON.stringify(text)}`, () =>
     assert.match(accepted(text).warnings.join("\n"), /^unknown setting .* has no effect$/m));
 
-test("repeated keys, separators, merge keys and capitals mean what they mean to etcd", () => {
+test("repeated keys, separators, merge keys and upper-case keys are interpreted as in etcd", () => {
   for (const text of ["name: a\nname: b", "---\nname: b\n---\n# end\n", "base: &x {name: b}\n<<: *x", "Name: b"])
     assert.equal(accepted(text).config.name, "b", text);
 });
 
-test("log levels, log outputs and the tracing address have etcd's other spellings", () => {
+test("etcd's alternative spellings of log levels, log outputs and the tracing address are accepted", () => {
   const { log } = accepted("log-level: warning\nlog-outputs: ['file:///var/a%20b.log']").config;
   assert.deepEqual([log.level, log.outputs], ["warn", ["/var/a b.log"]]);
 

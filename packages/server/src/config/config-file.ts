@@ -1,8 +1,8 @@
 /**
  * The `--config-file`: YAML (or JSON) with the flags' names as keys, the TLS flags in the sections
  * `client-transport-security` and `peer-transport-security`, discovery in `discovery-config`, as in etcd.
- * Durations are whole nanoseconds, as etcd wants them, or text in Go's syntax. Names that began with `experimental-` count still.
- * Keys are case-insensitive, as in etcd. `unknown-settings.ts` decides about those that are no settings.
+ * Durations are whole nanoseconds, as etcd requires, or text in Go's syntax. Names that began with `experimental-` are still accepted.
+ * Keys are case-insensitive, as in etcd. `unknown-settings.ts` handles unknown keys.
  */
 
 import { formatGoDuration } from "../lib/go-duration.ts";
@@ -14,7 +14,7 @@ import { asksForProtection, describeUnknown, type UnknownSetting } from "./unkno
 const refuse = (error: string) => ({ ok: false, error }) as const;
 /** The flag rows, keyed by their dotted path in the config file. */
 const rowsByPath = new Map([...flagRows.values()].map((row) => [row.file ?? row.name, row]));
-/** Inner nodes of those paths. */
+/** The sections of the config file: every proper prefix of a key's path. */
 const sections = new Set(
   [...rowsByPath.keys()].flatMap((path) => {
     const parts = path.split(".");
@@ -62,7 +62,7 @@ interface Place {
   readonly warn: (line: string) => void;
 }
 
-/** Walks one section; the table's paths bound how deep that goes. */
+/** Collects the flags of one section. The paths in the flag table bound the recursion depth. */
 function collect(section: Record<string, unknown>, { prefix, warn, unknown }: Place): Parsed<TypedFlag[]> {
   const flags: TypedFlag[] = [];
   for (const [written, value] of Object.entries(section)) {
@@ -96,7 +96,7 @@ function isUnset(value: unknown): boolean {
 const yes = /^(y|yes|on)$/i;
 const no = /^(n|no|off)$/i;
 
-/** The value as one would type it after the flag. */
+/** Converts a YAML value to its command-line syntax. */
 function textOf(row: FlagRow, value: unknown): string | undefined {
   if (Array.isArray(value)) {
     const isList = row.kind === "list" || row.kind === "set" || row.kind === "urls";
@@ -109,7 +109,7 @@ function textOf(row: FlagRow, value: unknown): string | undefined {
   return row.kind === "duration" && /^[+-]?\d+$/.test(number) ? formatGoDuration(Number(number) / 1e6) : number;
 }
 
-/** YAML lets one write 8_000_000 and 8e6. */
+/** Normalizes YAML number forms such as 8_000_000 and 8e6. */
 function plainNumber(text: string): string {
   const bare = /^[+-]?\d[\d_]*$/.test(text) ? text.replaceAll("_", "") : text;
   const isPower = /^[+-]?\d+(\.\d+)?[eE]\+?\d{1,2}$/.test(bare) && Number.isInteger(Number(bare));

@@ -15,7 +15,7 @@ export type DiscoveryConfig =
       /** The peers that a pre-2.0 machine contacts when the discovery service is unavailable. */
       readonly peers: readonly string[];
     }
-  /** A running cluster is joined through members of it. */
+  /** Join a running cluster through some of its members. */
   | { readonly kind: "peers"; readonly urls: readonly string[] }
   | V3DiscoveryConfig;
 
@@ -66,7 +66,7 @@ function peersOf(settings: Settings): string[] {
   return settings.list("peers").map((peer) => (peer.includes("://") ? peer : `${scheme}://${peer.trim()}`));
 }
 
-/** The first contradiction among the flags. */
+/** Returns the first conflict among the discovery flags, if any. */
 export function checkDiscovery(settings: Settings): string | undefined {
   const { url, domain, endpoints } = readWays(settings);
   const static_ = settings.isSet("initial-cluster") && settings.text("initial-cluster") !== "";

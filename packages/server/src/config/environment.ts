@@ -1,6 +1,6 @@
 /**
  * Flags from the environment: `--data-dir` is `ETCD_DATA_DIR`. As in etcd, a variable that a flag on the command line
- * contradicts stops the start, and one that is no flag of this release gets a warning: Kubernetes sets some for a service called
+ * contradicts stops the start, and one that matches no flag of this release gets a warning: Kubernetes sets some for a service called
  * etcd, images for themselves, and others are left from an older release. Their values are not logged: some are passwords.
  */
 import type { Parsed } from "../state/membership/index.ts";
@@ -10,7 +10,7 @@ import { type FlagRow, flagRows } from "./flag-table.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** The variable's name for a flag. */
+/** Returns the name of a flag's environment variable. */
 export function environmentName(flag: string): string {
   return `ETCD_${flag.toUpperCase().replaceAll("-", "_")}`;
 }

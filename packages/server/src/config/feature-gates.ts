@@ -30,7 +30,7 @@ const betaGates: ReadonlySet<string> = new Set([
   "NonBlockingDefrag",
 ]);
 
-/** A feature as metrics show it. */
+/** A feature gate as it is reported in metrics. */
 export interface Feature {
   readonly name: string;
   readonly stage: "ALPHA" | "BETA";

@@ -1041,7 +1041,7 @@ export const flagGroups: readonly FlagGroup[] = [
   before2,
 ];
 
-/** Every flag by name, ignored ones too; `config-file`, `version` and `help` steer the parser and are not here. */
+/** All flags by name, including ignored ones. `config-file`, `version` and `help` control the parser and are not listed. */
 export const flagRows: ReadonlyMap<string, FlagRow> = new Map(
   [...flagGroups, ignored].flatMap((group) => group.rows).map((one) => [one.name, one]),
 );

@@ -10,7 +10,7 @@ import { type Compat, isLegacy } from "./compat.ts";
 import type { FlagRow } from "./flag-table.ts";
 import { parseMemoryLimit } from "./memory-limit.ts";
 
-/** The value of a flag once it is read: durations are milliseconds, lists arrays, gates pairs. */
+/** The parsed value of a flag: durations are milliseconds, lists are arrays, and feature gates are pairs. */
 export type FlagValue =
   | string
   | number
@@ -22,7 +22,7 @@ export type FlagValue =
 const refuse = (error: string) => ({ ok: false, error }) as const;
 const accept = <T>(value: T) => ({ ok: true, value }) as const;
 
-/** The value of `text` for a flag of a release, or Go's reason why it has none. */
+/** Parses `text` as the value of a flag in a release. Returns Go's error message if it is invalid. */
 export function parseFlagValue(row: FlagRow, text: string, compat: Compat): Parsed<FlagValue> {
   switch (row.kind) {
     case "text":

@@ -1,4 +1,4 @@
-/** The page of all flags, docs/flags.md, is made from the table. */
+/** Checks that docs/flags.md matches the flag table, from which it is generated. */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";

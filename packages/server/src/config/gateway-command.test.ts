@@ -42,7 +42,7 @@ test("flags may precede the command", () => {
   assert.equal(parse("--endpoints", "start"), 'unknown command "--endpoints" for "etcd gateway"');
 });
 
-test("repeated endpoints add up, and may be quoted, empty or any URL", () => {
+test("repeated endpoints accumulate, and may be quoted, empty or any URL", () => {
   const odd = parse("start", '--endpoints="a:1",', "--endpoints=", "--endpoints=//b:2,http://user@c:3?x");
   assert.deepEqual(odd, parse("start", "--endpoints=a:1,b:2,c:3"));
 });

@@ -1,4 +1,4 @@
-/** The texts of `etcd --help` and `etcd --version`, made from the table of flags. */
+/** The output of `etcd --help` and `etcd --version`. The help is generated from the flag table. */
 import type { Compat } from "./compat.ts";
 import { flagGroups } from "./flag-table.ts";
 import { defaultText } from "./settings.ts";
@@ -35,7 +35,7 @@ Every flag can also be set as an environment variable: --data-dir is ETCD_DATA_D
 Setting both a flag and its environment variable is an error.
 `;
 
-/** The whole help: usage, then every group of flags with the defaults they have under a release. */
+/** Returns the full help text: the usage, then every group of flags with their defaults in the given release. */
 export function helpText(compat: Compat): string {
   const groups = flagGroups.map(({ title, rows }) => {
     const texts = rows.map(
@@ -48,7 +48,7 @@ export function helpText(compat: Compat): string {
 
 const marks = { ready: "", inert: " [no effect in this server]", later: " [not available yet]" } as const;
 
-/** Facts of the running program for `--version`. */
+/** Build and runtime information for `--version`. */
 export interface BuildInfo {
   readonly version: string;
   /** The version of etcd-ts, where `version` is that of the etcd release whose API it serves. */
@@ -60,7 +60,7 @@ export interface BuildInfo {
   readonly arch: string;
 }
 
-/** Four lines in etcd's form, of which scripts read the first, and our own release. */
+/** Returns etcd's four version lines, the first of which scripts parse, and the etcd-ts version. */
 export function versionText({ version, ownVersion = "unknown", gitSha, nodeVersion, os, arch }: BuildInfo): string {
   const asInEtcd = [
     `etcd Version: ${version}`,

@@ -24,14 +24,14 @@ test("every flag in the help is also parsed", () => {
 const plain = ["-n n0 -d n0", "-s 127.0.0.1:7002 -c 127.0.0.1:4002 -C 127.0.0.1:7001 -n n2", "--compat 0.4 -name m0"];
 
 for (const line of plain) {
-  test(`data is not thrown away by ${line}`, () => {
+  test(`data is not discarded by ${line}`, () => {
     const { forgetsData, legacyCluster } = accepted(line);
     assert.equal(forgetsData, false);
     assert.deepEqual(legacyCluster, { activeSize: 9, removeDelayMs: 1_800_000, syncIntervalMs: 5_000 });
   });
 }
 
-test("-f and -force throw data away, before 2.0 only", () => {
+test("-f and -force discard data, but only before 2.0", () => {
   for (const line of ["-n n0 -f", "--compat 0.4 -f -name m", "--compat 0.3 -force -name m", "--compat 0.4 -f=true"]) {
     assert.equal(accepted(line).forgetsData, true, line);
   }

@@ -15,7 +15,7 @@ type Meaning =
 const ignored = { ignored: true } as const;
 const ignoredSwitch = { ignored: true, isSwitch: true } as const;
 
-/** The flags of 0.4 and 0.3 by their meaning today; those of the same name and meaning as today's are not listed. */
+/** Maps the flags of 0.4 and 0.3 to their current equivalents. Flags with an unchanged name and meaning are not listed. */
 const meanings04: Readonly<Record<string, Meaning>> = {
   addr: "addr",
   "bind-addr": "bind-addr",
@@ -46,7 +46,7 @@ const meanings04: Readonly<Record<string, Meaning>> = {
   "very-very-verbose": ignoredSwitch,
 };
 
-/** Further names of these flags in 0.2. */
+/** Additional names that these flags had in 0.2. */
 const meanings02: Readonly<Record<string, Meaning>> = {
   n: "name",
   d: "data-dir",
@@ -71,7 +71,7 @@ export function isFlagOf02(name: string): boolean {
   return Object.hasOwn(meanings02, name) && !flagRows.has(name);
 }
 
-/** The row by which a flag of such a command line is read; undefined when that release has none of this name. */
+/** Returns the table row for a legacy flag; undefined if there is no legacy flag of this name. */
 export function legacyRow(name: string): FlagRow | undefined {
   const meaning = meanings02[name] ?? meanings04[name];
   if (meaning === undefined) return flagRows.get(name);
@@ -121,7 +121,7 @@ function urlsOf(side: keyof typeof addresses, textOf: ValueOf): TypedFlag[] {
   return [modern(advertise, `${scheme}://${address}`), modern(listen, `${scheme}://${bound}`)];
 }
 
-/** Returns the flags that demand certificates of clients, as naming a CA did. */
+/** Returns the flags that require client certificates, which setting a CA file implied in old releases. */
 function clientCertificates(textOf: ValueOf): TypedFlag[] {
   return ["", "peer-"]
     .filter((prefix) => (textOf(`${prefix}trusted-ca-file`) ?? "") !== "")

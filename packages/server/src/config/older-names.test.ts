@@ -1,4 +1,4 @@
-/** Flags that 3.4, 3.5 or 3.6 had: manifests, units and files written for them start a member unchanged. */
+/** Tests that manifests, systemd units and config files with the flags of 3.4, 3.5 or 3.6 still start a member. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseYaml } from "../adapters/index.ts";

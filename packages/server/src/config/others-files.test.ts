@@ -82,7 +82,7 @@ test("Kubespray's etcd.env", () => {
   assert.equal(config.initialCorruptCheck, true);
 });
 
-test("mistakes that Go etcd starts with are warnings", () => {
+test("mistakes that Go etcd tolerates produce only warnings", () => {
   const { config, warnings } = started([
     "--metrics=all",
     "--auto-compaction-mode=revision",
@@ -110,7 +110,7 @@ test("a certificate validity of zero in a config file means the default", () => 
   assert.equal(result.config.clientTls.selfSignedValidityYears, 1);
 });
 
-test("leftovers of discovery in a static cluster are warnings", () => {
+test("leftover discovery settings in a static cluster produce warnings", () => {
   const flags = ["--initial-cluster=m=http://localhost:2380", "--discovery-srv-name=a", "--discovery-proxy=http://p:1"];
 
   assert.deepEqual(started(["--name=m", "--data-dir=d", ...flags]).warnings, [

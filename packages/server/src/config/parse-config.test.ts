@@ -72,7 +72,7 @@ test("origins have the form that browsers send, with or without a port", () => {
     assert.deepEqual(accepted(["--compat", compat, "--cors", origins]).cors, expected);
 });
 
-test("--compat 3.4 brings the defaults of 3.4, and its names", () => {
+test("--compat 3.4 selects the defaults and flag names of 3.4", () => {
   const config = accepted("--compat 3.4");
   assert.equal(config.snapshotCount, 100_000);
   assert.equal(config.preVote, false);
@@ -102,7 +102,7 @@ test("arguments are parsed as by Go's flag package", () => {
   assert.equal(accepted(["--wal-dir", "", "--"]).walDir, undefined);
 });
 
-/** Words after the program's name, and the line an operator sees. Where etcd has a text it is etcd's. */
+/** Command-line arguments and the expected error message, which is etcd's wherever etcd has one. */
 const refusals: readonly (readonly [string, string])[] = [
   ["--foo", "flag provided but not defined: -foo"],
   ["-foo=1", "flag provided but not defined: -foo"],
@@ -394,7 +394,7 @@ test("a custom --name changes the default of --initial-cluster, but custom addre
   assert.equal(accepted("--initial-advertise-peer-urls http://a:1").initialCluster, "default=http://localhost:2380");
 });
 
-test("a member on 0.0.0.0 with default advertised addresses advertises this machine's", () => {
+test("a member on 0.0.0.0 with default advertised URLs advertises this host's address", () => {
   const argv = ["--listen-peer-urls", "http://0.0.0.0:12380"];
   const result = parseConfig({ argv, env: {}, readFile: () => Buffer.of(), parseYaml, build, defaultHost: "10.0.0.7" });
   assert.ok("ok" in result && result.ok);

@@ -19,21 +19,21 @@ import { resolveSettings, type SettingSource, type SourcedFlag } from "./setting
 
 /** The operator's input, and the two facts about the machine that the configuration depends on. */
 export interface ConfigInput {
-  /** The words after the program's name. */
+  /** The command-line arguments, without the program's name. */
   readonly argv: readonly string[];
   readonly env: Environment;
-  /** Reads a file; throws when it cannot. */
+  /** Reads a file, and throws if that fails. */
   readonly readFile: (path: string) => Uint8Array;
   readonly parseYaml: ParseYaml;
   readonly build: BuildInfo;
-  /** This machine's address as others see it, when known. */
+  /** This host's externally reachable address, if it is known. */
   readonly defaultHost?: string | undefined;
 }
 
 /** A configuration, an error, or a text to print before exiting with 0. */
 export type ConfigResult =
   | { readonly ok: true; readonly config: ServerConfig; readonly warnings: readonly string[] }
-  /** One line for the operator; `exitCode` 2 requests the usage text after it, as Go's flag package does. */
+  /** A one-line error. With `exitCode` 2, the usage text follows it, as in Go's flag package. */
   | { readonly ok: false; readonly error: string; readonly exitCode: 1 | 2; readonly usage?: string }
   | { readonly help: string }
   | { readonly version: string };
@@ -118,7 +118,7 @@ function finish(
   { input, warnings }: { input: ConfigInput; warnings: string[] },
 ): ConfigResult {
   const warn = (line: string) => warnings.push(line);
-  // The release to imitate decides the defaults, so it is looked up before anything else is read.
+  // The emulated release determines the defaults, so it is looked up before any other flag.
   const named = given.findLast(({ flag }) => flag.name === "compat")?.flag.text ?? "3.7";
   const compat = findCompat(named);
   if (compat === undefined)

@@ -46,7 +46,7 @@ export function readPodConfig(env: Readonly<Record<string, string | undefined>>)
     `--name=${name}`,
     `--initial-advertise-peer-urls=${peerUrlOf(ordinal)}`,
     `--advertise-client-urls=${value("MEMBER_CLIENT_URL").replaceAll("{ordinal}", String(ordinal))}`,
-    // The pod completes the list. The flag makes those that conflict with joining an error.
+    // The pod completes this list later. Setting the flag now makes flags that conflict with joining an error.
     `--join=${peerUrlOf(ordinal)}`,
   ];
   const host = value("KUBERNETES_SERVICE_HOST").replace(/^.*:.*$/, "[$&]");

@@ -22,7 +22,7 @@ import type { TracingConfig } from "./tracing-config.ts";
 /** The etcd release that a client listener emulates. */
 export type Dialect = Compat;
 
-/** A client address and the dialect spoken there. */
+/** A client URL and the dialect that it serves. */
 export interface ClientListenUrl extends MemberUrl {
   readonly dialect: Dialect;
 }
@@ -33,11 +33,11 @@ export type AutoCompaction =
   | { readonly mode: "periodic"; readonly retentionMs: number }
   | { readonly mode: "revision"; readonly retentionRevisions: number };
 
-/** The flags about the log: level, form and outputs. */
+/** The logging settings: level, format and outputs. */
 export interface LogConfig {
   readonly level: LogLevel;
   readonly format: "json" | "console";
-  /** `stderr`, `stdout`, `systemd/journal` or file paths; `default` has become `stderr`. */
+  /** `stderr`, `stdout`, `systemd/journal` or file paths; `default` is already resolved to `stderr`. */
   readonly outputs: readonly string[];
   /** Rotation of the single log file among the outputs; if absent, the file is never rotated. */
   readonly rotation?: LogRotation;
@@ -57,7 +57,7 @@ export interface ServerConfig {
   readonly reportedVersion: string;
   readonly name: string;
   readonly dataDir: string;
-  /** `undefined`: inside the data directory. */
+  /** The WAL directory; undefined if it is inside the data directory. */
   readonly walDir: string | undefined;
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;
@@ -69,12 +69,12 @@ export interface ServerConfig {
   readonly preVote: boolean;
   readonly listenPeerUrls: readonly MemberUrl[];
   readonly listenClientUrls: readonly ClientListenUrl[];
-  /** For HTTP alone; when there are any, `listenClientUrls` are for gRPC alone. */
+  /** HTTP-only listeners. If there are any, `listenClientUrls` serve only gRPC. */
   readonly listenClientHttpUrls: readonly ClientListenUrl[];
   readonly listenMetricsUrls: readonly MemberUrl[];
   readonly advertisePeerUrls: readonly string[];
   readonly advertiseClientUrls: readonly string[];
-  /** As written; read and checked only by a member that starts for the first time. */
+  /** The unparsed flag value, which is validated and used only on a member's first start. */
   readonly initialCluster: string;
   /** If undefined, `initialCluster` lists the initial members. */
   readonly discovery: DiscoveryConfig | undefined;
@@ -84,15 +84,15 @@ export interface ServerConfig {
   readonly initialClusterState: "new" | "existing";
   readonly initialClusterToken: string;
   readonly forceNewCluster: boolean;
-  /** Whether the contents of the data directory are to be thrown away; only before 2.0. */
+  /** Whether to discard the contents of the data directory; only for releases before 2.0. */
   readonly forgetsData: boolean;
-  /** The first configuration of a cluster of a release before 2.0. */
+  /** The initial cluster configuration, for releases before 2.0. */
   readonly legacyCluster: LegacyClusterConfig;
   readonly strictReconfigCheck: boolean;
   readonly leaderPriority: number;
   readonly autopilot: AutopilotSettings;
   readonly maxLearners: number;
-  /** `undefined` where there is no quota. */
+  /** The backend quota in bytes; undefined if there is none. */
   readonly quotaBackendBytes: number | undefined;
   readonly autoDefrag: boolean;
   readonly autoDisarmNospace: boolean;
@@ -106,18 +106,18 @@ export interface ServerConfig {
   readonly enableV2: boolean;
   /** Serve the modules of 0.3 on every client listener. */
   readonly modules: boolean;
-  /** `IP` or `IP:port`; empty: the system's. */
+  /** DNS servers as `IP` or `IP:port`. If empty, the system's are used. */
   readonly nameServers: readonly string[];
-  /** The address of this machine from which other members are spoken to; `undefined`: the system chooses. */
+  /** The source address of connections to peers. If undefined, the operating system chooses. */
   readonly localPeerAddress: string | undefined;
   readonly autoCompaction: AutoCompaction;
   /** Whether to compare this member's data with the others' before it serves. */
   readonly initialCorruptCheck: boolean;
   /** Interval between checks of a downgrade in progress. */
   readonly downgradeCheckMs: number;
-  /** Pause between two comparisons of all data; 0: none. */
+  /** Interval between full corruption checks; 0 disables them. */
   readonly corruptCheckMs: number;
-  /** Pause between two comparisons of compaction hashes; 0: none. */
+  /** Interval between comparisons of compaction hashes; 0 disables them. */
   readonly compactHashCheckMs: number;
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
@@ -125,7 +125,7 @@ export interface ServerConfig {
   readonly peerTls: TlsConfig & { readonly skipClientSanVerification: boolean };
   /** Origins whose pages may use the API. `["*"]` allows all, and an empty list allows only pages from this machine. */
   readonly cors: readonly string[];
-  /** `["*"]` allows every host, an empty list all but names of websites that lead here. */
+  /** Allowed `Host` headers. `["*"]` allows all; an empty list rejects only names that could be used for DNS rebinding. */
   readonly hostWhitelist: readonly string[];
   readonly authToken: AuthTokenConfig;
   readonly authTokenTtlSeconds: number;

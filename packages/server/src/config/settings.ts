@@ -65,7 +65,7 @@ export class Settings {
   }
 }
 
-/** How a source calls its flags in messages: `flag -name`, `ETCD_NAME`, `name` of the config file. */
+/** Returns a flag's name in error messages, by source: `flag -name`, `ETCD_NAME`, or `name` in the config file. */
 export type SettingSource = (row: FlagRow) => string;
 
 /** One flag and where it came from. */
@@ -74,7 +74,7 @@ export interface SourcedFlag {
   readonly source: SettingSource;
 }
 
-/** Values of everything that was set; a flag given twice has its last value, as in Go, but all feature gates count. */
+/** Resolves all flags that were set. As in Go, the last value of a repeated flag wins, but feature gates accumulate. */
 export function resolveSettings(
   given: readonly SourcedFlag[],
   { compat, warn }: { compat: Compat; warn: (line: string) => void },
@@ -111,7 +111,7 @@ function defaultOf(row: FlagRow, compat: Compat): FlagValue {
   return parsed.value;
 }
 
-/** The default as one would type it. */
+/** Returns a flag's default in command-line syntax. */
 export function defaultText(row: FlagRow, compat: Compat): string {
   const of34 = row.value34 ?? row.value;
   const of23 = row.value23 ?? of34;
@@ -119,7 +119,7 @@ export function defaultText(row: FlagRow, compat: Compat): string {
   return { "2.3": of23, "3.4": of34, "3.7": row.value }[compat];
 }
 
-/** Whether a label is that of the command line. */
+/** Returns whether a label refers to a command-line flag. */
 function isTyped(label: string): boolean {
   return label.startsWith("flag ");
 }

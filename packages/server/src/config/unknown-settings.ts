@@ -13,7 +13,7 @@ export interface UnknownSetting {
   readonly value: unknown;
 }
 
-/** Every key that means something somewhere in the file. */
+/** Every key that is valid in some section of the config file. */
 const knownKeys = new Set([...flagRows.values()].flatMap((row) => (row.file ?? row.name).split(".")));
 /** Names of settings that protect access or data when they are set. */
 const protecting =

@@ -50,7 +50,7 @@ export class MemberEvents {
   readonly membersChanged = new MemberEvent<readonly ReadonlyMember[]>();
   /** This member has taken an automatic action. Only `recordAction` emits it. */
   readonly acted = new MemberEvent<AutomaticAction>();
-  /** The cluster has gone on without this member's data, so it must stop and wait for an operator. `loses` is the cost of a rejoin. */
+  /** The cluster has continued without this member's data, so it must stop and wait for an operator. `loses` is the cost of a rejoin. */
   readonly superseded = new MemberEvent<{ code: string; reason: string; loses: string; mayKeepData: boolean }>();
   /** A heartbeat interval has passed. It is for code outside the member, whose own timer would outlive it. */
   readonly ticked = new MemberEvent();

@@ -30,7 +30,7 @@ export interface MemberPorts {
   readonly disk: Disk;
   readonly log: Logger;
   readonly metrics: Metrics;
-  /** Opens the live store at a path; called once. */
+  /** Opens the backend at a path; called once. */
   openBackend(path: string): Backend;
   /** Creates the peer transport. Called once, when this member's identity is known. */
   openNetwork(self: PeerIdentity): PeerNetwork;
@@ -63,7 +63,7 @@ export interface AutopilotSettings {
   readonly slowDiskMs: number;
 }
 
-/** The generation that a forced start begins, and how much of the log it takes over. */
+/** The generation that a forced start begins, and how much of the log it keeps. */
 export interface RecoveryTerms extends Pick<Generation, "id" | "loss"> {
   /** Whether to keep the entries that are not known to be committed, whatever the number of voters. */
   readonly keepsWholeLog: boolean;
@@ -104,7 +104,7 @@ export interface MemberOptions {
   readonly maxSnapshots: number;
   /** Minimum number of WAL segments to retain; 0 means unlimited. */
   readonly maxWals: number;
-  /** Maximum size of the live store in bytes; undefined means no quota. */
+  /** Maximum size of the backend in bytes; undefined means no quota. */
   readonly quotaBackendBytes: number | undefined;
   readonly maxRequestBytes: number;
   readonly maxTxnOps: number;

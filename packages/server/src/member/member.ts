@@ -169,7 +169,7 @@ export class Member implements MemberCore {
     return snapshotPrefixesOf(this.ports.extensions);
   }
 
-  /** The total and in-use size of the live store. */
+  /** The total and in-use size of the backend. */
   get sizes(): { sizeBytes: number; sizeInUseBytes: number } {
     const { sizeBytes, sizeInUseBytes } = this.state.backend;
     return { sizeBytes, sizeInUseBytes };

@@ -50,7 +50,7 @@ test("nodes, indexes and history are the same after the process was killed", asy
   assert.deepEqual(stateOf(stopped), before);
 });
 
-test("a power cut at any write of the disk loses no acknowledged write", async () => {
+test("a power cut at any disk write loses no acknowledged write", async () => {
   let cuts = 0;
   for (let operation = 1; ; operation++) {
     const host = new BareHost();

@@ -24,10 +24,10 @@ import {
 } from "./stream-codec.ts";
 
 const frames = { keepAlive: 0, entries: 1, message: 2 } as const;
-/** More entries than fit into any message of a leader. */
+/** Upper bound on the entries in a frame, above what any leader's message can hold. */
 const entryCountMax = 1_000_000;
 
-/** Writes the stream to one follower. */
+/** Encodes the append stream to one follower. */
 export class AppendEncoder implements StreamEncoder {
   readonly keepAlive = Uint8Array.of(frames.keepAlive);
   readonly #entries: EntriesEncoder;
@@ -67,7 +67,7 @@ interface PartialEntries {
   size: number | undefined;
 }
 
-/** Reads the stream of the leader. */
+/** Decodes the append stream from the leader. */
 export class AppendDecoder implements StreamDecoder {
   readonly #ends: { readonly local: bigint; readonly remote: bigint };
   readonly #buffer = new FrameBuffer();

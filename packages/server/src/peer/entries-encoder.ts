@@ -25,7 +25,7 @@ export class EntriesEncoder {
   readonly #runs: Run[] = [];
   #next = 0;
 
-  /** The frame of a run of entries without its end, the commit index. Must not be changed. */
+  /** Returns the frame for a run of entries, without the trailing commit index. The caller must not modify it. */
   encode(entries: readonly Entry[]): Uint8Array {
     const first = entries[0];
     if (first === undefined) return noEntries;

@@ -15,7 +15,7 @@ import { formatId, parseId } from "../state/membership/index.ts";
 
 /** The oldest cluster version that a member of this release works with, as etcd reports it. */
 export const minClusterVersion = "3.0.0";
-/** Version of a member that does not send one. */
+/** The version assumed for a member that does not send one. */
 const oldestVersion = "2.0.0";
 
 /** Lists the kinds of extension requests that a member can apply. */
@@ -24,7 +24,7 @@ const extensionsHeader = "x-server-extensions";
 const forwardsHeader = "x-server-forwards";
 const ownExtensions = { [extensionsHeader]: extensionKinds.join(","), [forwardsHeader]: "1" };
 
-/** Texts that Go members compare with. */
+/** Error messages that Go members match on, so they must not change. */
 export const refusals = {
   clusterId: "cluster ID mismatch",
   version: "incompatible version",
@@ -35,7 +35,7 @@ export const refusals = {
   wrongTarget: "to field mismatch",
 } as const;
 
-/** The headers of a request to another member. */
+/** Returns the headers of a request to another member. */
 export function requestHeaders(self: PeerIdentity): Record<string, string> {
   return {
     "X-Server-Version": self.version,
@@ -48,7 +48,7 @@ export function requestHeaders(self: PeerIdentity): Record<string, string> {
   };
 }
 
-/** The headers of every response. */
+/** Returns the headers that every response carries. */
 export function responseHeaders(self: PeerIdentity): Record<string, string> {
   const version = { "X-Server-Version": self.version, [releaseHeader]: self.version };
   return { "X-Etcd-Cluster-ID": formatId(self.clusterId), ...version, ...ownExtensions, ...senderHeaders(self) };
@@ -95,7 +95,7 @@ export function incompatibility(headers: LinkHeaders, self: PeerIdentity): strin
   return headers["x-etcd-cluster-id"] === formatId(self.clusterId) ? guardRefusal(headers, self) : refusals.clusterId;
 }
 
-/** A response in plain text, with the line end that Go adds. */
+/** Returns a plain text response, with the trailing newline that Go adds. */
 export function textResponse(self: PeerIdentity, status: number, text: string): LinkResponse {
   const headers = { ...responseHeaders(self), "Content-Type": "text/plain; charset=utf-8" };
   return { status, headers, body: new TextEncoder().encode(`${text}\n`) };
@@ -106,7 +106,7 @@ export function emptyResponse(self: PeerIdentity, status: number): LinkResponse 
   return { status, headers: responseHeaders(self), body: new Uint8Array(0) };
 }
 
-/** The text of a response, without its line end. */
+/** Returns the text of a response, without its trailing newline. */
 export function textOf({ body }: LinkResponse): string {
   return new TextDecoder().decode(body).replace(/\n$/, "");
 }

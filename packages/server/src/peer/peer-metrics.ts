@@ -6,7 +6,7 @@ import { formatId } from "../state/membership/index.ts";
 const roundTripBuckets = Array.from({ length: 16 }, (_, i) => 0.0001 * 2 ** i);
 const snapshotBuckets = Array.from({ length: 10 }, (_, i) => 0.1 * 2 ** i);
 
-/** Figures of the traffic with one peer. */
+/** Metrics of the traffic with one peer. */
 export interface PeerMetrics {
   readonly sentBytes: Counter;
   readonly receivedBytes: Counter;
@@ -20,7 +20,7 @@ export interface PeerMetrics {
   readonly snapshotReceive: SnapshotMetrics;
 }
 
-/** Figures of snapshots in one direction. */
+/** Metrics of snapshot transfers in one direction. */
 export interface SnapshotMetrics {
   readonly success: Counter;
   readonly failures: Counter;

@@ -7,7 +7,7 @@ import { PeerStats } from "./peer-stats.ts";
 const self = 1n;
 const other = 2n;
 
-/** An append of `count` entries of 100 bytes behind `index`. */
+/** Returns an append of `count` entries of 100 bytes after `index`. */
 function append(from: bigint, to: bigint, { index = 0, count = 1 } = {}): Message {
   const entries = Array.from({ length: count }, (_, i) => ({
     term: 1,
@@ -29,7 +29,7 @@ function fixture() {
   return { clock, stats };
 }
 
-test("appends are counted both ways, other messages are not", () => {
+test("appends are counted in both directions, and other messages are not", () => {
   const { stats } = fixture();
   stats.sending(append(self, other));
   stats.sending(newMessage(MessageType.heartbeat, other));
@@ -39,7 +39,7 @@ test("appends are counted both ways, other messages are not", () => {
   assert.deepEqual([sendAppendRequestCount, recvAppendRequestCount], [1, 2]);
 });
 
-test("rates cover the last 200 appends and end a second after the last", () => {
+test("rates cover the last 200 appends, and expire a second after the last one", () => {
   const { clock, stats } = fixture();
   for (let i = 0; i <= 1_000; i++) {
     if (i > 0) clock.advance(2);

@@ -44,7 +44,7 @@ export class PeerStats {
     this.#followers.get(message.to)?.sent(message, nowMs);
   }
 
-  /** A message could not be sent. */
+  /** Counts a message that could not be sent. */
   failed(message: Message): void {
     if (message.type === MessageType.app) this.#followers.get(message.to)?.failed();
   }
@@ -86,7 +86,7 @@ function sizeOf({ entries }: Message): number {
   return size;
 }
 
-/** Both rates; 0 while there are too few samples. */
+/** The request and byte rates; 0 while there are too few samples. */
 interface Rates {
   readonly packagesPerSecond: number;
   readonly bytesPerSecond: number;

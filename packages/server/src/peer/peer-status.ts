@@ -27,12 +27,12 @@ export class PeerStatus {
     parts.metrics.known.set(1);
   }
 
-  /** Since when the peer is active, undefined while it is not. */
+  /** The time at which the peer became active; undefined while it is inactive. */
   get activeSinceMs(): number | undefined {
     return this.#activeSinceMs;
   }
 
-  /** A stream with the peer opened. */
+  /** Records that a stream with the peer has opened. */
   streamOpened(): void {
     this.#openStreams++;
     this.#lastFailure = undefined;

@@ -119,7 +119,7 @@ for (const version of ["3.7.1", "3.4.23"]) {
   });
 }
 
-test("a peer is identified again on each stream, and a late probe of the process before is ignored", async () => {
+test("a peer is identified again on each stream, and a late probe response from its previous process is ignored", async () => {
   const { network, connect, send, respond } = probedFixture();
   connect({ "x-server-version": "3.7.1" });
   const { read } = connect({ "x-server-version": "3.7.1" });

@@ -44,7 +44,7 @@ const probeTimeoutMs = 4_000;
 /** Clock drift between two members above which a warning is logged; etcd's value. */
 const driftMsMax = 1_000;
 
-/** The kinds of streams, by their names in paths. */
+/** The stream kinds, as they appear in URL paths. */
 export const streamKinds = ["msgapp", "message"] as const;
 export type StreamKind = (typeof streamKinds)[number];
 
@@ -106,7 +106,7 @@ export class Peer {
     this.#probeLater();
   }
 
-  /** Ends everything; nothing is delivered afterwards. */
+  /** Closes all streams and requests. Nothing is delivered afterwards. */
   stop(): void {
     this.#stopped = true;
     this.#probe?.cancel();
@@ -191,7 +191,7 @@ export class Peer {
     });
   }
 
-  /** Checks whether the peer accepts a snapshot in this server's own form. Rejects when it does not respond. */
+  /** Checks whether the peer accepts a snapshot in this server's own format. Rejects if it does not respond. */
   takesPairs(): Promise<boolean> {
     return takesPairs({ connector: this.#parts.connector, urls: this.urls });
   }
@@ -263,7 +263,7 @@ export class Peer {
         },
         onClosed: (reason) => {
           this.status.streamClosed(reason);
-          // A silent peer is unreachable in both directions; its next streams show that it is back.
+          // A peer that timed out is unreachable in both directions. New streams will show when it is back.
           if (reason === silenceReason) for (const one of streamKinds) this.#writers[one].close(reason);
         },
         onFailed: (reason) => this.status.failed(`open stream ${kind}`, reason),

@@ -7,7 +7,7 @@ import type { PeerConnector } from "../ports/index.ts";
 import { Pipeline } from "./pipeline.ts";
 import { UrlPicker } from "./url-picker.ts";
 
-test("heartbeats to an unresponsive peer take one connection, delay no other message, and only the newest follows", async () => {
+test("heartbeats to an unresponsive peer use one connection and delay no other message, and only the newest is queued", async () => {
   const posts: { commit: number; fail(error: Error): void }[] = [];
   const request: PeerConnector["request"] = (_url, { body }) =>
     new Promise((_resolve, fail) => posts.push({ commit: raftpb.Message.decode(body as Uint8Array).commit, fail }));

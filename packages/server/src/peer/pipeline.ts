@@ -2,7 +2,7 @@
  * Sends messages while no stream is open: one POST each, a few at a time. Only one heartbeat is in flight, and only the newest waits,
  * so heartbeats to an unresponsive peer take one connection and do not delay other messages.
  *
- * Bounds: `queuedMax` messages wait; one beyond is refused.
+ * Bounds: at most `queuedMax` messages are queued; further ones are rejected.
  */
 import { raftpb } from "@etcd-ts/proto";
 import { type Message, MessageType } from "@etcd-ts/raft";
@@ -42,7 +42,7 @@ export class Pipeline {
     this.#events = events;
   }
 
-  /** Queues a message; false when too many wait. */
+  /** Queues a message. Returns false if the queue is full. */
   push(message: Message): boolean {
     const isHeartbeat = message.type === MessageType.heartbeat;
     if (isHeartbeat && this.#hasHeartbeat) {

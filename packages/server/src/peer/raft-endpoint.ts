@@ -25,7 +25,7 @@ import { decodeMessage, frameBytesMax, StreamFormatError, takeUint64 } from "./s
 
 /** The error for a snapshot whose message does not match its content's format. The rest of it is not read. */
 const unknownForm = "unsupported snapshot format";
-/** Refusals remembered so that they are logged once. */
+/** Maximum number of refusals that are remembered, so that each is logged only once. */
 const loggedRefusalsMax = 1_000;
 
 /** Dependencies of the endpoint: the member and its transport, which requests are handed to. */
@@ -67,7 +67,7 @@ export class RaftEndpoint implements PeerEndpoint {
     if (receiver === undefined) return textResponse(self, 503, "the member is starting");
     if (request.path === "/raft") return this.#posted(request, { body, receiver });
     if (request.method !== "GET" && request.method !== "POST") return textResponse(self, 405, "Method Not Allowed");
-    // Data of two clusters differ by right; no other response depends on the sender.
+    // Hashes of different clusters are expected to differ. No other response depends on the sender.
     const clusterId = request.headers["x-etcd-cluster-id"] ?? "";
     if (request.path === "/members/hashkv" && clusterId !== "" && clusterId !== formatId(self.clusterId))
       return this.#refuse(request, { status: 412, text: refusals.clusterId });
@@ -87,7 +87,7 @@ export class RaftEndpoint implements PeerEndpoint {
       const { message, rest } = await readAnnouncement(content);
       const refusal = this.#refuseMessage(message, receiver);
       if (refusal !== undefined) return this.#refuse(request, refusal);
-      // Go members name no format, and send their database: before 3.8 with a v2 tree in the message.
+      // Go members send no format header. They send their database and, before 3.8, a v2 tree in the message.
       const format = request.headers[snapshotFormatHeader.toLowerCase()];
       const isDatabase = format === undefined;
       if (!isDatabase && (format !== snapshotFormat || carriesTree(message)))
@@ -166,7 +166,7 @@ export class RaftEndpoint implements PeerEndpoint {
     }
     const refusal = this.#refuseMessage(message, receiver);
     if (refusal !== undefined) return this.#refuse(request, refusal);
-    // A snapshot without its content would be applied as if it were whole.
+    // A snapshot message without its content would be applied as if it were complete.
     if (message.type === MessageType.snap)
       return this.#refuse(request, { status: 400, text: "wrong raft message type" });
     const peer = this.#parts.peer(message.from);
@@ -231,7 +231,7 @@ function decodedOrUndefined(body: Uint8Array): Message | undefined {
   }
 }
 
-/** Reads the frame in front of the content. */
+/** Reads the Raft message that precedes the snapshot's content. */
 async function readAnnouncement(content: AsyncIterator<Uint8Array>): Promise<{ message: Message; rest: Uint8Array }> {
   const buffer = new FrameBuffer();
   let size: number | undefined;

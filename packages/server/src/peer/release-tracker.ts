@@ -10,7 +10,7 @@ import { releaseIn } from "./peer-headers.ts";
 const ambiguousVersions: ReadonlySet<string> = new Set(["3.7.1", "3.4.23"]);
 const retryMs = 200;
 
-/** Gives the tracker its timer and its view of the peer. */
+/** Dependencies of `ReleaseTracker`: a clock, and a way to probe the peer. */
 export interface ReleaseTrackerParts {
   readonly clock: Clock;
   /** Probes the peer; resolves with whether it is this server, and rejects when it does not respond. */

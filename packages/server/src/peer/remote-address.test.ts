@@ -60,7 +60,7 @@ const refused: readonly (readonly [string, string, { addresses?: string[]; hosts
 for (const [name, remote, names, reason] of refused)
   test(`refused: ${name}`, async () => assert.equal(await mismatch(remote, names), reason));
 
-test("a certificate with thousands of names costs a bounded number of look-ups", async () => {
+test("a certificate with thousands of names causes a bounded number of DNS lookups", async () => {
   let asked = 0;
   const counting = { ...lookup, addresses: async () => [`10.1.0.${asked++ % 200}`] };
   const hosts = Array.from({ length: 5_000 }, (_, i) => `m${i}`);

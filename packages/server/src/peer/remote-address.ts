@@ -6,7 +6,7 @@
  */
 import type { HostLookup } from "../ports/index.ts";
 
-/** The alternative names of a certificate. */
+/** The subject alternative names (SANs) of a certificate. */
 export interface CertificateNames {
   readonly addresses: readonly string[];
   readonly hosts: readonly string[];

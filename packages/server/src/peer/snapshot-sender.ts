@@ -11,11 +11,11 @@ import type { PeerMetrics } from "./peer-metrics.ts";
 import { encodeFrame } from "./stream-codec.ts";
 import type { UrlPicker } from "./url-picker.ts";
 
-/** Names the form of the content that follows the message. */
+/** The header that names the format of the content after the message. */
 export const snapshotFormatHeader = "X-Etcd-Snapshot-Format";
-/** Pairs of the live store, see `member/snapshot/store-content.ts`. */
+/** The format of the backend's key-value pairs: see `member/snapshot/store-content.ts`. */
 export const snapshotFormat = "store-pairs-1";
-/** Headers of the response to a probe, besides the usual. */
+/** Additional headers of the response to a probe. */
 export const probeHeaders = { "Content-Type": "application/json", [snapshotFormatHeader]: snapshotFormat } as const;
 const probeTimeoutMs = 4_000;
 /** How long the receiver may take after the last byte to make the snapshot durable. */
@@ -31,7 +31,7 @@ export interface SnapshotSenderParts {
   readonly metrics: PeerMetrics;
 }
 
-/** Resolves with whether the peer has it; never rejects. */
+/** Sends a snapshot, and resolves with whether the peer received it. Never rejects. */
 export async function sendSnapshot(
   parts: SnapshotSenderParts,
   message: Message,
@@ -55,7 +55,7 @@ export async function sendSnapshot(
   return true;
 }
 
-/** Checks whether a peer supports this project's own form. Rejects when it does not respond. */
+/** Checks whether a peer supports this server's own snapshot format. Rejects if it does not respond. */
 export async function takesPairs({
   connector,
   urls,
@@ -101,7 +101,7 @@ async function post(
   }
 }
 
-/** Whether etcd's database file follows a message, and not pairs. */
+/** Returns whether a message carries a v2 tree, in which case etcd's database file follows instead of key-value pairs. */
 export function carriesTree({ snapshot }: Message): boolean {
   return snapshot !== undefined && snapshot.data.length > 0;
 }

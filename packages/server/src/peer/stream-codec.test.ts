@@ -74,7 +74,7 @@ test("a keep-alive on the message stream is a heartbeat without sender or receiv
   assert.deepEqual(decoded(new MessageDecoder(), Buffer.concat([keepAlive, keepAlive]), []), []);
 });
 
-test("appends that follow each other are sent as entries alone", () => {
+test("consecutive appends are sent as entries-only frames", () => {
   const first = append({ term: 3, logTerm: 2, index: 5, datas: ["a"], commit: 5 });
   const second = append({ term: 3, index: 6, datas: ["b", "c"], commit: 6 });
   const encoder = new AppendEncoder(new EntriesEncoder());

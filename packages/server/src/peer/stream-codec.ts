@@ -18,7 +18,7 @@ export const frameBytesMax = 512 * 1024 * 1024;
 
 /** Encodes the messages of one stream. */
 export interface StreamEncoder {
-  /** The bytes of a message, in one or more pieces that must not be modified afterwards. */
+  /** Adds the encoded message to `into`, in one or more pieces that must not be modified afterwards. */
   encode(message: Message, into: Uint8Array[]): void;
   /** The bytes that keep the stream alive. */
   readonly keepAlive: Uint8Array;
@@ -58,7 +58,7 @@ export function writeUint64(bytes: Uint8Array, at: number, value: number): void 
   }
 }
 
-/** Takes a length or index of at most `max`; undefined until all of it has arrived. */
+/** Consumes a length or index of at most `max`. Returns undefined until all its bytes have arrived. */
 export function takeUint64(buffer: FrameBuffer, max: number): number | undefined {
   const value = buffer.uint64();
   if (value !== undefined && value > max)

@@ -36,15 +36,15 @@ export interface StreamReaderParts {
 
 /** Receives the messages and lifecycle events of a stream. */
 export interface StreamReaderEvents {
-  /** The peer agreed, with these headers. */
+  /** Called with the response headers when the peer accepts the stream. */
   onOpen(headers: LinkHeaders): void;
-  /** Messages that arrived together; never empty. */
+  /** Called with the messages that arrived together; there is at least one. */
   onMessages(messages: readonly Message[], bytes: number): void;
   onClosed(reason: string): void;
   onFailed(reason: string): void;
-  /** Called when the peer's bytes follow no format; the stream ends. */
+  /** Called when the peer sends malformed data. The stream then ends. */
   onBroken(reason: string): void;
-  /** The peer's address refused the connection. */
+  /** Called when the peer's address refuses the connection. */
   onNobody(): void;
   /** Called when the peer reports that this member was removed. */
   onRemoved(): void;
@@ -74,13 +74,13 @@ export class StreamReader {
     this.#stream?.close();
   }
 
-  /** Closes the stream and reconnects: the addresses changed. */
+  /** Closes the stream and reconnects. Call it when the peer's addresses have changed. */
   restart(): void {
     this.#pauseMs = pauseMsMin;
     this.#stream?.close();
   }
 
-  /** Reconnects now, if it is in a pause after a failure. */
+  /** Reconnects immediately if the reader is backing off after a failure. */
   hurry(): void {
     if (this.#retry === undefined || this.#stopped) return;
     this.#retry.cancel();

@@ -8,7 +8,7 @@ import type { Message } from "@etcd-ts/raft";
 import type { StreamSink } from "../ports/index.ts";
 import type { StreamEncoder } from "./stream-codec.ts";
 
-/** Bytes that may wait for a slow peer, on top of the last message. */
+/** Maximum bytes queued for a slow peer, in addition to the last message. */
 const queuedBytesMax = 64 * 1024 * 1024;
 
 /** Receives the stream's open and close events, and its flush requests. */
@@ -49,7 +49,7 @@ export class StreamWriter {
     };
   }
 
-  /** Queues a message for the next flush; false when the stream is closed or too much waits. */
+  /** Queues a message for the next flush. Returns false if the stream is closed or the queue is full. */
   push(message: Message): boolean {
     const sink = this.#sink;
     if (sink === undefined || sink.queuedBytes + this.#pendingBytes > queuedBytesMax) return false;
@@ -70,7 +70,7 @@ export class StreamWriter {
     this.#sink?.write(pieces);
   }
 
-  /** Keeps a silent stream alive. */
+  /** Sends a keep-alive, unless earlier output is still pending. */
   keepAlive(): void {
     if (this.#sink === undefined || this.#sink.queuedBytes > 0) return;
     this.flush();

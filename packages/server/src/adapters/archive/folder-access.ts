@@ -7,7 +7,7 @@ import { FolderProcess } from "./folder-process.ts";
 /** Some hung mounts keep even a killed process from exiting. */
 const processesMax = 16;
 const localCalls = createFolderCalls(fs);
-/** Where no child can be started, as in a sandbox, the calls are made here. They leave two of libuv's four threads to the WAL. */
+/** Fallback if no child process can be started, as in a sandbox. It leaves two of libuv's four threads free for the WAL. */
 const localTurns = new Semaphore({ runningMax: 2, waitingMax: 64, tooMany: () => new Error("it does not respond") });
 /** The children that may still exist, newest last. */
 let processes: FolderProcess[] = [];

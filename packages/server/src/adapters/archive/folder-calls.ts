@@ -14,7 +14,7 @@ export interface FolderCalls {
   readFile(path: string): Promise<Uint8Array>;
   /** Writes and fsyncs a file with this mode, whatever the umask. */
   writeFile(path: string, file: { bytes: Uint8Array; mode: number }): Promise<void>;
-  /** Creates a folder for files of this mode: whoever may read the files may enter it. The parent must exist. */
+  /** Creates a folder for files of this mode: it is searchable wherever the files are readable. The parent must exist. */
   makeFolder(path: string, fileMode: number): Promise<void>;
   syncFolder(path: string): Promise<void>;
   rename(from: string, to: string): Promise<void>;

@@ -13,7 +13,7 @@ import { folderCallsUntil, unlessMissing } from "./folder-access.ts";
 import { TimedOperations } from "./timed-operations.ts";
 
 const timeoutMs = 60_000;
-/** Listing one folder transfers little, and begins each round of a backup, which so reports a hung mount sooner. */
+/** Each backup round starts with a small folder listing, so a short timeout for it reports a hung mount sooner. */
 const foldersTimeoutMs = 20_000;
 /** Free space that backups leave on the file system of the data directory: room for several WAL segments. */
 const reservedBytes = 512 * 1024 * 1024;
@@ -83,7 +83,7 @@ export class FolderStore implements ObjectStore {
       const names = (await unlessMissing(folderCallsUntil(signal).list(`${this.#root}/${folder}`))) ?? [];
       return names.flatMap((name) => (name.endsWith("/") ? [name.slice(0, -1)] : [])).sort();
     };
-    // A single call needs no turn.
+    // A single call need not wait in the operation queue.
     return this.#operations.run(`list ${folder || "the folder"}`, listFolders, { timeoutMs: foldersTimeoutMs });
   }
 
@@ -162,7 +162,7 @@ export class FolderStore implements ObjectStore {
     throw new Error("the folder shares a file system with the data directory, and less than 512 MiB are free");
   }
 
-  /** Runs an operation in its turn. */
+  /** Runs an operation after all earlier ones have finished. */
   #run<Result>(action: string, operation: () => Promise<Result>): Promise<Result> {
     return this.#operations.run(action, (signal) =>
       this.#turns.run(() => {

@@ -9,7 +9,7 @@ import { s3ConfigOf } from "./s3-client.ts";
 
 /** How often the files are read without a denial, and credentials are refreshed although the files are unchanged. */
 const reloadIntervalMs = 10_000;
-/** The denials that have neither HTTP status 401 nor 403. */
+/** Names of access-denied errors that have neither HTTP status 401 nor 403. */
 const denialNames = ["CredentialsProviderError", "ExpiredToken", "InvalidToken", "TokenRefreshRequired"];
 
 /** The connections to one S3 server. */

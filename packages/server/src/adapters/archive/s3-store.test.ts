@@ -59,7 +59,7 @@ async function secureServer(t: TestContext) {
   return { ...(await listen(t, createSecureServer(issued, whole))), bundle: fileWith(authority.cert) };
 }
 
-test("a download that breaks, or meets a short outage, is repeated", async (t) => {
+test("a download is retried after a broken connection or a short outage", async (t) => {
   const cut: RequestListener = (_request, response) =>
     response.writeHead(200, { "content-length": 7 }).write("con", () => response.destroy());
   const busy: RequestListener = (_request, response) => response.writeHead(503).end();
@@ -71,7 +71,7 @@ test("a download that breaks, or meets a short outage, is repeated", async (t) =
   assert.equal(await read(await open(t, `endpoint=http://${address}`)), "content");
 });
 
-test("a download that is denied is not repeated", async (t) => {
+test("a download that is denied is not retried", async (t) => {
   const { address, requests } = await listen(
     t,
     createServer((_request, response) => response.writeHead(403).end()),

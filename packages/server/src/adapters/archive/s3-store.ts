@@ -21,7 +21,7 @@ import { TimedOperations } from "./timed-operations.ts";
 
 /** The limit for a whole operation, including its retries. */
 const timeoutMs = 120_000;
-/** The pauses before a download is repeated. The SDK retries only until the response begins, and for well under a second. */
+/** The backoff delays before a download is retried. The SDK retries only until the response begins, and for well under a second. */
 const backoffsMs = [100, 400, 1_000, 2_500];
 const transientCodes: ReadonlySet<unknown> = new Set(["ECONNRESET", "ECONNREFUSED", "EPIPE", "EAI_AGAIN"]);
 

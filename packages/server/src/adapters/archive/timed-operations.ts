@@ -1,4 +1,4 @@
-/** Gives the operations of a store a timeout, and one form of error. */
+/** Applies a timeout to the operations of an object store, and converts their failures to `ObjectStoreError`. */
 import { ObjectStoreError } from "../../ports/index.ts";
 
 /** The store that the operations belong to. */

@@ -72,7 +72,7 @@ for (const method of [
   });
 }
 
-test("a token that etcd 3.7.1 has signed is understood", async () => {
+test("a token signed by etcd 3.7.1 is accepted", async () => {
   const keys = { publicKeyFile: "", privateKeyFile: fileOf("etcd.key", "short\n") };
   const signer = await open({ method: "HS256", ...keys });
   const claims = "eyJleHAiOjUzOTc1NzA0OTcsInJldmlzaW9uIjozLCJ1c2VybmFtZSI6InJvb3QifQ";
@@ -80,7 +80,7 @@ test("a token that etcd 3.7.1 has signed is understood", async () => {
   assert.deepEqual(await signer.verify(token), { username: "root", revision: 3, expiresMs: 5_397_570_497_000 });
 });
 
-test("with a public key alone tokens are verified, not signed", async () => {
+test("with only a public key, tokens can be verified but not signed", async () => {
   const keys = keysFor("RS256");
   const token = await (await open({ method: "RS256", ...keys })).sign(user);
   const verifier = await open({ method: "RS256", ...keys, privateKeyFile: "" });

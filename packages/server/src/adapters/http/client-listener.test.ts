@@ -45,7 +45,7 @@ function dial(port: number): Socket {
   return socket;
 }
 
-/** The greeting, or nothing when the connection was closed. */
+/** Resolves with the greeting, or with an empty string if the connection was closed. */
 function greeting(socket: Socket): Promise<string> {
   socket.write("GET / HTTP/1.1\r\n");
   return new Promise((resolve) => {

@@ -8,7 +8,7 @@ export const unreservedBytesMax: number = 64 * 1024;
 
 /**
  * Resolves to the whole body, to `"too large"` if it exceeds `bytesMax` (the rest is not read), or to `undefined` if
- * the client disconnects. A large body stays with the client until `pool` has room for it.
+ * the client disconnects. A large body is not read until `pool` has room for it.
  */
 export function readBody(
   message: IncomingMessage,

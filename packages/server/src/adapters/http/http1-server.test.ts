@@ -146,7 +146,7 @@ test("a client that pipelines too many requests is disconnected", async () => {
   assert.ok(begun <= 1, `${begun} were begun`);
 });
 
-test("a HEAD has headers and no body, a 204 has neither length nor body", async () => {
+test("a HEAD response has headers but no body, and a 204 has neither a length nor a body", async () => {
   const server = await start((request) => ({
     status: request.method === "HEAD" ? 200 : 204,
     headers: {},
@@ -183,7 +183,7 @@ test("a streaming response sends its headers at once, and each chunk as it is wr
   assert.equal(body, "one,two");
 });
 
-test("a client that leaves aborts the request's signal, and the stream is ended", async () => {
+test("a client disconnect aborts the request's signal and ends the stream", async () => {
   let aborted: (() => void) | undefined;
   let ended: (() => void) | undefined;
   const wasAborted = new Promise<void>((done) => {

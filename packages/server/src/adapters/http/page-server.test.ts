@@ -63,7 +63,7 @@ function ask(session: ClientHttp2Session, { path = "/", method = "GET", body }: 
   });
 }
 
-/** The same request over HTTP/1.1. */
+/** Sends the same request over HTTP/1.1, for comparison. */
 async function askPlainly(url: string, { path = "/", ...request }: Asked): Promise<Answer> {
   const response = await fetch(url + path, { ...request, headers: { "x-told": "1", connection: "close" } });
   const { date, connection, ...headers } = Object.fromEntries(response.headers);
@@ -107,7 +107,7 @@ describe("a page is the same over HTTP/2 and HTTP/1.1:", () => {
       assert.deepEqual(await ask(session, request), await askPlainly(url, request));
     });
 
-  test("a stream", async () => {
+  test("a streamed body", async () => {
     const { url, session } = await start(() => ({ status: 200, headers: text, body: pieces("a", "", "bc") }));
     const { headers, ...plain } = await askPlainly(url, {});
     assert.equal(headers["transfer-encoding"], "chunked");

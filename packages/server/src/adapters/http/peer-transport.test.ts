@@ -25,7 +25,7 @@ interface End extends RecordedPeer {
   readonly url: string;
   readonly listener: PeerListener;
   readonly metrics: RecordedMetrics;
-  /** Streams that this end reads. */
+  /** Returns the number of incoming streams that this end has opened. */
   openedStreams(): number;
 }
 
@@ -82,7 +82,7 @@ async function open(): Promise<NetworkUnderTest & { readonly one: End; readonly 
   two.network.addPeer(1n, [one.url]);
   one.network.start(recordingReceiver(one));
   two.network.start(recordingReceiver(two));
-  // Streams first: posts would arrive in any order.
+  // Wait for the streams, because messages sent by POST could arrive in any order.
   await until(() => one.openedStreams() === 2 && two.openedStreams() === 2);
   return { one, two, until, close: async () => {} };
 }
@@ -238,7 +238,7 @@ test("a snapshot is accepted only if it declares this server's format or, like G
   assert.equal(two.snapshots.length, 3);
 });
 
-/** The message in front of a snapshot's content. */
+/** Returns the Raft message that precedes a snapshot's content. */
 function announcing(tree: string): Message {
   const confState = { voters: [1n, 2n], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
   const snapshot = { data: new TextEncoder().encode(tree), metadata: { index: 7, term: 1, confState } };

@@ -15,7 +15,7 @@ export function parseProxy(text: string): URL {
   return proxy;
 }
 
-/** Returns the header that logs in to a proxy, if its URL has credentials. */
+/** Returns the proxy authorization header, if the proxy's URL has credentials. */
 export function proxyHeaders({ username, password }: URL): Record<string, string> {
   if (username === "") return {};
   const credentials = Buffer.from(`${percentDecoded(username)}:${percentDecoded(password)}`);

@@ -46,7 +46,7 @@ test("a client that does not read gets backpressure, and is disconnected", { tim
   assert.ok((await dropped) < 48 * megabyte.length);
 });
 
-test("a large message stays with the client while the upload pool is full, and times out", {
+test("a large message is not read while the upload pool is full, and times out", {
   timeout: 20_000,
 }, async (t) => {
   const uploadPool = new UploadPool({ clock, bytesMax: 1, hasRoom: () => false });

@@ -10,7 +10,7 @@ import { nativeLibrary } from "../os/native-libraries.ts";
  * slower (ADR 0019).
  */
 export const compressionFromBytes = 256 * 1024 * 1024;
-/** The largest payload that is compressed; a larger one would hold the event loop at every read. */
+/** The largest payload that is compressed; a larger one would block the event loop on every read. */
 export const compressedBytesMax = 64 * 1024;
 /** `decompress` reads and writes up to this many bytes beyond the ends. */
 export const slackBytes = 8;
@@ -23,7 +23,7 @@ const matchBytesMin = 4;
 const sample = { bytes: 64, distinctMax: 48 } as const;
 const seen = new Uint8Array(256);
 
-/** A buffer with both kinds of access to it. */
+/** A buffer, with views for byte and word access. */
 export interface Workspace {
   readonly bytes: Uint8Array;
   readonly view: DataView;

@@ -27,7 +27,7 @@ type Root = RootDatabase<Uint8Array, Uint8Array> & { isOperational(): boolean };
 export interface Environment {
   readonly root: Root;
   readonly databases: ReadonlyMap<string, Bytes>;
-  /** The heads of each bucket again, for scans. */
+  /** A second handle to the heads of each bucket, for scans: see `openLending`. */
   readonly lending: ReadonlyMap<string, Database<Uint8Array, Uint8Array>>;
   /** Path of the data file, for error messages. */
   readonly file: string;
@@ -156,7 +156,7 @@ function openLending(root: RootDatabase<Uint8Array, Uint8Array>, name: string): 
   } as DatabaseOptions);
 }
 
-/** Makes views, and reuses the last one while it fits, since neighbouring entries often have the same size. */
+/** Creates buffer views, and reuses the last one while it fits, since neighbouring entries often have the same size. */
 class Lender {
   #source: Uint8Array | undefined;
   #start = 0;

@@ -1,4 +1,4 @@
-/** What a store does differently when it is large, on real LMDB with lowered thresholds. */
+/** Tests the behaviour of large stores, on real LMDB with lowered size thresholds. */
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -236,7 +236,7 @@ function halfCopy(to: string, from: string): void {
   writeFileSync(join(to, "data.mdb"), new Uint8Array(statSync(join(from, "data.mdb")).size >> 1).fill(0xee));
 }
 
-test("LmdbBackend commits while a view of a replaced store is still open: a slow reader stops no writer", async () => {
+test("LmdbBackend commits while a view of a replaced store is still open, so a slow reader blocks no writer", async () => {
   const { backend, path } = await open();
   await putAll(backend, 1);
   const view = backend.view();
@@ -253,7 +253,7 @@ test("LmdbBackend commits while a view of a replaced store is still open: a slow
   assert.deepEqual(generationsIn(path), ["format2.3"]);
 });
 
-test("LmdbBackend keeps an open view whole through defragmentations and commits (etcd-io/etcd#20271, #20650)", async () => {
+test("LmdbBackend keeps an open view intact across defragmentations and commits (etcd-io/etcd#20271, #20650)", async () => {
   const { backend, path } = await open();
   await putAll(backend, 1);
   const view = backend.view();
@@ -347,7 +347,7 @@ test("LmdbBackend includes writes staged just before a commit in its check for f
   await assert.rejects(backend.commit(), { code: "ENOSPC", message: /ENOSPC: no space left on device$/ });
 });
 
-test("LmdbBackend commits on a file system that reports no size: ramfs is not full", async (t) => {
+test("LmdbBackend commits on a file system that reports no size, such as ramfs", async (t) => {
   const { backend } = await open();
   t.mock.method(promises, "statfs", async () => ({ blocks: 0, bavail: 0, bsize: 4096 }));
   syncBuiltinESMExports();

@@ -1,5 +1,5 @@
 /**
- * The live store on LMDB, in stored format 2 (ADR 0015). Staged writes go to LMDB's write thread in one transaction per commit: the event
+ * The backend on LMDB, in stored format 2 (ADR 0015). Staged writes go to LMDB's write thread in one transaction per commit: the event
  * loop encodes and queues them, the write thread updates the tree and syncs the file. A power cut loses at most the commit in flight.
  *
  * Damage is reported, never served: the file is verified before LMDB maps it, and every record when it is read.
@@ -54,7 +54,7 @@ const receivedCompressionFromBytes = 32 * 1024 * 1024;
 export type StoreThresholds = VerifyOptions & StoreFileOptions;
 const defaultThresholds: StoreThresholds = { largeFromBytes: 64 * 1024 * 1024, compressionFromBytes };
 
-/** The live store in a directory of its own; `LmdbBackend.open` acquires it, `close` releases it. */
+/** The backend in a directory of its own; `LmdbBackend.open` acquires it, `close` releases it. */
 export class LmdbBackend implements Backend {
   /**
    * LMDB copies each changed page and keeps the old one for two more commits, so a nearly empty store has about twenty
@@ -100,7 +100,7 @@ export class LmdbBackend implements Backend {
     const backend = new LmdbBackend(path, times, thresholds);
     try {
       removeUncommitted(backend.#environment);
-      // A damaged key would pass for a missing one. The two large buckets are scanned by their owners at every start.
+      // A corrupt key would look like a missing one. The two large buckets are scanned by their owners at every start.
       for (const bucket of allBuckets)
         if (bucket !== buckets.key && bucket !== buckets.v2) backend.scan(bucket, () => {});
     } catch (error) {
@@ -335,7 +335,7 @@ export class LmdbBackend implements Backend {
     return done;
   }
 
-  /** Has `write` make the next generation and `swap` take it into use; removes it when either fails. */
+  /** Calls `write` to create the next generation and `swap` to activate it. Removes it if either fails. */
   async #withNextGeneration(
     write: (directory: string) => Promise<void>,
     swap: (environment: Environment, directory: string) => Promise<void>,
@@ -351,7 +351,7 @@ export class LmdbBackend implements Backend {
     }
   }
 
-  /** Opens an environment for `swap`, and closes it unless that has taken it into use. */
+  /** Opens an environment for `swap`, and closes it unless `swap` has activated it. */
   async #withEnvironment(directory: string, swap: (environment: Environment) => Promise<void>): Promise<void> {
     const environment = openEnvironment(directory);
     try {
@@ -417,7 +417,7 @@ export class LmdbBackend implements Backend {
     if (this.#failure !== undefined) throw this.#failure;
     for (let staged = stageLast(this.#beforeCommit); staged !== true; staged = stageLast(this.#beforeCommit))
       await (staged === false ? nextTurn() : staged);
-    // An entry whose application ran into the damage may be staged in part.
+    // An entry that hit the corruption while it was applied may be partly staged.
     if (this.#corruption !== undefined) throw this.#corruption;
     const layer = this.#overlay.freeze();
     const { stagedBytes } = this;

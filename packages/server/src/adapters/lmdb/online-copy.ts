@@ -47,7 +47,7 @@ export class OnlineCopy {
     this.#source = source;
   }
 
-  /** Notes the keys of a layer; call it after each commit. */
+  /** Records the keys that a layer changed. Call it after each commit. */
   committed(layer: Layer): void {
     for (const [bucket, end] of this.#cursors) {
       const keys = this.#changed.get(bucket) ?? new SortedBytesMap();

@@ -99,7 +99,7 @@ function bufferFor(size: number): Uint8Array {
 }
 
 function workspaceOf(size: number): Workspace {
-  // Every byte is written before it is used, so zeroing would be wasted.
+  // Every byte is written before it is read, so the buffer need not be zeroed.
   const { buffer } = Buffer.allocUnsafeSlow(size);
   return { bytes: new Uint8Array(buffer), view: new DataView(buffer) };
 }

@@ -94,7 +94,7 @@ function writeGeneration(path: string, generation: number, write: (file: string)
     renameSync(partial, generationPath(path, generation));
   } catch (error) {
     rmSync(partial, { recursive: true, force: true });
-    // The store of format 1 is still current, and its release must be able to go on.
+    // The format 1 store is still current, so the older release must still be able to start on it.
     if (generation === 1) rmSync(join(path, guardName), { force: true });
     if (error instanceof StoreCorruptionError) throw error;
     throw new Error(`could not write ${dataFileOf(partial)}; the existing data is unchanged`, { cause: error });

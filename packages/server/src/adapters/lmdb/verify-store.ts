@@ -29,7 +29,7 @@ export function verifyStore(file: string, { largeFromBytes }: VerifyOptions): Ve
       manifest = decodeManifest(value);
     });
     if (manifest === undefined) throw reader.corrupt("checksum mismatch in the manifest");
-    // Uncommitted records are deleted at once, so their pages cannot wait.
+    // Uncommitted records are deleted at once, so the check of their pages cannot be deferred.
     const defers = statSync(file).size >= largeFromBytes && manifest.uncommittedFrom === undefined;
     const pendingCheck = defers ? reader.overflowCheck() : undefined;
     for (const bucket of allBuckets) {

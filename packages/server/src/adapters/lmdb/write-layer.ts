@@ -187,7 +187,7 @@ class Transaction {
 
 /**
  * Without `append`, LMDB moves an entry out of a full page when it splits it, which wastes up to half of the page for large entries. With
- * it, lmdb allocates a promise for the put, which small entries do not repay.
+ * it, lmdb allocates a promise for the put, which is not worthwhile for small entries.
  */
 function putOptions(value: Uint8Array, isAppended: boolean): typeof append | undefined {
   return isAppended && value.length >= appendBytesMin && value.length < pageBytes / 2 ? append : undefined;

@@ -94,7 +94,7 @@ export function writeDataFileSync(path: string, pages: DataFileBuilder, fill: (f
 
 /**
  * Writes a data file into an empty directory; the caller syncs it. Each bucket's pairs should arrive in key order: the first one that does
- * not, and all after it, take the slower way through LMDB. A later pair replaces an earlier one with the same key.
+ * not, and all after it, take the slower path through LMDB. A later pair replaces an earlier one with the same key.
  */
 export async function writeStoreFile(
   directory: string,

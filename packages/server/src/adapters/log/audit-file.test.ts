@@ -133,7 +133,7 @@ test("lines are counted if a truncated file has no copy", async (t) => {
   assert.deepEqual(lost, [2]);
 });
 
-test("lines are counted if the copy lacks more than is remembered", async (t) => {
+test("lost lines are counted if the copy lacks more than the buffered tail", async (t) => {
   const { path, file, lost, finish } = openLog(t);
   const line = `${"x".repeat(999)}\n`;
   for (let batch = 0; batch < 60; batch++) file.append(line.repeat(100));

@@ -29,7 +29,7 @@ afterEach(() => rmSync(dir, { recursive: true }));
 
 const plain: LogRotation = { sizeBytesMax: 10, ageDaysMax: 0, backupsMax: 0, usesLocalTime: false, compresses: false };
 
-/** A file whose lines go to disk at once. */
+/** Opens a rotating file that writes each line immediately. */
 function open(rotation: Partial<LogRotation> = {}): RotatingFile {
   const path = join(dir, "etcd.log");
   const write = (text: string) => writeFileSync(path, text, { flag: "a" });

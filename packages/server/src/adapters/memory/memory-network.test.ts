@@ -57,7 +57,7 @@ function numbered(index: number): Message {
   return { ...newMessage(MessageType.appResp, 2n), from: 1n, index };
 }
 
-test("the same seed loses, doubles and reorders the same messages", () => {
+test("the same seed drops, duplicates and reorders the same messages", () => {
   const run = (seed: number) => {
     const faults = { delayMsMin: 0, delayMsMax: 9, lossPerMille: 200, duplicatePerMille: 200 };
     const { clock, one, two } = open(faults, seed);

@@ -71,7 +71,7 @@ test("one name with two types or two sources is a bug", () => {
   assert.throws(() => metrics.gaugeOf({ name: "r", help }, () => 1), /r is read twice/);
 });
 
-test("histogram buckets agree with counting one by one", async () => {
+test("histogram buckets match a naive count", async () => {
   const values = fc.array(fc.double({ min: -1, max: 20, noNaN: true }), { maxLength: 50 });
   const bounds = fc.uniqueArray(fc.integer({ min: 0, max: 15 }), { minLength: 1, maxLength: 6 });
   await fc.assert(
@@ -102,7 +102,7 @@ test("the process metrics are exported", async () => {
     assert.match(text, new RegExp(`^${name} \\d`, "m"));
 });
 
-test("a family that has an older name is exported under both, with the same figures", async () => {
+test("a family that has an older name is exported under both names, with the same values", async () => {
   const metrics = new PromMetrics({ process: false, olderNames: { new_total: "old_total", never: "used" } });
   metrics.counter({ name: "new_total", help, labels: { a: "1" } }).inc(2);
   const series = ['new_total{a="1"} 2', 'old_total{a="1"} 2'];

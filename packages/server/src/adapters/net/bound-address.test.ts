@@ -41,7 +41,7 @@ for (const host of ["", "0.0.0.0", "::"])
 
 test("without IPv6 the wildcard address falls back to IPv4, and a port in use is still an error", async () => {
   const asked: string[] = [];
-  /** Fails on IPv6 with this code. */
+  /** Makes listening on IPv6 fail with this error code. */
   const failing = (code: string) => {
     const server = create();
     const listen = server.listen.bind(server) as (where: object, done: () => void) => Server;

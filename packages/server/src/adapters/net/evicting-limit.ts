@@ -38,7 +38,7 @@ export class EvictingLimit implements ConnectionGate {
   admit(socket: Socket): boolean {
     const { idle, active, pinned } = this.#sockets;
     if (idle.size + active.size + pinned.size >= this.#options.connectionsMax) {
-      // A few idle ones among many active ones are new arrivals, not the leak.
+      // A few idle connections among many active ones are probably new, not leaked.
       const [evicted = socket] = idle.size * 4 >= active.size ? idle : active;
       this.#evict(evicted);
       if (evicted === socket) return false;

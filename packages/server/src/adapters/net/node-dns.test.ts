@@ -9,7 +9,7 @@ let dns: NodeDns;
 const nameError = 3;
 const srvType = 33;
 
-/** A name server for two SRV records of one name (RFC 1035, RFC 2782). */
+/** Returns a DNS response with two SRV records for one name (RFC 1035, RFC 2782). */
 function answerTo(request: Buffer): Buffer {
   const asked = request.subarray(12);
   const known = asked.includes(Buffer.from("\x0c_etcd-server\x04_tcp\x07example\x03com"));

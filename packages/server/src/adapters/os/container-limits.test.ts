@@ -7,7 +7,7 @@ const reader = (groups: string, files: Record<string, string>) => (path: string)
 const limitOf = (groups: string, files: Record<string, string>) => containerMemoryBytes(reader(groups, files));
 const coresOf = (groups: string, files: Record<string, string>) => containerCores(reader(groups, files));
 
-test("cgroup v2: the lowest limit of the group and its ancestors counts", () => {
+test("cgroup v2: the lowest limit of the group and its ancestors applies", () => {
   assert.equal(limitOf("0::/\n", { "/memory.max": "536870912\n" }), 536870912);
   assert.equal(limitOf("0::/pod/etcd\n", { "/pod/memory.max": "1000\n", "/pod/etcd/memory.max": "max\n" }), 1000);
   assert.equal(limitOf("0::/etcd\n", { "/etcd/memory.max": "1000\n", "/etcd/memory.high": "900\n" }), 900);

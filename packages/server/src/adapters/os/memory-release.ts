@@ -8,7 +8,7 @@ import type { NodeMemory } from "./node-memory.ts";
 
 const mebibyte = 1024 * 1024;
 const intervalMs = 1_000;
-/** Less growth since the last release is not worth a collection. */
+/** Minimum growth since the last release that justifies a garbage collection. */
 const growthBytesMin = 8 * mebibyte;
 /** Share of an interval that the event loop may be active in an idle process, which collects without a pause. */
 const idleShareMax = 0.05;

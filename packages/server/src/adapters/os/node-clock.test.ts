@@ -11,14 +11,14 @@ test("monotonic time advances, and wall time matches the system clock", () => {
   assert.ok(Math.abs(clock.wallMs() - Date.now()) < 1000);
 });
 
-test("a timer runs once and not before its time", async () => {
+test("a timer fires once, and never early", async () => {
   const clock = new NodeClock();
   const startMs = clock.nowMs();
   const elapsedMs = await new Promise<number>((done) => clock.setTimer(2.5, () => done(clock.nowMs() - startMs)));
   assert.ok(elapsedMs >= 2.5, `${elapsedMs}`);
 });
 
-test("a cancelled timer does not run, and a delay of years is not cut short", async () => {
+test("a cancelled timer does not fire, and a timer set for years does not fire early", async () => {
   const clock = new NodeClock();
   let ran = 0;
   clock.setTimer(0, () => ran++).cancel();

@@ -57,7 +57,7 @@ export function collectGarbage(generation: "young" | "all" = "all"): void {
   gc(true);
 }
 
-/** The memory of this process, measured and released with the means of Node and glibc. */
+/** Measures and releases the memory of this process, through Node and glibc. */
 export class NodeMemory implements ProcessMemory {
   readonly limitBytes: number;
   /** Kept open, so that measuring works when file descriptors run out. Undefined outside Linux. */

@@ -142,7 +142,7 @@ async function connectOnce(
     if (rows[0]!.read_only === "on")
       throw new StandbyError("the server is read-only (a standby), but the journal needs the primary");
 
-    // A pooler makes up the process ID that it announces.
+    // A connection pooler reports a made-up process ID.
     const hasSession = Number(rows[0]!.pid) === (client as Client & { processID?: number }).processID;
 
     // Another engine may not have these settings.

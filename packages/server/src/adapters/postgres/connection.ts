@@ -89,7 +89,7 @@ export class Connection {
   #end(): void {
     if (this.#open === undefined || this.#isRunning) this.#socket?.destroy();
     else {
-      // A server that does not respond to the goodbye must not keep the process alive.
+      // A server that does not respond to the disconnect must not keep the process alive.
       this.#open.socket.unref();
       this.#open.client.end().catch(() => {});
     }
@@ -132,7 +132,7 @@ export class Connection {
     const isFirst = this.#primary.host === undefined;
     const open = await connectToPrimary(this.#primary.settings, { preferred: this.#primary.host, onSocket }).catch(
       (error: Error) => {
-        // Settings that have worked are retried: a password or certificate may be in the middle of a rotation.
+        // Retry with settings that have worked before: a password or certificate rotation may be in progress.
         throw error instanceof JournalError && !isFirst ? new JournalUnavailableError(error.message) : error;
       },
     );

@@ -236,7 +236,7 @@ export class PostgresJournal implements JournalDatabase {
       await this.#queryBulk(this.#sql.deleteBatches, [index + trimStep]);
     await this.#queryBulk(this.#sql.deleteChunks, [head.checkpoint_id, head.checkpoint_id]);
 
-    // Autovacuum would get to it too, but a busy journal would have grown by then.
+    // Autovacuum would also reclaim the space, but a busy journal would have grown by then.
     if (this.#isPostgres && from <= to) await this.#queryBulk(optional.vacuum).catch(() => {});
   }
 
@@ -245,7 +245,7 @@ export class PostgresJournal implements JournalDatabase {
     for (const connection of [this.#writer, this.#reader, this.#control, this.#bulk]) connection.close();
   }
 
-  /** Returns the origin of a reading. It takes a statement only after the database has changed. */
+  /** Returns the database that served a read. It runs a query only if the database instance has changed. */
   async #originOf({ instance }: ReadRow): Promise<JournalOrigin | undefined> {
     if (instance === null) return undefined;
     if (instance === this.#origin?.instance) return this.#origin;

@@ -1,7 +1,7 @@
 /** Receives datagrams at a socket file, as systemd does. Linux only, as systemd is. */
 import { close, read } from "node:fs";
 
-/** SOL_SOCKET and SO_RCVTIMEO, as Linux has them. */
+/** The Linux values of SOL_SOCKET and SO_RCVTIMEO. */
 const patienceOption = [1, 20] as const;
 const patienceSeconds = 30n;
 

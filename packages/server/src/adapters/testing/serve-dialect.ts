@@ -12,7 +12,7 @@ import { Http1Server, NodeClock } from "../index.ts";
 const syncIntervalMs = 200;
 
 const { values } = parseArgs({
-  // Flags of old releases had one dash.
+  // Old releases used flags with a single dash.
   args: process.argv.slice(2).map((word) => word.replace(/^-(?=[a-z])/, "--")),
   options: {
     dialect: { type: "string" },

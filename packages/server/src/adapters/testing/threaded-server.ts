@@ -47,7 +47,7 @@ export async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await nextTurn();
 }
 
-/** Runs the program of a thread on this one, so that every release of Node tests it. */
+/** Runs an I/O thread's program on the current thread, so that it can be tested on every Node release. */
 export function startHere(data: ThreadData): ThreadHandle {
   const events = new EventEmitter();
   const sockets = new Set<Socket>();

@@ -14,12 +14,12 @@ import { connectionExpiryMs } from "./scaling/connection-expiry.ts";
 import { SharedState } from "./shared-state.ts";
 import type { ThreadSettings } from "./thread-messages.ts";
 
-/** The interval at which the threads learn that memory is no longer short. */
+/** The interval at which the threads are notified that memory pressure has ended. */
 const publishMs = 5;
-/** The interval at which the threads collect garbage while memory is short. */
+/** The interval at which the threads collect garbage under memory pressure. */
 const collectMs = 1000;
 
-/** The member's memory limit, as far as it concerns connections. */
+/** The parts of the member's memory limit that apply to connections. */
 export interface ThreadMemory {
   readonly budgets: ThreadSettings["budgets"];
   isUnderPressure(): boolean;

@@ -20,7 +20,7 @@ export interface SentStatus {
 /** Describes a connection whose handshake is complete. */
 export interface Opening {
   readonly protocol: "http1" | "http2";
-  /** Whether the client uses no TLS on an address that also has it. */
+  /** Whether the client connected in plaintext to an address that also accepts TLS. */
   readonly isPlain: boolean;
   readonly peer: PeerInfo;
   /** The wall time at which the first of its two certificates expires; undefined without TLS, and for HTTP/1.1. */

@@ -1,5 +1,5 @@
 /**
- * Reads OpenSSL's verdict on a client certificate. Outside of its own TLS server, Node offers it only through an internal handle, which
+ * Reads whether OpenSSL trusts a client certificate. Outside of its own TLS server, Node offers it only through an internal handle, which
  * any release may change. A listener therefore starts only after a handshake has shown that the handle reports an untrusted certificate.
  */
 import { once } from "node:events";

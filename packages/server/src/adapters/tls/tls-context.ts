@@ -6,7 +6,7 @@ import type { Clock } from "../../ports/index.ts";
 import { serialOf } from "./revocation-list.ts";
 import { type AllowedNames, bearsAllowedName, namesNoHost } from "./tls-identity.ts";
 
-/** All that a `TlsContext` consists of, in a form that can be sent to another thread. */
+/** The complete state of a `TlsContext`, in a form that can be sent to another thread. */
 export interface TlsSnapshot extends AllowedNames {
   readonly options: SecureContextOptions;
   readonly requiresClientCertificate: boolean;

@@ -44,7 +44,7 @@ test("a certificate bundle is read completely, with any text between certificate
   for (const [name, content] of Object.entries(forms)) assert.deepEqual(subjects(content), both, name);
 });
 
-test("a bundle with a certificate that cannot be read is refused, not shortened", () => {
+test("a bundle with an unreadable certificate is rejected, not truncated", () => {
   const broken = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
   assert.throws(() => subjects(server.cert + broken + authority.cert), /bundle: certificate 2 is malformed$/);
   assert.equal(readCertificates(join(dir, "bundle"), { isLenient: true }).length, 2);

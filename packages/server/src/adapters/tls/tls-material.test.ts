@@ -62,7 +62,7 @@ const withChain = ({ cert, key }: Issued, ...authorities: Authority[]) => ({
   key,
 });
 
-/** Whether a client is admitted where these certificates are trusted. */
+/** Returns whether a server that trusts these certificates accepts the client. */
 async function isAdmitted(trusted: readonly string[], client: Issued): Promise<boolean> {
   const { port } = await start(configOf({}, trusted.join("")));
   return (await said(port, client)) === "hello";
@@ -281,7 +281,7 @@ test("a self-signed certificate is renewed at run time before it expires", async
   clock.advance(363 * dayMs);
   assert.equal(await serial(), first);
   clock.advance(1.5 * dayMs);
-  // The first connection triggers it.
+  // The first connection triggers the reload.
   while ((await serial()) === first) clock.advance(1000);
 });
 

@@ -128,7 +128,7 @@ test("a page of another site can neither write nor read, unless --cors names it"
   assert.deepEqual([(await write(ask)).status, (await write(askOpen)).status], [403, 200]);
 });
 
-test("a member that stops ends the streams of its pages", async () => {
+test("stopping a member ends the streams of its dashboard pages", async () => {
   const server = await startEmbedded(new EmbeddedWorld(), { listen: "127.0.0.1:0" });
   const { body } = await fetch(`${server.urls[0]}/dashboard/api/changes`, { headers: pageHeaders });
   const lines = body!.pipeThrough(new TextDecoderStream()).getReader();
@@ -148,7 +148,7 @@ test("a read-only dashboard rejects writes from its own page at any address, but
   assert.equal((await ask("/dashboard/api/cluster")).json.isReadOnly, true);
 });
 
-test("without the dashboard there is nothing at its address", async (t) => {
+test("the dashboard's path is not served when the dashboard is disabled", async (t) => {
   const { ask } = await serve(t, { "enable-dashboard": false });
   for (const path of ["/dashboard", "/dashboard/", "/dashboard/api/cluster", "/mod/dashboard/"])
     assert.equal((await ask(path)).status, 404, path);
@@ -196,7 +196,7 @@ test("with auth enabled, users must log in, and see only the keys that they may 
   assert.deepEqual((await ask("/dashboard/api/quorum")).json, { hasLeader: true });
   assert.equal((await ask("/dashboard/api/cluster", undefined, { ...pageHeaders, Authorization: "x" })).status, 401);
 
-  // Choosing the rows that a user may see is no request of that user: it is neither rate-limited nor audited as denied.
+  // Filtering the rows that a user may see is not a request by that user, so it is neither rate-limited nor audited as denied.
   const root = (await v3("auth/authenticate", { name: "root", password: "secret" })).json;
   const asRoot = { ...pageHeaders, Authorization: root.token };
   await v3("lease/grant", { ID: 7, TTL: 60 }, asRoot);

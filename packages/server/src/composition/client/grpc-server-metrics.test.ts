@@ -31,7 +31,7 @@ function call(startedMs: number): HandledCall {
 
 const from = (version: string) => Metadata.of([["client-api-version", version]]);
 
-test("requests count by the client's API version, and as unknown without one", () => {
+test("requests are counted by the client's API version, or as unknown if it has none", () => {
   const { observed, requests } = observer();
   const new35 = from("3.5");
   observed.onCallStarted(put, new35);
@@ -75,7 +75,7 @@ test("a slow unary call is reported, but a long-lived stream is not", () => {
   assert.deepEqual(slow, [[put, 301]]);
 });
 
-test("the time of calls is observed with extensive metrics only", () => {
+test("call latency is recorded only with extensive metrics", () => {
   for (const extensive of [true, false]) {
     const { observed, metrics } = observer({ extensive });
     observed.onCallHandled(put, 0, call(0));

@@ -5,9 +5,9 @@ import { createMetricsPage, createProfiles } from "../../api/ops/index.ts";
 import type { Clock, HttpRoute, Metrics } from "../../ports/index.ts";
 import { GrpcServerMetrics } from "./grpc-server-metrics.ts";
 
-/** The means by which a proxy reports on itself. */
+/** The metrics and profiling endpoints of a proxy. */
 export interface ProxyMonitoring {
-  /** Has the metrics of the process and of gRPC; the proxy adds its own. */
+  /** The process and gRPC metrics, to which the proxy adds its own. */
   readonly metrics: Metrics;
   /** Counts the calls of the proxy's gRPC server. */
   readonly observer: WireObserver;

@@ -8,7 +8,7 @@ const flags = {
   keepAlive: { minTimeMs: 5000, intervalMs: 60_000, timeoutMs: 3000 },
 };
 
-test("the flags become bounds of a gRPC connection, with room for framing", () => {
+test("the flags set the limits of a gRPC connection, with room for framing", () => {
   assert.deepEqual(grpcLimitsOf(flags), {
     messageSizeMax: 2 * 1024 * 1024,
     streamCountMax: 7,
@@ -18,7 +18,7 @@ test("the flags become bounds of a gRPC connection, with room for framing", () =
   });
 });
 
-test("zero leaves the choice to gRPC's defaults, interval and timeout together", () => {
+test("zero selects gRPC's defaults, and the keepalive interval and timeout apply only together", () => {
   const { pingIntervalMinMs, keepaliveIntervalMs, keepaliveTimeoutMs } = grpcLimitsOf({
     ...flags,
     keepAlive: { minTimeMs: 0, intervalMs: 0, timeoutMs: 3000 },

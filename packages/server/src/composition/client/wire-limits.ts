@@ -30,7 +30,7 @@ export function grpcLimitsOf(
 ): Partial<WireLimits> {
   // Flow control then slows a connection down before its writes would have to wait.
   const assemblySizeMax = Math.max(proposalBytes / 2, 2 * (maxRequestBytes + requestOverheadBytes));
-  // Every stream may send its initial window before the upload pool has a say, so a small limit needs small windows.
+  // A stream may send its initial window before the upload pool limits it, so a small memory limit needs small windows.
   const streamWindowSize = Math.max(streamWindowSizeMin, Math.floor(proposalBytes / streamsPerBudget));
   const { minTimeMs, intervalMs, timeoutMs } = keepAlive;
   const pings = intervalMs > 0 && timeoutMs > 0;

@@ -8,7 +8,7 @@ import { EmbeddedWorld, startEmbedded } from "./start-embedded.ts";
 
 // Not a unit test: members use a real directory.
 
-test("an embedded member waits for a busy data directory, but not for ever", async (t) => {
+test("an embedded member waits for a locked data directory, up to a timeout", async (t) => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-busy-"));
   const world = new EmbeddedWorld();
   t.after(() => world.clock.end());

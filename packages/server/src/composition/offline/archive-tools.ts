@@ -101,7 +101,7 @@ export function listArchive(source: ArchiveSource): Promise<ListedTimeline[]> {
   });
 }
 
-/** Leaves out the ranges that end in a gap only because retention has deleted them since the checkpoints were listed. */
+/** Omits the ranges that end in a gap only because retention has deleted them since the checkpoints were listed. */
 async function rangesOf(overview: TimelineOverview): Promise<RestorableRange[]> {
   const ranges = await restorableRanges(overview);
   for (const [at, { endsInGap, checkpoint }] of [...ranges.entries()].reverse())

@@ -1,4 +1,4 @@
-/** Archives that earlier releases wrote open whole. The expected hashes are those that the release's server reported. */
+/** Archives written by earlier releases must be fully readable. The expected hashes were reported by that release's server. */
 // Not a unit test: a folder archive is read by a child process.
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";

@@ -49,11 +49,11 @@ type PeerPages = (request: HttpRequest) => ReturnType<HttpHandler> | undefined;
 interface EarlyRoutes {
   /** Handles the requests that do not need the transport. Returns undefined for all others. */
   respond(request: PeerRequest): Promise<PeerResponse> | undefined;
-  /** Sees the headers of every stream request. */
+  /** Called with the headers of every stream request. */
   heard(headers: LinkHeaders): void;
 }
 
-/** No browser has a reason to send these requests, and a website must not change the membership through one. */
+/** Browsers never need these paths, and a website must not be able to change the membership through one (CSRF). */
 const membershipPaths = /^\/(?:cluster|raft)\//;
 
 /** The subset of `PeerServer` that a member and its HTTP routes use. */

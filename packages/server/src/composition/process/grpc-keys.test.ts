@@ -73,7 +73,7 @@ async function heard(line: string): Promise<void> {
   while (!said.includes(line)) await new Promise<void>((resolve) => clock.setTimer(1, resolve));
 }
 
-test("keys are read, listed by their prefix and written", async () => {
+test("keys can be read, listed by prefix and written", async () => {
   const keys = keysOver([listener.port]);
   assert.equal(await keys.get("/a"), "to");
   assert.deepEqual(await keys.list("/members"), {
@@ -85,7 +85,7 @@ test("keys are read, listed by their prefix and written", async () => {
   keys.close();
 });
 
-test("a user logs in once a connection, and the token goes with every call", async () => {
+test("a user logs in once per connection, and every call carries the token", async () => {
   const keys = keysOver([listener.port], { user: "root", password: "pw" });
   await keys.get("/a");
   await keys.get("/a");
@@ -123,7 +123,7 @@ test("a watch ends at the first change or when its revision is compacted, and th
   keys.close();
 });
 
-test("a watch that the server ends is unavailable", async () => {
+test("a watch that the server ends is reported as unavailable", async () => {
   const keys = keysOver([listener.port]);
   const ended = keys.waitForChange("/members", 30);
   await heard("watch from 31");

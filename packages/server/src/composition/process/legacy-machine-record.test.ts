@@ -8,7 +8,7 @@ import { type V2Result, V2Store } from "../../state/v2/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { recordLegacyMachine } from "./legacy-machine-record.ts";
 
-test("a member starts though clients have put a value where machines are recorded", async () => {
+test("a member starts even if clients have written a value at the path of the machine list", async () => {
   const v2 = V2Store.open({ backend: new MemoryBackend() });
   v2.apply(Request.create({ method: "PUT", path: "/1/_etcd", val: "x" }));
   let proposed = 0;

@@ -41,7 +41,7 @@ export function localFacts(config: ServerConfig, sources: FactSources): Partial<
   };
 }
 
-/** Returns the settings whose difference makes the cluster's behaviour depend on the leader or the endpoint. */
+/** Returns the settings that must match across members, or else behaviour depends on the leader or the endpoint. */
 function settingsOf(config: ServerConfig): Record<string, string | number | boolean> {
   const { autoCompaction: compaction, autopilot, backup } = config;
   const retention = (ms: number) => (Number.isFinite(ms) ? formatGoDuration(ms) : "off");

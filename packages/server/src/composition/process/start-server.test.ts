@@ -50,7 +50,7 @@ test("a member that is removed after publishing itself but before serving client
     },
     reaches: () => false,
     stats: undefined,
-    // The last thing before the listeners open.
+    // This is the last call before the listeners open.
     showPages: () => {
       isWaiting = false;
       network.receiverOf(memberId)!.onRemoved();

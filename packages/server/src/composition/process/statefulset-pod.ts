@@ -26,7 +26,7 @@ export interface PodPorts {
 const retryMs = 1_000;
 const watchMs = 10_000;
 const shutdownAttempts = 3;
-/** The ordinals among which members are looked for. */
+/** The number of pod ordinals that are searched for members. */
 const ordinalsMax = 64;
 /** The size that a pod with data assumes if the API is down. */
 const fallbackSize = 3;
@@ -75,7 +75,7 @@ export class StatefulSetPod {
     void this.#trigger.watch(member);
     for (; !member.stopping; await waitMs(this.#ports.clock, watchMs)) {
       if (!member.isLeader) continue;
-      // Members are listed before the size is read, so one that a scale-up adds meanwhile is never taken for surplus.
+      // List the members before reading the size, so that one added by a concurrent scale-up is never treated as surplus.
       const members = this.#members();
       await this.#removeSurplus(members, await this.#size());
     }

@@ -70,7 +70,7 @@ test("a transaction is described by the first key of each part", () => {
   });
 });
 
-test("a watch lasts as long as its stream", () => {
+test("a watch's span lasts as long as its stream", () => {
   const { clock, spans, observer, call } = fixture();
   const stream = call(undefined);
   const createRequest = WatchCreateRequest.create({ key: encode("k"), startRevision: 7 });

@@ -26,7 +26,7 @@ import { autopilotExtension } from "./stored-settings.ts";
 
 /** The delays between rounds: when work is requested, when idle, and after a failed action. */
 const pausesMs = { active: 1_000, idle: 5_000, failed: 3_000 };
-/** A request to leave lapses unless it is repeated, so that a member never leaves after its requester gave up. */
+/** A request to leave expires unless it is repeated, so that a member never leaves after its requester gave up. */
 const leaveRequestMs = 5_000;
 /** A transfer counts as failed if its target leads for less than this. */
 const shortLeadershipMs = 60_000;
@@ -150,7 +150,7 @@ export class Autopilot implements Service {
     if (this.#survey !== survey || lifetime.isOver || membership.member(memberId) === undefined) return pausesMs.idle;
     const health = this.#healthOf(survey);
     this.#lastHealth = health;
-    // A transfer that an operator or a shutdown has begun goes first.
+    // A transfer started by an operator or a shutdown takes precedence.
     const action = isCurrent && this.#member.raftStatus().transferee === 0n ? decide(health) : undefined;
     if (action === undefined) return isIdle(health) ? pausesMs.idle : pausesMs.active;
     assert(this.#pause === undefined, "no other round is scheduled during an action");

@@ -93,7 +93,7 @@ function choose(cluster: ClusterHealth): Action | undefined {
   const agreed = pendingSettings(cluster);
   if (agreed !== undefined && cluster.canStoreSettings)
     return { type: "store-settings", settings: agreed, reason: "all responding voters have these flags" };
-  // Stored settings that no member has any more must not cause an action.
+  // Stored settings that no longer match any member's flags must not cause an action.
   const current = agreed === undefined ? cluster : { ...cluster, settings: defaultSettings };
   return promote(current) ?? removeSurplus(current) ?? removeDead(current) ?? moveLeadership(current);
 }
@@ -166,7 +166,7 @@ function removeSurplus(cluster: ClusterHealth): Action | undefined {
   return absent && swapOut(absent, `--target-voters is ${targetVoters}`);
 }
 
-/** Removes a voter that the cluster can do without, unless it may only be restarting. */
+/** Removes a voter that the cluster does not need, unless it may only be restarting. */
 function swapOut({ id, unreachableMs }: MemberHealth, why: string): Action | undefined {
   if (unreachableMs < periods.swapMs) return undefined;
 
@@ -201,7 +201,7 @@ function moveLeadership(cluster: ClusterHealth): Action | undefined {
   const byPriority = ({ priority }: MemberHealth) =>
     `its priority is ${priority}, and the leader's is ${leader.priority}`;
   if (leader.priority === 0) {
-    // This leader should not serve a whole stable period, so the time before its term counts too.
+    // This leader should not stay for a whole stable period, so a member's uptime before this term counts too.
     const running = successors.filter((member) => member.connectedMs >= periods.leadershipMs);
     const ready = running.filter((member) => isHealthyFor(member, stablePeriodMs(member) - periods.leadershipMs));
     return transfer(ready, byPriority);

@@ -92,7 +92,7 @@ export class HealthSurvey {
     });
   }
 
-  /** Starts a member's stable period again, after it failed to take over leadership. */
+  /** Restarts a member's stable period, after it failed to take over leadership. */
   distrust(id: bigint): void {
     const tracked = this.#trackedOf(id);
     tracked.health &&= { ...tracked.health, healthyMs: undefined };

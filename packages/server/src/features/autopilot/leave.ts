@@ -38,7 +38,7 @@ export async function answerLeave(server: LeaveServer, body: Uint8Array): Promis
   const names = textsOf(members);
   if (names.length === 0 || names.includes(""))
     return jsonResponse(statuses.malformed, { message: "give the name or peer URL of each member that is to leave" });
-  // Only a leader with a quorum knows that a name is not that of a member.
+  // Only a leader confirmed by a quorum can be sure that no member has this name.
   if (!(await confirmLeadership(member))) {
     const leaderUrls = membership.member(member.leaderId)?.peerUrls ?? [];
     return jsonResponse(statuses.notLeader, { message: "no leader with a quorum has responded", leaderUrls });
@@ -96,7 +96,7 @@ export async function requestLeave(
   throw new Error(`timed out: ${[...outcomes].map(([url, message]) => `${url}: ${message}`).join("; ")}`);
 }
 
-/** Reads a response. One from another kind of server, or from a member that is starting, gets status 0, like none at all. */
+/** Parses a response. Status 0 means no response, or one from another kind of server or from a starting member. */
 function outcomeOf({ status, body }: PeerResponse): { status: number; message: string; leaderUrls: string[] } {
   const { message, leaderUrls } = fieldsOf(body);
   const isKnown = Object.values<number>(statuses).includes(status);

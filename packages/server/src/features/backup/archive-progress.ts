@@ -74,7 +74,7 @@ export class ArchiveProgress {
     found.checkpoints = await this.timeline.checkpoints();
     found.restorable = found.checkpoints.at(-1);
 
-    // A checkpoint can be ahead of the segments. Their tail is then behind an earlier one.
+    // A checkpoint can be ahead of the segments, in which case the last segment follows an earlier checkpoint.
     for (const index of [...found.checkpoints.map((checkpoint) => checkpoint.index).reverse(), 0]) {
       for await (const segment of this.timeline.segments(index)) found.add(segment);
       if (found.tail !== undefined) break;

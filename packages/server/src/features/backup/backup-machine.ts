@@ -65,7 +65,7 @@ const transitions: Record<State["name"], readonly State["name"][]> = {
 
 /** How often a member on standby lists the segments of a busy cluster, in backup intervals. */
 const standbyListIntervals = 15;
-/** In intervals: how long a member without the timeline's key leaves it to the others, before it starts a timeline with its own key. */
+/** The number of intervals that a member without the timeline's key waits, before it starts a timeline with its own key. */
 const keyChangeIntervals = 45;
 
 /** The status before the first round, which reads the keys. */
@@ -114,7 +114,7 @@ export class BackupMachine {
     return this.#keys.ids[0];
   }
 
-  /** Why this member cannot vouch that a default restore gives the cluster's state as of the lag; undefined if it can. */
+  /** Why a default restore may not give the cluster's state as of the reported lag; undefined if it would. */
   get problem(): string | undefined {
     const state = this.#state;
     if (this.#keys.error !== undefined) return this.#keys.error;
@@ -197,7 +197,7 @@ export class BackupMachine {
     try {
       this.#keys = { ids: (await store.reloadKeys?.()) ?? [] };
     } catch (error) {
-      // The store goes on with its previous keys, which the first round has not learned yet.
+      // The store keeps using its previous keys, but before the first successful round their IDs are unknown.
       if (this.#keys.ids.length === 0) throw error;
       this.#keys = { ids: this.#keys.ids, error: (error as Error).message };
     }
@@ -387,7 +387,7 @@ export class BackupMachine {
     const waiting = recent.stampOf((progress.archivedIndex ?? 0) + 1);
     if (isLast) return waiting !== undefined && progress.archivedIndex !== undefined;
 
-    // After an outage, a member that has not restarted in the meantime knows the times of the waiting entries better.
+    // After an outage, defer to a member that has not restarted: it has more accurate times for the pending entries.
     const defers =
       this.#hadOutage &&
       waiting?.isLate === true &&

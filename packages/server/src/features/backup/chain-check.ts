@@ -9,7 +9,7 @@ import type { ArchiveProgress } from "./archive-progress.ts";
 import type { BackupContext } from "./backup-context.ts";
 import type { Obstacle } from "./segment-writer.ts";
 
-/** In intervals: the pause after each LIST request of a check. A check makes three, and one more per thousand segments. */
+/** The pause after each LIST request, in upload intervals. A check makes three, and one more per thousand segments. */
 const intervalsPerList = 30;
 const namesPerList = 1_000;
 const downloadBytesPerInterval = 16 * 1024;

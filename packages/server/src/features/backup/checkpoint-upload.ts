@@ -47,7 +47,7 @@ export class CheckpointUpload {
     const index = readAppliedIndex(this.#view);
 
     const newest = progress.checkpoints.at(-1);
-    // A checkpoint that replaces a damaged one must sort after it, whatever the clock says.
+    // A checkpoint that replaces a damaged one must sort after it, even if the clock went back.
     const timeMs = Math.max(Math.floor(clock.wallMs()), newest?.index === index ? newest.timeMs + 1 : 0);
     const point = { index, revision: revisionOf(this.#view), timeMs };
     this.name = checkpointName(timeline.path, point);

@@ -160,7 +160,7 @@ export class Replay {
   }
 
   /**
-   * Carries out the archived compactions once the store has grown by a tenth, so that the store and its index stay about as large
+   * Runs the archived compactions once the store has grown by a tenth, so that the store and its index stay about as large
    * as they were in the cluster. Each compaction visits all keys, so carrying out every one would take longer than the replay.
    */
   async #compactIfGrown(): Promise<void> {

@@ -24,7 +24,7 @@ import type { Obstacle, SegmentWriter } from "./segment-writer.ts";
 import { readTimelineRecord, recordTimeline, type TimelineRecord } from "./timeline-record.ts";
 import { Upkeep } from "./upkeep.ts";
 
-/** The cluster's timeline, as one member knows it across its turns as uploader and on standby. */
+/** The cluster's timeline as one member tracks it, both while uploading and on standby. */
 export interface Target {
   readonly record: TimelineRecord;
   readonly progress: ArchiveProgress;
@@ -163,7 +163,7 @@ export class Uploader {
     await this.#uploadSegments();
 
     if (isLast) {
-      // Only a sole member knows that nothing is committed after its last entry.
+      // Only the single voter of a cluster can be sure that nothing is committed after its last entry.
       const isSole = state.membership.voters.length === 1;
       await this.#beat({ activity: "stopped", ...(isSole && { complete: this.#position() }) });
       return undefined;
@@ -192,7 +192,7 @@ export class Uploader {
     return this.#upkeep.finish();
   }
 
-  /** Ends this turn, and aborts a snapshot upload in progress. */
+  /** Stops uploading, and aborts a snapshot upload in progress. */
   abort(): void {
     this.#upkeep.abort();
   }
@@ -228,7 +228,7 @@ export class Uploader {
     return { index: state.store.appliedIndex, timeMs: Math.floor(ports.clock.wallMs()) };
   }
 
-  /** Writes a heartbeat that a quorum backs: a member that is cut off must not call the timeline complete, or outlive another. */
+  /** Writes a heartbeat after a quorum check: a partitioned member must not report the timeline as complete, or as outliving another. */
   async #proveComplete(): Promise<void> {
     const { member } = this.#context;
     const { ports } = member;

@@ -1,17 +1,17 @@
 /**
- * The addresses that a cluster's members take clients at, from the SRV records `_etcd-client-ssl._tcp.DOMAIN` (https) and
+ * The client addresses of a cluster's members, from the SRV records `_etcd-client-ssl._tcp.DOMAIN` (https) and
  * `_etcd-client._tcp.DOMAIN` (http).
  */
 import type { DnsResolver } from "../../ports/index.ts";
 import type { ClientEndpoint } from "./endpoint-pool.ts";
 import { serviceName } from "./srv-cluster.ts";
 
-/** An endpoint that a record names. */
+/** An endpoint from an SRV record. */
 export interface DiscoveredEndpoint extends ClientEndpoint {
   readonly isSecure: boolean;
 }
 
-/** Looks both records up; rejects when neither exists. */
+/** Looks up both SRV records. Rejects if neither exists. */
 export async function clientEndpointsOf(
   dns: DnsResolver,
   { domain, suffix }: { readonly domain: string; readonly suffix: string },

@@ -16,19 +16,19 @@ export interface Endpoint {
   connect(): Promise<ByteStream>;
 }
 
-/** How to reach and log in to the servers that hold the keys. */
+/** The connection settings and credentials for the discovery cluster. */
 export interface GrpcKeysOptions {
   readonly endpoints: readonly Endpoint[];
   readonly requestTimeoutMs: number;
   /** The keep-alive ping interval, at least ten seconds as in gRPC; 0 disables pings. */
   readonly keepAliveMs: number;
   readonly keepAliveTimeoutMs: number;
-  /** Name for the login; empty: no login. */
+  /** The user name to log in with; empty for no authentication. */
   readonly user: string;
   readonly password: string;
 }
 
-/** Status codes after which the next try may succeed. */
+/** Transient status codes, after which a retry may succeed. */
 const passing: ReadonlySet<number> = new Set([
   GrpcCode.cancelled,
   GrpcCode.deadlineExceeded,

@@ -6,7 +6,7 @@ import { LegacyDiscovery } from "./legacy-discovery.ts";
 
 const url = "http://service:4001/v2/keys/token";
 
-/** A v2 key space of one directory. */
+/** A fake v2 key space with a single directory. */
 class FakeService implements WebClient {
   readonly nodes = new Map<string, string>();
   readonly forms: (Readonly<Record<string, string>> | undefined)[] = [];
@@ -41,7 +41,7 @@ test("the first machine bootstraps the cluster, and later ones join the register
   assert.deepEqual(await discoveryOf(service, "c").peers(), ["http://a:7001", "http://b:7001"]);
 });
 
-test("an entry is kept for a week, and renewed long before", async () => {
+test("a registration has a TTL of one week, and is renewed long before it expires", async () => {
   const service = new FakeService();
   const clock = new FakeClock();
   const first = discoveryOf(service, "a", clock);

@@ -12,7 +12,7 @@ export interface LegacyDiscoveryPorts {
   readonly log: Logger;
 }
 
-/** A machine and where it is to be discovered. */
+/** A machine and the discovery service at which it registers. */
 export interface DiscoveredMachine {
   readonly url: string;
   readonly name: string;
@@ -22,7 +22,7 @@ export interface DiscoveredMachine {
 const ttlSeconds = 604_800;
 const renewalMs = (ttlSeconds / 8) * 1_000;
 
-/** A machine's entry at the service, renewed while it runs. */
+/** A machine's registration at the discovery service, renewed while the machine runs. */
 export class LegacyDiscovery {
   readonly #ports: LegacyDiscoveryPorts;
   readonly #machine: DiscoveredMachine;
@@ -30,7 +30,7 @@ export class LegacyDiscovery {
   #timer: Timer | undefined;
   #isOver = false;
 
-  /** Throws with one line when the address cannot be that of a service. */
+  /** Throws a one-line error if the service URL is invalid. */
   constructor(ports: LegacyDiscoveryPorts, machine: DiscoveredMachine) {
     this.#ports = ports;
     this.#machine = machine;
@@ -55,7 +55,7 @@ export class LegacyDiscovery {
     this.#timer = this.#ports.clock.setTimer(renewalMs, () => void this.renew());
   }
 
-  /** Writes the entry, and keeps it; never rejects. */
+  /** Writes the registration and schedules its renewal. Never rejects. */
   async renew(): Promise<void> {
     try {
       await this.#write();

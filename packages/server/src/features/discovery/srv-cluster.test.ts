@@ -10,7 +10,7 @@ const hosts: Record<string, string> = {
   "10.0.0.1": "10.0.0.1",
 };
 
-/** A name server that knows the hosts above and these services. */
+/** Returns a fake DNS resolver with the hosts above and these SRV records. */
 function dnsOf(services: Record<string, readonly ServiceRecord[]>): DnsResolver {
   return {
     async services(name) {

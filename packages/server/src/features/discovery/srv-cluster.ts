@@ -7,7 +7,7 @@
 import type { DnsResolver, Logger } from "../../ports/index.ts";
 import { compareText, joinHostPort, type MemberUrl, parseUrls } from "../../state/membership/index.ts";
 
-/** Names to look up, and the member that is bootstrapping. */
+/** The DNS names to look up, and the member that is bootstrapping. */
 export interface SrvQuestion {
   readonly domain: string;
   /** Suffix from `--discovery-srv-name`; empty: no suffix. */
@@ -22,7 +22,7 @@ interface SrvPorts {
   readonly log: Logger;
 }
 
-/** The initial cluster that the records describe; rejects with etcd's error texts when they describe none. */
+/** Returns the initial cluster from the SRV records. Rejects with etcd's error messages if they describe none. */
 export async function clusterFromSrv(ports: SrvPorts, request: SrvQuestion): Promise<string> {
   const entries: string[] = [];
   const failures: string[] = [];
@@ -87,7 +87,7 @@ async function ownAddresses(dns: DnsResolver, texts: readonly string[]): Promise
   return own;
 }
 
-/** Name of a service: `-ssl` for https, then the operator's suffix. */
+/** Returns the SRV service name, with `-ssl` for https and then the configured suffix. */
 export function serviceName(service: string, { scheme, suffix }: { scheme: "https" | "http"; suffix: string }): string {
   const secured = scheme === "https" ? `${service}-ssl` : service;
   return suffix === "" ? secured : `${secured}-${suffix}`;

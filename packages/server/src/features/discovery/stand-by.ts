@@ -17,7 +17,7 @@ export interface ListedMachine {
 export interface StandbyInfo {
   readonly Running: boolean;
   readonly Cluster: readonly ListedMachine[];
-  /** Pause between two synchronisations, in seconds. */
+  /** Interval between polls of the cluster, in seconds. */
   readonly SyncInterval: number;
 }
 
@@ -29,7 +29,7 @@ export interface StandByParts {
   /** This machine's own peer address. */
   readonly peerUrl: string;
   readonly info: StandbyInfo;
-  /** Addresses to poll besides the machines known. */
+  /** Peer URLs to poll in addition to those of the known machines. */
   readonly peerUrls: readonly string[];
   /** Called with each update; awaited before the next. */
   keep(info: StandbyInfo): Promise<void>;
@@ -84,7 +84,7 @@ export class StandBy {
     this.#parts.onPlace(peerUrls);
   }
 
-  /** The active size of the cluster; undefined if no machine reported it. */
+  /** Polls the cluster, and returns its active size; undefined if no machine reported it. */
   async #sync(): Promise<number | undefined> {
     const { log, peerUrls, keep } = this.#parts;
     const asked = [...new Set([...this.#info.Cluster.map(({ peerURL }) => peerURL), ...peerUrls])];

@@ -105,7 +105,7 @@ class Fixture {
   }
 }
 
-test("initial members wait for each other and all find the same, in the order of arrival", async () => {
+test("initial members wait for each other and all get the same list, in order of registration", async () => {
   const fixture = new Fixture("3");
   const joining = [3n, 1n].map((id) => fixture.join(id));
   for (let hop = 0; hop < 50; hop++) await undefined;
@@ -193,7 +193,7 @@ const refusals: readonly (readonly [string, () => Promise<string>, string])[] = 
 ];
 for (const [name, run, message] of refusals) test(`refused: ${name}`, () => assert.rejects(run(), { message }));
 
-test("refused: two initial members of one name", async () => {
+test("two initial members with the same name are rejected", async () => {
   const fixture = new Fixture("2");
   fixture.service.set("7", "m1=http://10.0.0.7:2380");
   await assert.rejects(fixture.join(1n), { message: "discovery: found duplicate name" });

@@ -55,7 +55,7 @@ export async function discoverV2(ports: V2DiscoveryPorts, url: string, self: Dis
   return clusterOf(found);
 }
 
-/** Reads the size and the registered members; rejects when this member is not and will not be among the first. */
+/** Reads the cluster size and the registered members. Rejects if the cluster is full without this member. */
 async function lookAt(service: V2Service, self: string): Promise<Found> {
   const size = await service.size();
   const { entries, index } = await service.entries();

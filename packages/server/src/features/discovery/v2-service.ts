@@ -71,7 +71,7 @@ export class V2Service {
     throw new Error(response.reason);
   }
 
-  /** Writes a key, whether it is there or not. */
+  /** Creates a key, or overwrites it if it exists. */
   async set(
     name: string,
     { value, ttlSeconds }: { readonly value: string; readonly ttlSeconds: number },
@@ -81,7 +81,7 @@ export class V2Service {
     if ("errorCode" in response) throw new Error(response.reason);
   }
 
-  /** Resolves when something has changed after an index, or when the service thinks that it is time to poll again. */
+  /** Resolves when a key has changed after an index, or when the service ends the long poll. */
   async waitForChange(index: number): Promise<void> {
     const url = `${this.#base}?wait=true&recursive=true&waitIndex=${index + 1}`;
     const response = await this.#web.ask({ method: "GET", url }).catch(unavailable);

@@ -86,7 +86,7 @@ class Fixture {
   }
 }
 
-test("initial members wait for each other and all find the same, in the order of their create revisions", async () => {
+test("initial members wait for each other and all get the same list, in order of create revision", async () => {
   const fixture = await Fixture.of("3");
   const joining: Promise<string>[] = [];
   for (const id of [3n, 1n, 2n]) {

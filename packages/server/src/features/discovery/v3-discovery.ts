@@ -79,7 +79,7 @@ class Registry {
     return this.#keys.waitForChange(this.#members, revision);
   }
 
-  /** Reads the size and the registered members; rejects when the owner of a key is not and will not be among the first. */
+  /** Reads the cluster size and the registered members. Rejects if the cluster is full without the key `own`. */
   async lookFor(own: string): Promise<Found> {
     const size = await this.#size();
     const { entries, revision } = await this.#keys.list(this.#members);

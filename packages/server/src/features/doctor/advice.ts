@@ -27,7 +27,7 @@ export interface MemberFiles {
 /** An action, with where and when to take it. */
 export interface Step {
   readonly action: Action;
-  /** The endpoints of an `etcdctl` command. By default, those at which the cluster works. */
+  /** The endpoints of an `etcdctl` command. By default, the working endpoints are used. */
   readonly endpoints?: readonly string[];
   /** The name of the member on whose machine the command runs. By default, it runs where `doctor` did. */
   readonly host?: string;

@@ -6,14 +6,14 @@ import { reporting } from "./finding.ts";
 
 type Member = doctorpb.ExaminedMember;
 
-/** The voters of a cluster, and the margin that they leave. */
+/** The voters of a cluster, and how many further failures it tolerates. */
 export interface Availability {
   readonly voters: readonly Member[];
   /** The voters that respond, have stored the latest entry and are connected to each other. */
   readonly available: readonly Member[];
   /** Whether the log is in PostgreSQL, where one server suffices. */
   readonly usesJournal: boolean;
-  /** Whether a quorum has confirmed a leader, which takes no disk. */
+  /** Whether a quorum has confirmed a leader, which needs no disk write. */
   readonly hasLeader: boolean;
   /** Whether that quorum also commits entries. */
   readonly hasQuorum: boolean;
@@ -49,7 +49,7 @@ export function witnessOf(voters: readonly Member[]): ReturnType<typeof assessWi
   return assessWitness(witnessId, reports);
 }
 
-/** Returns why a member cannot be relied on, as a predicate; undefined if it can. */
+/** Returns why a member cannot be relied on, as a phrase to follow its name; undefined if it can. */
 export function troubleOf({ id, name, error, report }: Member, members: readonly Member[]): string | undefined {
   if (error !== "") return name === "" ? "was added, but has never started" : `is unreachable (${error})`;
   if (report?.leaderId === 0n && !report.isCurrent) return "has no leader";

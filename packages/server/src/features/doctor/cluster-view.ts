@@ -30,7 +30,7 @@ export interface ClusterView {
   readonly nowMs: number;
 }
 
-/** Returns the view of the best-informed endpoint, completed by the others. At least one result must have an examination. */
+/** Returns the view of the most up-to-date endpoint, merged with the others. At least one result must have an examination. */
 export function viewOf(results: readonly EndpointResult[]): ClusterView {
   const examinations = results.flatMap(({ examination }) => examination ?? []);
   const [best] = examinations.toSorted(byKnowledge);

@@ -132,7 +132,7 @@ test("endpoints that do not respond are reported and leave no margin, although t
   assert.match(findings[0]!.message, /m2:2379 does not respond \(reset\), although m2 runs/);
 });
 
-test("two leaders or two copies of a member are critical whatever is skipped, and the advice changes nothing", () => {
+test("two leaders or two copies of a member are critical even if checks are skipped, and the advice is read-only", () => {
   const majority = [unreachable(1), member(2, { leaderId: 2n }), member(3, { leaderId: 2n })];
   const copies = [1n, 2n].map((runId) => resultAt(Number(runId), [member(1, { runId }), member(2)]));
 
@@ -163,7 +163,7 @@ test("a cluster in which no commit could be tried is not ok", () => {
   assert.equal(diagnoseEndpoints([{ endpoint: "m1", memberId: 1n, examination }]).status, "unknown");
 });
 
-test("a recovery is advised only after a copy and a plan, and not beside a holder of the witness or a running majority", () => {
+test("a recovery is advised only after a copy and a plan, and not while a holder of the witness or a majority is running", () => {
   const leaderless = { isCurrent: false, leaderId: 0n, dataDir: "/var/my etcd" };
   const adviceFor = (members: Member[], access = plainAccess) =>
     diagnoseEndpoints([resultAt(1, members, "no leader")], { access }).findings[0]!.advice;
@@ -195,7 +195,7 @@ test("a waiting server is shown once with its command and its loss, also if it i
   }
 });
 
-test("a member's name cannot leave the comment of a command", () => {
+test("a member's name cannot escape from the shell comment of a command", () => {
   const { commands } = examine(member(1), member(2), { ...unreachable(3), name: "x\n$(id);" }).findings[0]!;
   assert.match(commands[1]!, /member remove 3 {2}# [\w ]+$/);
 });
@@ -219,7 +219,7 @@ test("a member's own report is preferred to one that an earlier release has pass
   assert.equal(diagnoseEndpoints([resultAt(1, healthy), resultAt(3, own)]).members[2]!.ownVersion, "1.2.0");
 });
 
-test("an endpoint of no member gets the current list for --join", () => {
+test("an endpoint that belongs to no member is given the current member list for --join", () => {
   const { findings } = diagnoseEndpoints([resultAt(1, [member(1)]), { endpoint: "new:2379", error: "refused" }]);
   assert.match(findings[0]!.message, /no member advertises it.*--join http:\/\/m1:2380\.$/);
 });

@@ -47,7 +47,7 @@ export interface DiagnosisOptions {
 /** 28 days: cert-manager and ACME clients renew with 30 days left. */
 export const certificateWarningMsDefault = 28 * 86_400_000;
 
-/** The checks that need no report from a member, because other members cover it or it lacks the feature. */
+/** The checks that need no report from a member, because its peers report on it or it lacks the feature. */
 const coveredByPeers: readonly CheckName[] = [
   "quorum",
   "endpoints",
@@ -91,7 +91,7 @@ function diagnoseSilence(results: readonly EndpointResult[], { access = plainAcc
   const destination = { access, endpoints: results.map(({ endpoint }) => endpoint) };
   const findings = [...checkWaiting({ members: [], results })].map((fault) => findingOf(fault, destination));
 
-  // After two recoveries, each side waits because of the other. Their commands together would leave no member with data.
+  // After two recoveries, each side waits because of the other. Running both commands would leave no member with data.
   if (results.filter(({ waiting }) => waiting?.loses).length > 1) {
     const summary =
       "No endpoint serves clients, so there may be no cluster to rejoin. Add the endpoint of a running member. " +

@@ -160,7 +160,7 @@ export class Doctor {
       generation: generation === undefined ? "" : formatId(generation.id),
       isReadOnly: member.isReadOnly,
       compactRevision: member.store.compactRevision,
-      // While a member starts, its server has not added the facts yet.
+      // While a member is starting, the server has not registered its sources of facts yet.
       unchecked: [
         ...(facts.settings === undefined ? ["backup", "certificates", "settings"] : []),
         ...checked.flatMap(({ unchecked }) => unchecked ?? []),

@@ -1,4 +1,4 @@
-/** The checks of the quorum and of the witness. They never claim that a member which does not respond is down. */
+/** The checks of the quorum and of the witness. They never assume that an unresponsive member is down. */
 import { formatId } from "../../state/membership/index.ts";
 import { degradedRisk } from "../witness/index.ts";
 import { type Access, inspect, type Step } from "./advice.ts";

@@ -61,7 +61,7 @@ export class RejoinCheck implements Service {
   async #respond(auth: PeerAuth, token: unknown): Promise<PeerResponse> {
     const refusal = await auth.refusal(this.#member, token);
 
-    // Guessing a token here must leave the same trace as in a join.
+    // A wrong token must be recorded here as it is in a join, so that guessing is noticed.
     if (refusal !== undefined && token !== "") {
       const reason = "a peer presented a join token for a check";
       recordAction(this.#member, { action: "check-join", reason, error: new Error(refusal) });
@@ -101,7 +101,7 @@ export class RejoinCheck implements Service {
       urls.map((url) => within(ports.clock, responseMsMax, requestStatus(this.#client, { url, requester: {} }))),
     );
 
-    // Voters that disagree leave the cluster unnamed.
+    // If the voters disagree, the cluster has no name.
     const [name, ...more] = new Set(responses.flatMap((response) => response?.status?.clusterName || []));
     if (name === undefined || name === own || more.length > 0) return [];
     return [`the cluster's name is ${name}, but --initial-cluster-token is ${own}`];

@@ -115,7 +115,7 @@ export function* checkBackup({ members }: ClusterView): Iterable<Fault> {
     yield { ...warning, message: `The changes of the last ${formatGoDuration(best.lagMs)} cannot be restored yet.` };
 }
 
-/** The member's machine has the credentials, the key and the mount of the archive. */
+/** Runs on the member's host, which has the archive's credentials, key and mount. */
 function backupSteps(member: Reporting, url: string): Step[] {
   const { backupKeyFile } = member.report;
   const key = backupKeyFile ? ["--backup-key-file", backupKeyFile] : [];

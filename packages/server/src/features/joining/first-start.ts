@@ -47,7 +47,7 @@ export function pauseMsAfter(round: number): number {
   return round < 20 ? 250 : 1_000;
 }
 
-/** Finds the place of a member that has no WAL. The caller holds the lock of the data directory. */
+/** Bootstraps or joins a cluster for a member that has no WAL. The caller holds the lock of the data directory. */
 export class FirstStart {
   /** The response to status requests while this member waits; undefined before and afterwards. */
   status: PeerStatus | undefined;
@@ -133,7 +133,7 @@ export class FirstStart {
       case "wait":
         return this.#waits(decision.reason);
       case "called": {
-        // The call is not authenticated, so this member does not send its join token there.
+        // The incoming connection is not authenticated, so this member does not send its join token to that URL.
         const { clusterId, peerUrls } = decision.caller;
         return this.#needsOperator(
           "second-cluster",

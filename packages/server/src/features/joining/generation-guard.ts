@@ -1,5 +1,5 @@
 /**
- * Keeps the generations of a cluster apart (ADR 0033): sends this member's lineage to peers, and judges what they report by theirs.
+ * Keeps the generations of a cluster apart (ADR 0033): sends this member's lineage to peers, and checks their reports by their lineage.
  *
  * A recovery removes all other members, so whoever is in the member list afterwards has joined the new generation. Such a member may
  * still report an earlier one: it is catching up, or it applied the entry under a release that ignores it.

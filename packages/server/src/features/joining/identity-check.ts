@@ -64,7 +64,7 @@ export class IdentityCheck implements PeerGuard {
     return this.#guard?.refusal(peerId, headers);
   }
 
-  /** Records the operator's word that the quarantined data is the member. */
+  /** Records the operator's confirmation that the quarantined data is this member's current data. */
   async overrule({ rivalId }: Quarantine): Promise<void> {
     const { ports, options } = this.#parts;
     const record = await readIncarnations(ports.disk, options);

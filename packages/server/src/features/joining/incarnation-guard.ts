@@ -1,7 +1,7 @@
 /**
  * Admits one incarnation of each peer to Raft traffic, and names the refused ones in a header, so that they quarantine themselves.
  *
- * A refusal needs proof: a lineage that lacks a known run, or a response from another process with the same ID. A new address is none.
+ * A refusal needs proof: a lineage that lacks a known run, or a response from another process with the same ID. A new address is not.
  * An incarnation becomes the known one only after it has taken part at the URLs in the member list. Until then the original can
  * return, after a clone has won a race or the wrong volume was mounted.
  */
@@ -84,7 +84,7 @@ export class IncarnationGuard implements PeerGuard {
     if (incarnation === undefined || peerUrls === undefined || membership.member(peerId) === undefined)
       return undefined;
 
-    // After two members have swapped addresses, each dials itself.
+    // After two members have swapped addresses, each one connects to itself.
     const { token } = incarnation;
     if (token === own.token) return undefined;
 

@@ -169,7 +169,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     return undefined;
   }
 
-  /** Starts the member, like `startMember`. With `--join` and no data, it waits until it has a place in a cluster. */
+  /** Starts the member, like `startMember`. With `--join` and no data, it waits until it can bootstrap or join a cluster. */
   async start(callbacks: MemberCallbacks): Promise<Started> {
     this.#callbacks = callbacks;
     const { disk } = this.#ports;

@@ -12,7 +12,7 @@ import { hasSameItems, memberOf, type PeerStatus, requestStatus, surveyPeers } f
 
 const intervalMs = 1_000;
 
-/** The listed peers, the ways to reach them, and the callback for a member that they no longer count. */
+/** The listed peers, the ways to reach them, and the callback for when they report this member as removed. */
 export interface WatchOptions {
   readonly urls: readonly string[];
   readonly client: PeerClient;
@@ -134,7 +134,7 @@ class UrlUpdate {
     if (!responses.some(({ url, status }) => own.peerUrls.includes(url) && status?.self?.id === own.id))
       return `${own.peerUrls.join(",")} does not lead to this member: check --initial-advertise-peer-urls`;
 
-    // Members that have exchanged addresses wait for each other's URLs, so each gives its old ones up first.
+    // Members that have exchanged addresses wait for each other's URLs, so each releases its old ones first.
     const holder = member.membership.members.find(
       ({ id, peerUrls }) => id !== member.memberId && peerUrls.some((url) => own.peerUrls.includes(url)),
     );

@@ -25,7 +25,7 @@ export interface Participant {
   readonly peerUrls: readonly string[];
 }
 
-/** A cluster in which a new member has a place. */
+/** The cluster that a new member bootstraps or joins. */
 export interface Placement {
   readonly clusterId: string;
   /** Absent if the cluster has no name. */

@@ -1,4 +1,4 @@
-/** The explanations of the quarantines that a doubtful identity causes. */
+/** The explanations for quarantines of a data directory whose identity is in doubt. */
 import type { LogMismatchError } from "@etcd-ts/raft";
 import type { RemovalCause } from "../../state/membership/index.ts";
 import type { JoinConfig } from "./first-start.ts";
@@ -10,7 +10,7 @@ export function copyQuarantine(evidence: string): Quarantine {
   return { code: "copy", reason, loses: "", mayKeepData: true };
 }
 
-/** Returns the quarantine of a directory that has forgotten votes or entries. */
+/** Returns the quarantine of a directory that has lost votes or entries. */
 export function revertedQuarantine(evidence: string): Quarantine {
   const reason = `${evidence}: this data directory was reverted to an older state, for example from a disk snapshot`;
   return { code: "reverted", reason, loses: "", mayKeepData: true };

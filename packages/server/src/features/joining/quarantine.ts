@@ -68,7 +68,10 @@ export async function endQuarantine(disk: Disk, dataDir: string): Promise<void> 
   await removeDecision(disk, dataDir);
 }
 
-/** Implements `etcdutl rejoin`, whether the server waits or is stopped. Returns the quarantine; rejects if the decision does not fit it. */
+/**
+ * Implements `etcdutl rejoin`, whether the server waits or is stopped. Returns the quarantine; rejects if it does
+ * not allow the decision.
+ */
 export async function requestRejoin(
   disk: Disk,
   { dataDir, keepsData }: { readonly dataDir: string; readonly keepsData: boolean },

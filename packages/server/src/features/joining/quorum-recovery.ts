@@ -37,7 +37,7 @@ import { findRecoveryPeers } from "./recovery-peers.ts";
 /** The time for which a survivor looks for peers that make its recovery needless or harmful. */
 const peerSearchMs = 3_000;
 
-/** The surroundings of a member's start. */
+/** The dependencies of `QuorumRecovery` during a member's start. */
 export interface RecoveryParts {
   readonly ports: MemberPorts & ForcedStartPorts;
   readonly options: MemberOptions;
@@ -89,7 +89,7 @@ export class QuorumRecovery {
     assert(!this.isRecovering || this.#terms !== undefined, "a requested recovery has passed its checks");
   }
 
-  /** Leaves no request behind a member that has started, and records what a later recovery must know. */
+  /** Removes the recovery request after the member has started, and records the locations that a later recovery needs. */
   async finish(member: Member): Promise<void> {
     const { ports, options, record } = this.#parts;
     const { disk, backup } = ports;
@@ -105,7 +105,7 @@ export class QuorumRecovery {
     if (options.forceNewCluster === true) await replaceTextFile(disk, { path, text: dataDir });
     else if ((await disk.stat(path)) !== undefined) await disk.remove(path);
 
-    // A member must start on a full disk, and the tool has flags for these.
+    // Only warn: a member must start on a full disk, and `etcdutl recover-quorum` has flags for these locations.
     await recordLocations(disk, dataDir, { walDir, backupUrl: backup?.url ?? backup?.store.url }).catch(
       (error: Error) => ports.log.warn("failed to record the WAL and backup locations", { error: error.message }),
     );
@@ -124,7 +124,7 @@ export class QuorumRecovery {
     this.#unfenced = undefined;
   }
 
-  /** Returns why the request must not be carried out, or undefined after it has set the terms. */
+  /** Returns why the request must be refused. Otherwise sets the `RecoveryTerms` and returns undefined. */
   async #checkRequest(request: RecoveryRequest): Promise<string | undefined> {
     const { ports, options } = this.#parts;
     const survivor = await readSurvivor(ports, options);

@@ -1,5 +1,5 @@
 /**
- * The leader's side of a join: adds the new member as a learner, after removing its former self if that one is gone.
+ * The leader's side of a join: adds the new member as a learner, after removing the member that it replaces, if that one is gone.
  *
  * Neither step can lose a quorum. A learner does not vote, and a member is removed only after a quorum without it has confirmed this
  * leader. Requests run one at a time, each on the committed member list.
@@ -47,7 +47,7 @@ export class Registrar {
   readonly #client: PeerClient;
   readonly #auth: PeerAuth;
   readonly #clusterName: string | undefined;
-  /** The former selves and learners that were unreachable in every check, with the times of the first and the last check. */
+  /** The members to be replaced and the learners that were unreachable in every check, with the times of the first and last check. */
   readonly #unreachable = new Map<bigint, { readonly sinceMs: number; readonly lastMs: number }>();
   #isBusy = false;
 
@@ -116,18 +116,18 @@ export class Registrar {
     const atUrl = membership.members.find(({ peerUrls }) => peerUrls.some((url) => joiner.peerUrls.includes(url)));
     if (atUrl?.name === joiner.name) return atUrl;
 
-    // The name goes first: of two empty members that have swapped addresses, each then frees the URL that the other needs.
+    // Match by name first: if two empty members have swapped addresses, each then frees the URL that the other needs.
     return membership.members.find(({ name }) => name === joiner.name) ?? atUrl;
   }
 
-  /** Removes the former self if it is gone. Returns the response that ends the request otherwise. */
+  /** Removes the member that the joiner replaces, if it is gone. Otherwise returns the response that ends the request. */
   async #replace(
     former: ReadonlyMember,
     { joiner, responses }: { readonly joiner: Participant; readonly responses: readonly StatusResponse[] },
   ): Promise<PeerResponse | undefined> {
     const { cluster, memberId } = this.#member;
     const id = formatId(former.id);
-    // Addresses get reused, so a URL alone does not identify a former self.
+    // Addresses get reused, so a URL alone does not identify the member to replace.
     if (former.name !== joiner.name && former.name !== "")
       return retry(`member ${former.name} (${id}) has this peer URL: use its name to replace it, or remove it`);
     const isRunning = former.id === memberId || responses.some(({ status }) => status?.self?.id === id);

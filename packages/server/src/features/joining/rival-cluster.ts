@@ -19,7 +19,7 @@ export interface RivalSearch {
   readonly isLoneBootstrap: boolean;
 }
 
-/** Returns the ID and a peer URL of a cluster that has a better claim on this server, if there is one. */
+/** Returns the ID and a peer URL of another cluster that this server should belong to, if there is one. */
 export async function findRival(
   client: PeerClient,
   { urls, voters, ignoredIds, isLoneBootstrap }: RivalSearch,

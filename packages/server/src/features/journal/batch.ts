@@ -21,7 +21,7 @@ export const recordKinds = {
 /** One record of a batch. */
 export interface JournalRecord {
   readonly kind: (typeof recordKinds)[keyof typeof recordKinds];
-  /** The term of a duty; otherwise 0. */
+  /** The term of a leader-only entry (`duty`); otherwise 0. */
   readonly term: number;
   readonly data: Uint8Array;
 }

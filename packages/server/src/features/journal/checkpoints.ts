@@ -1,4 +1,4 @@
-/** Stores a stream as the chunks of a checkpoint, and reads it back. The content and its checksum are the caller's. */
+/** Stores a stream as the chunks of a checkpoint, and reads it back. The caller supplies the content and its checksum. */
 import { joined } from "../../lib/bytes.ts";
 import { type Checkpoint, type CheckpointDraft, type JournalDatabase, JournalUnavailableError } from "./database.ts";
 

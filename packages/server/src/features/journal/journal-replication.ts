@@ -138,7 +138,7 @@ function connect(parts: JournalParts & Peers): Replication {
     status: () => statusOf(core, journal),
     start: () => {
       journal.poll();
-      // The first heartbeat follows the first read, so that it can claim a vacant term, and a diverged clone displaces nobody.
+      // Read before the first heartbeat, so that this server can claim a vacant term and a diverged clone displaces no other server.
       void journal.verified.then(() => servers.beat());
     },
     publish: (clientUrls) => publish({ ...parts, clientUrls }),

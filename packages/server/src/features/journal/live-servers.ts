@@ -143,7 +143,7 @@ export class LiveServers {
     if (rows === "taken") return this.#onTaken();
 
     const others = new Map(rows.map((row) => [row.id, JSON.parse(row.info) as ServerInfo]));
-    // The rows may be older than an announcement that arrived meanwhile.
+    // The rows may be older than an announcement that arrived during the query.
     if (announcementCount === this.#announcementCount) {
       this.#others = others;
       this.#updateMembership();

@@ -13,7 +13,7 @@ import type { ClientRequest, RequestResult } from "../../member/index.ts";
 
 const { KV } = services;
 
-/** The reason why a request does not draw on its client's rate limit. */
+/** The reason why a request does not count against its client's rate limit. */
 export type Exemption = "probe" | "release";
 
 /** Returns the exemption that a request qualifies for, if any. A request that cannot be decoded has none. */

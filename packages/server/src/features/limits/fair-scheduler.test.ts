@@ -95,7 +95,7 @@ test("slow slices get no more than a quarter of the time", () => {
   assert.ok(Math.abs(workedMs.get("noisy")! - 250) < 20, String([...workedMs]));
 });
 
-test("the bytes that scans leave to I/O threads count toward their share, and less so with more cores", () => {
+test("the bytes that scans leave to I/O threads count toward their share, with less weight on more cores", () => {
   // Each slice takes 0.5 ms here, and 1.5 ms on a thread.
   for (const [cores, expectedMs] of [
     [2, 62],

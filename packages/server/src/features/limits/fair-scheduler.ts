@@ -22,7 +22,7 @@ const scanShare = 0.25;
 const threadMsPerByte = 1.5 / 2 ** 20;
 const burstMs = 100;
 const reserveMs = 4;
-/** The most that slow slices can overdraw the share. They are slow above all when the machine is short of CPU time. */
+/** The maximum debt that slow slices can incur. Slices are slow mainly when the host is short of CPU time. */
 const debtMsMax = 10;
 /** Long reads stay throttled for this long after the last write. */
 const writeMemoryMs = 50;
@@ -83,7 +83,7 @@ export class FairScheduler {
     return this.#spentMs >= turnMs || this.#shortReads.size > 0;
   }
 
-  /** Makes `handedOver` count: in full on two cores, and less on more, where the threads take less time from other work. */
+  /** Sets the weight of `handedOver`: full on two cores, and lower on more, where the threads compete less with other work. */
   countThreads(cores: number): void {
     this.#handedMsPerByte = threadMsPerByte * Math.min(1, 2 / cores);
   }
@@ -160,7 +160,7 @@ export class FairScheduler {
     this.#creditMs = Math.min(burstMs, this.#creditMs + (startedMs - this.#creditedAtMs) * scanShare);
     this.#creditedAtMs = startedMs;
     if (this.#creditMs < reserveMs && isWriteInFlight?.() === true) return this.#pause(turnMs);
-    // The next call credits the share of this time.
+    // The next call adds the credit earned during this slice.
     const tookMs = this.#runNext(this.#slices);
     this.#creditMs -= tookMs;
     if (writeCount() !== this.#writeCount) this.#wroteAtMs = startedMs;

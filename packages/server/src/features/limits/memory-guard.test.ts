@@ -35,7 +35,7 @@ function fixture() {
   return { use, guard, after };
 }
 
-test("garbage and mapped pages are released, and reject nothing", () => {
+test("garbage and mapped pages are released without rejecting any request", () => {
   const { use, after } = fixture();
   assert.deepEqual(after({ garbage: 80 }), [true, true]);
   assert.deepEqual(after({ mapped: 80 }), [true, true]);
@@ -116,7 +116,7 @@ test("large writes beyond their budget wait in order and stop further uploads, w
   assert.deepEqual([...states(), takesUploads(guard)], ["admitted", "admitted", "admitted", "waiting", true]);
 });
 
-test("writes and reads wait for a burst of pressure to end, and are refused once it persists", () => {
+test("writes and reads wait for a burst of pressure to end, and are rejected if it persists", () => {
   const { guard, after } = fixture();
   const { put } = writes(guard);
   const reads: unknown[] = [];

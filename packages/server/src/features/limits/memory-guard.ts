@@ -32,7 +32,7 @@ const checkMsMin = 10;
 const checkMsMax = 1_000;
 /** While load is shed, garbage collection takes at most 1/`collectRest` of the time. */
 const collectRest = 50;
-/** The same while requests wait for the pressure to end, and the minimum pause between those collections. */
+/** Like `collectRest`, while requests wait for the pressure to end; and the minimum pause between those collections. */
 const urgentCollectRest = 4;
 const urgentCollectMsMin = 100;
 /** Pressure that has lasted this long is not a burst. */
@@ -138,7 +138,7 @@ export class MemoryGuard {
     return this.#pressure < (size === "large" ? memoryPressures.high : memoryPressures.critical);
   }
 
-  /** Returns the obstacle for a request that has no room, under the pressure or in its budget. */
+  /** Returns the `Obstacle` for a request that memory pressure or its budget does not admit. */
   obstacle(kind: ShedKind, size: "small" | "large"): Obstacle {
     const refuse = () => {
       const { grpc, text } = etcdError("memoryLimit");

@@ -90,7 +90,7 @@ test("requests over the limit wait in order, and delay neither reads nor other c
   );
 });
 
-test("a request is refused ahead of its deadline, and at once if it cannot make it or the queue is full", () => {
+test("a waiting request is rejected before its deadline, or at once if the wait would be too long or the queue is full", () => {
   const { clock, queue, submit, set, passing } = fixture();
   const write = (timeoutMs?: number, client = alice) => submit(requestOf("write", client), timeoutMs);
   set("default", { writes: 1 });
@@ -149,7 +149,7 @@ test("reads that waited for bytes are released one response at a time", () => {
   );
 });
 
-test("the default gives each other client its own budget, and spares root, keep-alives, health and administration", () => {
+test("the default limit gives each other client its own budget, and exempts root, keep-alives, health checks and administration", () => {
   const { set, passing } = fixture();
   set("default", { writes: 2, reads: 2 });
   set("user:bob", { writes: 10 });
@@ -170,7 +170,7 @@ test("every named limit that matches applies, and a rejected request costs nothi
   assert.equal(passing("write", clientOf({ user: "web" })), 2);
 });
 
-test("a large response is paid off before the next read", () => {
+test("a large response delays the next read until the budget has refilled", () => {
   const { clock, limiter, check, set, passing } = fixture();
   set("alice", { readBytes: 1000 });
   limiter.observe(requestOf("read", alice), { code: 0, message: "", responseBytes: 2999 });
@@ -180,7 +180,7 @@ test("a large response is paid off before the next read", () => {
   assert.equal(passing("read", alice), 100);
 });
 
-test("written bytes are paid off before the next write, and hold back neither reads nor deletes", () => {
+test("written bytes delay the next write until the budget has refilled, but not reads or deletes", () => {
   const { clock, check, submit, set, passing } = fixture();
   const put = { ...requestOf("write", alice), message: new Uint8Array(2999) };
   set("alice", { writeBytes: 1000 });
@@ -242,7 +242,7 @@ test("statistics keep the busiest of very many addresses, and expire after ten s
   assert.deepEqual(stats.report([]).clients, []);
 });
 
-test("an address loses its port and brackets", () => {
+test("a client address is stripped of its port and brackets", () => {
   const remotes = ["10.0.0.1:5", "[::1]:5", "[::ffff:10.0.0.1]:5", "[fe80::1%eth0]:5", "", "/run/etcd.sock"];
   assert.deepEqual(remotes.map(clientAddressOf), ["10.0.0.1", "::1", "10.0.0.1", "fe80::1%eth0", "local", "local"]);
 });

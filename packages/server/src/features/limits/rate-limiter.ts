@@ -4,7 +4,7 @@
  * default limit, unless it has the role root. A request without a token waits in the `WaitQueue`.
  *
  * Only reads, writes and watches are limited, so keep-alives, health checks, logins and administration always work. Probes
- * and releases (`exempt-requests.ts`) bypass the limit too. So that they are no way around it, probes and releases that release
+ * and releases (`exempt-requests.ts`) bypass the limit too. To prevent abuse of this, probes and releases that release
  * nothing draw on a fixed allowance, and are ordinary requests while that is used up.
  */
 import { grpcCodes, type quotapb, services, TxnRequest } from "@etcd-ts/proto";
@@ -211,7 +211,7 @@ export class RateLimiter {
     return undefined;
   }
 
-  /** Like `#take`. A read also pays for its estimated response, or else one token would release all reads that wait for bytes. */
+  /** Like `#take`. A read is also charged for its estimated response, or else one token would release all reads that wait for bytes. */
   #takeAfterWait(request: ClientRequest): Obstacle | undefined {
     const budgets = this.#refilled(this.#limitsOf(request.client));
     const obstacle = this.#take(request, budgets);
@@ -314,7 +314,7 @@ function refusalOf({ name }: quotapb.RateLimit, allowance: string, retryAfterMs:
   return { code: grpcCodes.resourceExhausted, message, retryAfterMs };
 }
 
-/** Returns whether a request is a transaction that may read a range of keys. A get of one key, as in a failed update, is no list. */
+/** Returns whether a request is a transaction that may read a range of keys. A get of one key, as in a failed update, is not a list. */
 function isTxnThatLists({ method, message }: ClientRequest): boolean {
   const lists = ({ success, failure }: TxnRequest): boolean =>
     [...success, ...failure].some(({ requestRange, requestTxn }) =>

@@ -15,7 +15,7 @@ export interface RecoveryPlan {
   readonly term: number;
   /** No write up to this index is lost. A later leader may have replaced the entries after it. */
   readonly commit: number;
-  /** Whether later writes were acknowledged. `likely`: the witness or the backup shows that the cluster went on. */
+  /** Whether later writes were acknowledged. `likely`: the witness or the backup shows that the cluster made further progress. */
   readonly loss: "none" | "possible" | "likely";
   /** The report for the operator, in sentences. */
   readonly lines: readonly string[];

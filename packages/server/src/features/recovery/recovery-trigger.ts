@@ -3,7 +3,7 @@
  * process holds the data, and leaves this file instead. If it contains `accept-data-loss`, it acts like that flag.
  *
  * Invariant: the file applies only to the state in which it was created. It survives neither a start nor a quorum, and it is void
- * once the log has gone on.
+ * once the log has advanced.
  */
 import { waitMs, within } from "../../lib/wait.ts";
 import { catchUp, type Member, type MemberPorts, memberPaths } from "../../member/index.ts";

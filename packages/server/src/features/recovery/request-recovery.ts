@@ -49,7 +49,7 @@ export async function requestRecovery(ports: RequestPorts, options: RecoveryOpti
 
   // The request comes first: after a crash in between, a repeated command must still have its effect.
   if (request !== undefined) await writeRequest(disk, dataDir, request);
-  // A refusal spends the token too. Otherwise the command would take effect at some later start.
+  // A refusal also uses up the token. Otherwise the command would take effect at some later start.
   if (once !== undefined) await spendToken(disk, { dataDir, once });
   return request === undefined ? result : { ...result, outcome: "scheduled" };
 }

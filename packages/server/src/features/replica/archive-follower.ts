@@ -156,7 +156,7 @@ export class ArchiveFollower {
     await propose([{ check }]);
   }
 
-  /** Clients rely on a revision that never decreases, so a replica that has diverged ahead of its primary keeps its data. */
+  /** Omits checkpoints that are behind the replica, because clients rely on a revision that never decreases. */
   #usable(checkpoints: readonly CheckpointInfo[]): CheckpointInfo[] {
     const revisionMin = this.#parts.machine.record?.position?.revision ?? 0;
     return checkpoints.filter(({ index, revision }) => index >= this.#index && revision >= revisionMin);

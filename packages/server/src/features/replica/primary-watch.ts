@@ -34,7 +34,7 @@ interface Verdict {
   readonly problem?: string | undefined;
   /** Whether the timeline may hold entries of another copy of the primary. */
   readonly isForked?: boolean;
-  /** The timeline on which the same cluster goes on with another key. */
+  /** The timeline that the same cluster continues with another encryption key. */
   readonly successor?: TimelineOverview | undefined;
 }
 
@@ -93,7 +93,7 @@ export class PrimaryWatch {
     const isActive = nowMs - this.#wroteMs <= (quietIntervals + 3) * this.intervalMs;
     if (this.#needsListing) return "all";
 
-    // A primary of a release before 1.0 announces nothing.
+    // A primary of a release before 1.0 writes no heartbeats.
     return isActive || this.#heartbeats.newest === undefined ? "segments" : "none";
   }
 

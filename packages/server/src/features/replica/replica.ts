@@ -123,7 +123,7 @@ export class Replica implements Service {
     const state = this.isReadOnly ? replicaState : isPromoted === true ? "promoted" : "none";
 
     const nowMs = this.#member.ports.clock.wallMs();
-    // A time from the future proves nothing.
+    // A timestamp in the future is not trusted.
     const sinceMs =
       nowMs - Math.max(0, ...[lastChangeMs, idleAtMs].filter((timeMs) => timeMs <= nowMs + clockSkewMsMax));
     const lagMs = state === "following" ? Math.max(0, sinceMs) : 0;

@@ -198,7 +198,7 @@ test("leadership leaves a preferred member while its disk is slow, and returns w
   assert.deepEqual(world.actions, ["store-settings", "transfer-leadership", "transfer-leadership"]);
 });
 
-test("a member whose reports always come too late does not hold up actions for the others", async () => {
+test("a member whose reports are always late does not delay actions for the others", async () => {
   const world = await World.start({}, {}, {});
   const slow = world.host(2).member!.autopilot!;
   const servePeer = slow.servePeer.bind(slow);

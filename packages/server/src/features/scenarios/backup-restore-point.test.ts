@@ -1,4 +1,4 @@
-/** Which point a restore gives, with wrong clocks and while retention runs. */
+/** Tests which point a restore reaches, with wrong clocks and during pruning. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, Request } from "@etcd-ts/proto";

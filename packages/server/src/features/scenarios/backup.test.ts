@@ -215,7 +215,7 @@ test("an archive that was deleted is rebuilt", async () => {
   assert.equal((await archive.restore()).state.store.keyCount, 10);
 });
 
-test("two clusters with the same ID write separate timelines, and a restore asks which one is meant", async () => {
+test("two clusters with the same ID write separate timelines, and a restore requires choosing one", async () => {
   const first = await fixture();
   const host = new FakeHost();
   host.random.uint64();
@@ -309,7 +309,7 @@ for (const source of ["changes", "snapshot"]) {
     const { state } = await archive.restore({}, 5);
     assert.ok(recordsOf(state) <= 3 + 2 * 5, `${recordsOf(state)} records`);
     assert.deepEqual(state.store.range(everything), member.store.range(everything));
-    // The index of a restart: no deleted key comes back.
+    // Rebuild the index as a restart would: no deleted key may reappear.
     state.store.reload();
     assert.equal(state.store.keyCount, 3);
   });
@@ -367,7 +367,7 @@ test("verify notices a segment that replays to other data than the next snapshot
   await assert.rejects(archive.verify(), /\.checkpoint has hash \d+, but replaying the changes before it gives \d+/);
 });
 
-test("tokens and clear passwords are removed from entries", async () => {
+test("tokens and plaintext passwords are removed from entries", async () => {
   const login = etcdserverpb.InternalAuthenticateRequest.encode({ name: "ann", password: "", simpleToken: "SECRET" });
   const user = AuthUserAddRequest.encode(AuthUserAddRequest.create({ name: "ann", password: "SECRET" }));
   const entries = [

@@ -235,7 +235,7 @@ for (let seed = 1; seed <= Number(process.env["REPLICA_SEEDS"] ?? 2); seed++) {
   });
 }
 
-test("a replica that is ahead of its primary reports it, and loads no checkpoint that would take its revision back", async () => {
+test("a replica that is ahead of its primary reports it, and loads no checkpoint that would lower its revision", async () => {
   const sites = new Sites();
   const primary = await sites.startPrimary();
   await sites.startReplica();

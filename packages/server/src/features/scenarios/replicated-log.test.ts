@@ -1,4 +1,4 @@
-/** The contract of `ReplicatedLog`, which Raft and the journal both keep. The logs run inside whole members on fakes. */
+/** The contract of `ReplicatedLog`, which Raft and the journal both fulfil. The logs run inside whole members on fakes. */
 import assert from "node:assert/strict";
 import { describe, type TestContext, test } from "node:test";
 import { PutRequest, wrapInternalRequest } from "@etcd-ts/proto";

@@ -1,4 +1,4 @@
-/** What is read, saved and recovered while a large entry is applied. Leases and probes are covered by the simulation's bystander. */
+/** Tests reads, saves and recovery while a large entry is applied. The simulation covers leases and probes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, LeaseGrantRequest, PutRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";

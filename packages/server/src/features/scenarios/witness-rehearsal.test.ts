@@ -1,4 +1,4 @@
-/** What `ready` and `/readyz` promise, and graceful shutdowns, on clusters whose members each have their own view of the store. */
+/** Tests the guarantees of `ready` and `/readyz`, and graceful shutdowns, when each member has its own view of the store. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";

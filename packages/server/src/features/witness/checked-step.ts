@@ -1,4 +1,7 @@
-/** The invariants of every write to the witness's record. They are asserted before the write, so a bug stops a member and spares the record. */
+/**
+ * The invariants of every write to the witness's record. They are asserted before the write, so a bug stops a
+ * member without corrupting the record.
+ */
 import { decodeWitnessRecord, type WitnessRecord } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
 import type { RecordStep } from "./witness-record.ts";

@@ -17,7 +17,7 @@ import type { RecordStep } from "./witness-record.ts";
 const retryMs = 2_000;
 /** A majority must be able to elect a leader without the witness, so a restarted member waits only this long for it. */
 const readMsMax = 5_000;
-/** The time for which a read of the record vouches for a voter with a short log. */
+/** How long a read of the record remains valid as evidence for accepting a voter with a short log. */
 const clearanceMs = 5_000;
 /** The election timeouts within which a running voter has campaigned. */
 const deferenceTimeouts = 3;
@@ -82,7 +82,7 @@ export class HolderGuard {
     return false;
   }
 
-  /** Reads the witness if there is a doubt to settle, and stops a holder that was fenced. */
+  /** Reads the witness if the state of this member or a voter is in doubt, and stops a holder that was fenced. */
   tick(): void {
     const { leaderId, ports } = this.#member;
     const monitor = this.#monitor();
@@ -97,7 +97,7 @@ export class HolderGuard {
     if (isHolding && monitor.record !== undefined && isFenced(monitor.record)) return this.#stopFenced(monitor.record);
 
     const isUnsettled = this.#standing === "outdated" || (this.#standing !== "current" && leaderId === 0n);
-    // A virtual machine that was reverted together with its memory still believes that it is current.
+    // A virtual machine that was reverted together with its memory cannot otherwise detect that it is outdated.
     const hasDoubt = isUnsettled || this.#suspects.size > 0 || (isHolding && monitor.problem !== "");
     if (!hasDoubt || ports.clock.nowMs() < this.#dueMs) return;
 

@@ -39,7 +39,7 @@ export class WitnessBootstrap {
   #failed(error: Error): void {
     const { clock, log } = this.#member.ports;
     if (this.problem === "") return;
-    // A store with a race would pass the probe sooner or later.
+    // A store with a race condition would eventually pass a repeated probe.
     if (!(error instanceof WitnessError && error.failure === "unsafe")) this.#dueMs = clock.nowMs() + retryMs;
     if (error.message !== this.problem) log.warn("cannot set the witness of --witness-url", { error: error.message });
     this.problem = error.message;

@@ -16,7 +16,7 @@ export class WitnessClient {
   readonly #record: WitnessRecord;
   readonly #guard: CloneGuard;
   #checking: Promise<Uint8Array> | undefined;
-  /** A store that failed the probe is never probed again, because one with a race passes it sometimes. */
+  /** A store that failed the probe is never probed again, because one with a race condition sometimes passes. */
   #probe: "due" | "passed" | WitnessError = "due";
 
   /** `path` is the member's file for its token. */

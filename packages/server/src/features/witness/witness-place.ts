@@ -1,5 +1,5 @@
 /**
- * The objects of one witness. Each `witness set` draws a new ID, so it never touches the objects of another cluster or of an earlier
+ * The objects of one witness. Each `witness set` generates a new ID, so it never touches the objects of another cluster or of an earlier
  * witness at the same URL:
  *
  *   etcd-witness-<ID>/record            the state of the protocol (`witness-record.ts`)

@@ -14,7 +14,7 @@ import type { Member } from "../member.ts";
 import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
 import { text } from "../testing/bare-host.ts";
 
-/** Proposes a request; resolves with the text of its refusal, or empty. */
+/** Proposes a request. Resolves with the error message, or with an empty string on success. */
 function propose(member: Member, field: Parameters<Member["propose"]>[0], raw: Uint8Array): Promise<string> {
   return new Promise((resolve) => member.propose(field, raw, (error) => resolve(error?.message ?? "")));
 }
@@ -38,7 +38,7 @@ async function started(count: number, options = {}): Promise<{ cluster: BareClus
   return { cluster, leader: cluster.leader! };
 }
 
-/** Revisions of the events that a watch of every key is sent. */
+/** Watches all keys, and returns the array that collects the revisions of the events. */
 function watchAll({ watchHub }: Member): number[] {
   const revisions: number[] = [];
   const stream = watchHub.openStream({
@@ -106,7 +106,7 @@ function read(member: Member): Promise<number | string> {
   );
 }
 
-/** Stops a leader's process, with all connections lost, until another member leads. */
+/** Pauses a leader's process and drops all its connections, until another member is the leader. */
 async function stopAndReplace(cluster: BareCluster, leader: BareClusterHost) {
   const rest = others(cluster, leader);
   leader.clock.pause();

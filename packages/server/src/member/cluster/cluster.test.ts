@@ -131,7 +131,7 @@ for (const [how, options] of [
   });
 }
 
-test("writes resume within two election timeouts after the leader falls silent, every time, without etcd's split votes", async () => {
+test("writes resume within two election timeouts after the leader stops responding, every time, without etcd's split votes", async () => {
   for (let round = 0; round < 12; round++) {
     const cluster = await BareCluster.start(3);
     await cluster.pass(round * 37);

@@ -40,7 +40,7 @@ const housekeeping: ReadonlySet<string | undefined> = new Set([
   "downgradeInfoSet",
 ]);
 
-/** Returns the verdict on a report from a peer with this lineage. A peer that sends none is believed. */
+/** Returns the verdict on a report from a peer with this lineage. A peer that sends none is trusted. */
 export function judgeRemoval(own: OwnHistory, peerLineage: string | undefined): RemovalVerdict {
   const theirs = parseLineage(peerLineage);
   if (theirs === undefined) return { action: "leave" };

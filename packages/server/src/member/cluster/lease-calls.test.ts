@@ -6,7 +6,7 @@ import { Lessor } from "../../state/lease/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { LeaseCalls } from "./lease-calls.ts";
 
-/** A member that thinks it leads, with lease 1 of 10 seconds granted a second ago. */
+/** Returns a member that considers itself the leader, and granted lease 1 with a TTL of 10 seconds a second ago. */
 function memberWith(confirmed: boolean) {
   const clock = new FakeClock();
   const common = { clock, log: silentLogger, metrics: new RecordedMetrics() };

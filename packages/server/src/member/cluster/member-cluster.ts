@@ -284,7 +284,7 @@ export class MemberCluster {
     if (this.#removal !== undefined) return;
 
     const { core, onRemoved } = this.#parts;
-    // With --join, the next log lines say what becomes of the data.
+    // With --join, the next log lines report what happens to the data.
     const advice = core.local.options.wantsPromotion ? {} : { advice: "remove the data directory" };
     core.local.ports.log.warn(reason, { "data-dir": core.local.options.dataDir, ...advice });
     this.#removal = core.local.ports.clock.setTimer(removalDelayMs, onRemoved);

@@ -12,7 +12,7 @@ function member(id: bigint, isLearner = false): ReadonlyMember {
   return { id, name: `m${id}`, peerUrls: [`http://m${id}:2380`], clientUrls: [], isLearner };
 }
 
-/** Member 1 leads 2 and 3, all connected for long; 4 is a learner that is in sync. */
+/** Member 1 leads voters 2 and 3, and all have long been connected. Member 4 is a learner that is in sync. */
 function fixture({ strict = true } = {}) {
   const clock = new FakeClock();
   clock.advance(60_000);
@@ -108,7 +108,7 @@ test("without the strict check every change is proposed", async () => {
   assert.equal(configured.length, 2);
 });
 
-test("a learner is promoted when it holds nine tenths of the leader's log, and every outcome is counted", async () => {
+test("a learner is promoted when it has 90 % of the leader's log, and every outcome is counted", async () => {
   const { matches, counted, changes } = fixture();
   matches.set(4n, 89);
   const notReady = "etcdserver: can only promote a learner member which is in sync with leader";
@@ -138,7 +138,7 @@ test("a promotion without a leader times out, and is not counted as failed", asy
 });
 
 for (const url of ["http://127.0.0.1:99999", "nonsense"])
-  test(`${url} is refused as a member's address: nobody could connect to it`, async () => {
+  test(`${url} is rejected as a peer URL, because no peer could connect to it`, async () => {
     const { configured, changes } = fixture();
     const refused = "etcdserver: given member URLs are invalid";
     assert.equal(textOf(await changes.add({ ...newMember, peerUrls: [url] })), refused);

@@ -1,5 +1,5 @@
 /**
- * The one report that members give each other about themselves. Each feature declares a typed section of it, and a request names the
+ * The report that each member serves to its peers about itself. Each feature declares a typed section of it, and a request names the
  * sections that it needs, because some take I/O to produce. A report changes no data, and holds no secret and no key.
  *
  * Release 1.1 has one route for each section instead. Those routes are still served, and are requested from a peer that lacks the report.

@@ -94,7 +94,7 @@ export class StallGuard {
     this.#loopStalled = false;
   }
 
-  /** Real time. A leap of an embedded member's clock is no stall, and a new leader would extend the leases that it expires. */
+  /** Uses real time. A leap of an embedded member's clock is not a stall, and a new leader would extend the leases that it expires. */
   get #nowMs(): number {
     const { clock } = this.#parts;
     return clock.nowMs() - (clock.leaptMs ?? 0);

@@ -31,7 +31,7 @@ function fixture() {
   return { clock, expiry, lessor, asked, revoked, cluster };
 }
 
-test("expired leases are revoked when the quorum confirms the leader, not before", () => {
+test("expired leases are revoked only after a quorum has confirmed the leader", () => {
   const { clock, asked, revoked } = fixture();
   clock.advance(9_900);
   assert.equal(asked.length, 0);

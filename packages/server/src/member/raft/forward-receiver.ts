@@ -37,7 +37,7 @@ export class ForwardReceiver {
     const queue = this.#queue;
     this.#queue = [];
 
-    // The Raft core drops proposals during a transfer. They stay unrecorded, so they can be sent again if the transfer fails.
+    // The Raft core drops proposals during a transfer. They are not recorded, so they can be sent again if the transfer fails.
     const { role, term, transferee } = this.#parts.node.basicStatus();
     if (role !== Role.leader || transferee !== noNode) return;
     if (this.#ledger.term !== term) this.#ledger = new ForwardLedger(term);

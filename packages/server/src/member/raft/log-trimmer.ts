@@ -84,7 +84,7 @@ export class LogTrimmer {
       through = this.#dropSpan();
     }
     if (through === 0) return;
-    // Raft needs a snapshot to stand for the dropped entries. One that is sent takes its index, members and content from the store.
+    // Raft needs a snapshot in place of the dropped entries. When one is sent, its index, members and content come from the store.
     raftLog.createSnapshot(through, { data: noBytes });
     raftLog.compact(through);
   }

@@ -36,7 +36,7 @@ export interface RaftControl {
   reportSnapshot(id: bigint, ok: boolean): void;
   /** Makes the witness count in quorums since an epoch, or not at all with 0: see `RawNode.setWitness`. */
   setWitness(epoch: number): void;
-  /** Sets the receiver of requests to the witness, which owes `reportWitness` for each. */
+  /** Sets the listener for requests to the witness, which must call `reportWitness` for each. */
   onWitnessRequest(listener: (request: WitnessRequest) => void): void;
   /** Reports the witness's stored payload after a request, or undefined after a failure. */
   reportWitness(request: WitnessRequest, payload: Uint8Array | undefined): void;

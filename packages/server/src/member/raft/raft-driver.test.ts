@@ -14,7 +14,7 @@ import { FakeClock } from "../../ports/testing/index.ts";
 import type { LogConsumer } from "../replicated-log.ts";
 import { RaftDriver } from "./raft-driver.ts";
 
-/** The consensus core of member 1 among others, with its log. */
+/** Creates the Raft core and the log of member 1, in a cluster with these other members. */
 function coreAmong(others: readonly bigint[]) {
   const storage = new MemoryStorage();
   const confState = { ...emptyConfState(), voters: [1n, ...others] };
@@ -41,9 +41,9 @@ function leader(others: readonly bigint[] = [], stalls = noStalls()) {
   const { node, storage } = coreAmong(others);
   const appended: number[] = [];
   const applied: number[] = [];
-  /** Commit indexes that were known when the log was written by itself. */
+  /** The commit index at each WAL write that had no entries. */
   const commits: number[] = [];
-  /** Commit indexes that were known when the log was made durable by itself. */
+  /** The commit index at each WAL fsync that had no entries. */
   const synced: number[] = [];
   const holds: string[] = [];
   const failures: string[] = [];
@@ -118,7 +118,7 @@ test("the proposals of one event-loop turn are appended together at its end", ()
   assert.deepEqual(appended, [3, 1]);
 });
 
-test("a commit index and the entries that follow it go out in one message to each", () => {
+test("a commit index and the entries that follow it are sent to each follower in one message", () => {
   const { clock, driver, appended, sent, propose, hear } = leader([2n, 3n]);
   propose();
   sent.length = 0;
@@ -132,7 +132,7 @@ test("a commit index and the entries that follow it go out in one message to eac
   );
 });
 
-test("what does not wait for the end of the turn is appended at once", () => {
+test("a proposal that is not deferred to the end of the turn is appended at once", () => {
   const { appended, propose } = leader();
   propose();
   propose();
@@ -162,7 +162,7 @@ test("after a log failure, no more entries are applied in the same turn", () => 
   assert.deepEqual(applied, []);
 });
 
-test("a commit index that no entries follow is handed to the system with the next tick, once, and without a sync", () => {
+test("a commit index without later entries is written at the next tick, once, and without an fsync", () => {
   const { driver, appended, applied, commits, synced, propose } = leader();
   propose();
   propose();
@@ -239,7 +239,7 @@ test("the log is held only in a turn that both applies and appends entries", () 
   assert.deepEqual(holds, ["held with 0 applied", "released with 1 applied"]);
 });
 
-test("where no writer waits, the log is not held, and messages leave before entries are applied", () => {
+test("without waiting writers, the WAL write is not deferred, and messages are sent before entries are applied", () => {
   const { clock, driver, holds, hear, member } = withBatchUnderWay({ isBusy: true });
   member.hasWaitingWriters = false;
   member.steps.length = 0;
@@ -297,7 +297,7 @@ test("a busy leader starts the next batch when all its writers have proposed aga
   }
 });
 
-test("entries for a follower that catches up do not make writers count twice", () => {
+test("entries sent to a follower that is catching up do not make writers count twice", () => {
   const { clock, driver, appended, hear } = withOneWriterMissing({ isBusy: true });
   driver.run((node) => node.reportUnreachable(3n));
   for (let i = 0; i < 5; i++) driver.run((node) => node.step(hear(3n, MessageType.heartbeatResp, 0)));

@@ -106,7 +106,7 @@ test("a removed witness stays removed: its ID and a bootstrap setting have no ef
 test("earlier releases cannot read the store until the witness is removed", async () => {
   const { cluster, leader } = await start(2);
   const { backend } = leader.member!.state;
-  // They refuse a key in this bucket that is no member ID.
+  // Earlier releases reject a key in this bucket that is not a member ID.
   const isReadable = () =>
     backend
       .slice(buckets.membersRemoved, { start: new Uint8Array(0), limit: 10 })

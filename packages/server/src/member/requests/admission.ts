@@ -1,5 +1,5 @@
 /**
- * The one point that every client request passes before its work is done, on every API. `api/v3/admitted-call.ts` brings the gRPC
+ * The admission point, which every client request passes before its work is done, on every API. `api/v3/admitted-call.ts` brings the gRPC
  * and JSON calls here, and `api/v2/http-admission.ts` the other HTTP requests. Features add checks, which may delay or refuse a
  * request, and observers, which see its result.
  */

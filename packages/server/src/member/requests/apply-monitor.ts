@@ -1,6 +1,6 @@
 /**
  * Detects that this member has committed entries and applies none, for example because its disk hangs. Such a member still hears
- * from the leader, so nothing else would tell its watchers that they are stale (etcd-io/etcd#13527).
+ * from the leader, so nothing else would notify its watchers that they are stale (etcd-io/etcd#13527).
  *
  * It counts ticks, not time: a pause of the process, after which the member catches up at once, is no stall.
  */

@@ -1,5 +1,5 @@
 /**
- * The storage quota (`--quota-backend-bytes`). Requests that would grow the live store beyond it are rejected before they are
+ * The storage quota (`--quota-backend-bytes`). Requests that would grow the backend beyond it are rejected before they are
  * proposed. As in etcd, a request's cost is estimated as its size plus a fixed overhead per key or lease. Reads, deletes,
  * compactions and lease revocations are always admitted, because they are needed to free space.
  */

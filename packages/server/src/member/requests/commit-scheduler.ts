@@ -1,5 +1,5 @@
 /**
- * Schedules backend commits of the live store's staged writes. Responses do not wait for them, because the WAL already makes the
+ * Schedules backend commits of staged writes. Responses do not wait for them, because the WAL already makes the
  * writes durable. So commits are batched: one starts `intervalMs` after `worthwhileBytes` are staged, when the oldest staged
  * write is `delayMaxMs` old, or immediately at `stagedBytesMax`. Frequent small commits would cost more: each one slows down
  * concurrent WAL fsyncs, which responses do wait for.
@@ -43,7 +43,7 @@ export const commitSchedule: CommitSchedulerOptions = {
   stagedBytesMax: 32 * 1024 * 1024,
 };
 
-/** Commits the live store when its staged writes reach a size or age threshold. */
+/** Commits the backend when its staged writes reach a size or age threshold. */
 export class CommitScheduler {
   readonly #parts: CommitSchedulerParts;
   readonly #options: CommitSchedulerOptions;

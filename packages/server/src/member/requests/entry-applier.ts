@@ -181,7 +181,7 @@ export class EntryApplier {
     let step: IteratorResult<undefined, AppliedRequest>;
 
     do {
-      // Behind an entry of an earlier term, the previous leader's revocations may still be waiting.
+      // While an entry of an earlier term is applied, the previous leader's revocations may still be queued behind it.
       if (entry.term === opened.replicatedLog.leader.term) reads.releaseUrgent();
       await waitMs(clock, 0);
       step = slices.next();

@@ -1,4 +1,4 @@
-/** Members whose v2 trees came from etcd 3.6 or later agree on the indexes of the keys that clients write afterwards. */
+/** Tests that members with v2 trees imported from etcd 3.6 or later assign the same indexes to later writes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Request } from "@etcd-ts/proto";
@@ -18,7 +18,7 @@ async function queuesOf(cluster: BareCluster): Promise<unknown[]> {
   return cluster.hosts.map(({ member }) => [member!.v2.index, member!.v2.peek("/1/queue")?.nodes]);
 }
 
-/** Replaces the member's live store by etcd's database file, and restarts it. */
+/** Replaces the member's backend by etcd's database file, and restarts it. */
 async function takeOver(cluster: BareCluster, host: BareClusterHost): Promise<void> {
   await cluster.finish(host.member!.stop());
   await cluster.kill(host);
@@ -46,7 +46,7 @@ test("after one member is taken over, a write through another gets the same inde
     BareClusterHost,
   ];
   await takeOver(cluster, imported);
-  // Stands for the tree that etcd generated for its last snapshot.
+  // Simulates the tree that etcd generated for its last snapshot.
   for (let i = 0; i < 3; i++) imported.member!.v2.apply(recordClusterVersion("3.7.0"));
   await cluster.until(() => writer.member!.v2.peek(indexMarkerPath) !== undefined);
   const before = Math.max(...cluster.hosts.map(({ member }) => member!.v2.index));

@@ -1,5 +1,5 @@
 /**
- * The bytes of the live store that count against the quota: the pages in use. Free pages do not count, because later writes reuse
+ * The bytes of the backend that count against the quota: the pages in use. Free pages do not count, because later writes reuse
  * them.
  *
  * The same data can take more space here than in a bbolt database, and an
@@ -16,7 +16,7 @@ export type MeasuredStore = Pick<
   "get" | "put" | "sizeBytes" | "sizeInUseBytes" | "stagedBytes" | "spareBytes"
 >;
 
-/** Measures how much of the storage quota the live store uses. */
+/** Measures how much of the storage quota the backend uses. */
 export class QuotaUsage {
   /** Set while the disk is nearly full, so that the NOSPACE alarm stops writes before the store file fills the disk. */
   countsFreePages = false;

@@ -13,7 +13,7 @@ export type ReadDone = (error: Error | undefined) => void;
 interface Round {
   readonly number: number;
   reads: ReadDone[];
-  /** Whether `releaseConfirmed` has looked at its reads. */
+  /** Whether `releaseConfirmed` has already processed this round. */
   isFiltered?: boolean;
   readonly deadlineMs: number;
   index: number | undefined;

@@ -88,7 +88,7 @@ async function* closing(view: BackendView, pieces: AsyncGenerator<Uint8Array>): 
 }
 
 /**
- * Yields the live store's content for a Go etcd snapshot and its database file. Throws if either is corrupt, or if the database
+ * Yields the backend's content for a Go etcd snapshot and its database file. Throws if either is corrupt, or if the database
  * is ahead of the snapshot.
  */
 export async function* readEtcdSnapshot({ data, metadata }: Snapshot, file: DiskFile): AsyncGenerator<BackendPair> {

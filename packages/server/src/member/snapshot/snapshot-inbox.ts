@@ -45,7 +45,7 @@ export interface SnapshotInboxParts {
   readonly replacements?: Replacements | undefined;
 }
 
-/** Stores received snapshots and installs them in the live store. */
+/** Stores received snapshots and installs them in the backend. */
 export class SnapshotInbox {
   readonly #parts: SnapshotInboxParts;
   readonly #fsyncSeconds: Histogram;

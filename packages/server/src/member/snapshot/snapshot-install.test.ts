@@ -7,7 +7,7 @@ import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
 import { text } from "../testing/bare-host.ts";
 
 const options = { snapshotCount: 10, snapshotCatchupEntries: 2 };
-/** More entries than the leader keeps. */
+/** A lag of more entries than the leader retains. */
 const lag = 14;
 
 /** A cluster of three in which one member repeatedly falls behind. */
@@ -44,7 +44,7 @@ class Laggards {
     return !disk.isOff;
   }
 
-  /** Received content that is still on the disk. */
+  /** Lists the received snapshot content that is still on disk. */
   async leftovers({ name, disk }: BareClusterHost): Promise<string[]> {
     return (await disk.readdir(`${name}.etcd/member/snap`)).filter((file) => file.includes(".store"));
   }

@@ -82,7 +82,7 @@ export class StateReader {
     };
   }
 
-  /** Commits the store and opens a view of everything in it, to be sent as a snapshot; the caller closes it once. */
+  /** Commits the backend and opens a view of all its content, to be sent as a snapshot. The caller must close it once. */
   async view(): Promise<BackendView> {
     const { backend, commitScheduler, clock, snapshotSeconds } = this.#parts;
     await commitScheduler.commit();

@@ -1,5 +1,5 @@
 /**
- * Encodes the live store's content as a stream, for a member that is behind the compacted log. There is one record per key-value
+ * Encodes the backend's content as a stream, for a member that is behind the compacted log. There is one record per key-value
  * pair, with big-endian integers, followed by a trailer that detects truncation and corruption:
  *
  *   | 1 byte length of the bucket's name | name | 4 bytes length | key | 4 bytes length | value |

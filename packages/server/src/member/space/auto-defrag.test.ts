@@ -73,7 +73,7 @@ test("a snapshot in progress and a nearly full disk postpone the run until they 
   assert.equal(world.runs, 1);
 });
 
-test("an unreachable member postpones the run for ten minutes, and a missing majority for good", async () => {
+test("an unreachable member postpones the run for ten minutes, and a missing majority indefinitely", async () => {
   const degraded = fixture(1, ["unreachable", "unsupported"]);
   const cutOff = fixture(1, ["unreachable", "unreachable"]);
   await degraded.pass(590);

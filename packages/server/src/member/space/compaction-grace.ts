@@ -25,7 +25,7 @@ export class CompactionGrace {
     this.#parts = parts;
   }
 
-  /** Runs a defragmentation under the grace. */
+  /** Runs a defragmentation, and exempts the growth that it causes from the quota. */
   async during(defragment: () => Promise<void>): Promise<void> {
     const { clock, usage, isCompacting, quotaBytes = 0 } = this.#parts;
     usage.discount = undefined;

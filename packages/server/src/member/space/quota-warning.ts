@@ -48,7 +48,7 @@ export class QuotaWarning {
     this.#warnedAtMs = clock.nowMs();
     this.#pauseMs = repeatMs;
 
-    // The warning matters more than the list.
+    // Log the warning even if the prefixes cannot be listed.
     this.largest = await this.#largestPrefixes().catch(() => []);
     log.warn("the store has reached 80% of its quota; delete keys, compact, or raise --quota-backend-bytes", {
       "used-bytes": usedBytes,

@@ -1,5 +1,5 @@
 /**
- * Reconciles the log with the live store at startup. The store holds only committed entries, so its index is known to be committed:
+ * Reconciles the log with the backend at startup. The store holds only committed entries, so its index is known to be committed:
  *
  * - The log's commit index is synced lazily and may be behind the store. It is raised.
  * - A log that ends before the store has lost entries, and perhaps votes, so the member must not rejoin its cluster. Only with

@@ -94,7 +94,7 @@ function runExport(host: BareHost): Promise<unknown> {
   return exportStore(portsOf(host), { options, backend: host.openBackend() });
 }
 
-/** Returns the disk as Go's etcd would have it: with a database and without a live store. */
+/** Returns the disk as Go's etcd would have it: with a database and without a backend. */
 async function withoutStore(disk: FakeDisk): Promise<FakeDisk> {
   const copy = copyOf(disk);
   await copy.remove(store);
@@ -124,7 +124,7 @@ async function* interrupted(
 ): AsyncGenerator<Outcome> {
   for (let at = 1, isReached = true; isReached; at++) {
     assert.ok(at < 1000, "the operation ends");
-    // A failed append to a segment ends the member, and is the subject of the WAL's own tests.
+    // A failed append to a segment stops the member, which the WAL's own tests cover.
     const fault = ({ kind, path }: DiskOperation) =>
       disk.operationCount === at && !(path.endsWith(".wal") && ["write", "datasync"].includes(kind))
         ? diskErrorCodes.io
@@ -177,7 +177,7 @@ const layouts: readonly Layout[] = [
 
 for (const { title, walDir, volumes, ends } of layouts) {
   for (const by of ends) {
-    test(`a restore into ${title} that ends by ${by} never starts empty, and can be run again`, async () => {
+    test(`a restore into ${title} that is interrupted by ${by} never starts empty, and can be run again`, async () => {
       const source = await goMember();
       const file = await BoltFile.open(await source.disk.open(`${snap}/db`, "read"));
       const options = { ...baseOptions, walDir, revisionBump: 0 };
@@ -208,7 +208,7 @@ for (const { title, walDir, volumes, ends } of layouts) {
 }
 
 for (const by of ["a partial power cut"] as const) {
-  test(`a v2 backup that ends by ${by} never starts with keys missing, and can be run again`, async () => {
+  test(`a v2 backup that is interrupted by ${by} never starts with keys missing, and can be run again`, async () => {
     const source = await stoppedMember();
     const [from, to] = [dataDir, "copy"].map((dir) => ({ dataDir: dir, walDir: undefined }));
     const run = (host: BareHost) => backUpV2(portsOf(host), { from: from!, to: to! });
@@ -229,7 +229,7 @@ for (const by of ["a partial power cut"] as const) {
 }
 
 for (const by of interruptions) {
-  test(`a take-over that ends by ${by} is completed by the next start, which leaves no database`, async () => {
+  test(`an import that is interrupted by ${by} is completed by the next start, which removes the database`, async () => {
     const source = await goMember();
     const before = copyOf(source.disk);
     for (const name of ["0000000000000003.snap.db", "db.tmp.123"]) before.place(`${snap}/${name}`, Uint8Array.of(1));
@@ -244,7 +244,7 @@ for (const by of interruptions) {
     }
   });
 
-  test(`an export that ends by ${by} keeps the member whole, and gives Go's etcd everything or nothing`, async () => {
+  test(`an export that is interrupted by ${by} keeps the member intact, and gives Go etcd everything or nothing`, async () => {
     const source = await stoppedMember();
     for await (const { disk, end } of interrupted(source.disk, { by, run: runExport })) {
       assert.deepEqual((await startedOn(disk)).state, source.state);

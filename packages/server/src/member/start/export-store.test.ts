@@ -65,7 +65,7 @@ async function leave(started: Partial<MemberOptions>, { isKilled = false } = {})
 }
 
 for (const isKilled of [false, true]) {
-  test(`a member that was ${isKilled ? "killed" : "stopped"} leaves all that it held, without its live store`, async () => {
+  test(`a member that was ${isKilled ? "killed" : "stopped"} exports all its data, which is readable without its backend`, async () => {
     const { host, state } = await leave(of34, { isKilled });
     assert.deepEqual(await exported(host), { path: database, clusterVersion: "3.4.0", warnings: [] });
     host.store = new MemoryDisk();
@@ -90,7 +90,7 @@ test("an interrupted export leaves the member unchanged, and no incomplete direc
   await put(host, member, "later");
   const state = await stateOf(member);
   await member.stop();
-  // Earlier releases left a database behind, which must not be taken for the new one.
+  // Earlier releases left a database behind, which must not be mistaken for the new one.
   host.disk.place(database, older);
 
   let refusals = 0;

@@ -1,6 +1,6 @@
 /**
  * Converts a stopped member's data directory so that Go etcd can start on it. The WAL and snapshot files already use etcd's
- * format; only the live store needs converting. Each step is durable before the next:
+ * format; only the backend needs converting. Each step is durable before the next:
  *
  * 1. Write a `.snap` file at the store's applied index.
  * 2. Rewrite the later entries in the form that the target release reads.

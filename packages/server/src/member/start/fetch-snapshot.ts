@@ -106,7 +106,7 @@ class SnapshotFetcher implements PeerReceiver {
 
     this.#isReceiving = true;
     try {
-      // A snapshot of Go's etcd may lack the v2 keys.
+      // A snapshot from Go etcd may lack the v2 keys.
       if (snapshot === undefined || snapshot.data.length > 0 || form?.isDatabase === true) {
         throw new Error("a store is not rebuilt from a database file");
       }

@@ -41,7 +41,7 @@ function memberIdsOf(member: Member): bigint[] {
   return member.membership.members.map(({ id }) => id);
 }
 
-test("a member whose peers are gone becomes a cluster of one, with its data, its IDs and the whole log of a pair", async () => {
+test("a member whose peers are gone becomes a single-member cluster, with its data, its IDs and, as one of two voters, its whole log", async () => {
   const host = new BareHost();
   const { memberId, clusterId } = await strand(host);
   host.disk = host.disk.killProcess();
@@ -88,7 +88,7 @@ test("a power cut at any write of a forced start loses nothing, whether it is fo
   assert.ok(cuts >= 2, `${cuts} cuts`);
 });
 
-test("forcing a member that is alone already loses no acknowledged write, though the commit index in the log lags", async () => {
+test("forcing a single-member cluster loses no acknowledged write, although the commit index in the log lags", async () => {
   const host = new BareHost();
   const first = await host.start();
   for (let i = 0; i < 50; i++) await put(host, first, `key ${i}`);
@@ -122,7 +122,7 @@ function change(type: ConfChange["type"], nodeId: bigint): Pick<Entry, "type" | 
 
 const write = { type: EntryType.normal, data: text("x") } as const;
 
-/** A log of term 3 with these entries from index 1 on, as member 1 finds it. */
+/** Returns member 1's stored log, in term 3, with these entries from index 1 on. */
 function found(entries: readonly Pick<Entry, "type" | "data">[], facts: { commit: number; appliedIndex?: number }) {
   const raftLog = new MemoryStorage();
   raftLog.append(entries.map((entry, i) => ({ ...entry, term: 3, index: i + 1 })));

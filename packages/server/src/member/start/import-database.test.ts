@@ -1,4 +1,4 @@
-/** A member starts on the directory of a member of etcd: a log, snapshot files, and a database instead of a live store. */
+/** Tests a start on Go etcd's data directory: a WAL, snapshot files, and a bbolt database instead of a backend. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseGrantRequest, Request } from "@etcd-ts/proto";
@@ -12,7 +12,7 @@ import { BareHost, countOf, put } from "../testing/bare-host.ts";
 const snapshots = "m1.etcd/member/snap";
 const early = { snapshotCount: 10, snapshotCatchupEntries: 1 };
 
-/** Returns the live store as a database file of etcd. */
+/** Returns the backend's content as an etcd database file. */
 function databaseOf(store: MemoryDisk, storageVersion?: string): Uint8Array {
   const content = { view: new MemoryBackend({ disk: store }).view(), storageVersion, extensionPrefixes: [] };
   const measure = writeDatabase(content);
@@ -48,7 +48,7 @@ interface Left {
   readonly state: unknown;
 }
 
-/** Leaves a directory without a live store. */
+/** Creates a data directory without a backend. */
 async function leave(options = {}): Promise<Left> {
   const host = new BareHost();
   const first = await host.start(options);
@@ -71,7 +71,7 @@ for (const [name, options] of [
   ["a log from its beginning", {}],
   ["a log that begins at a snapshot", early],
 ] as const) {
-  test(`${name}, and a database up to its end: each entry counts once, for keys and for the v2 tree`, async () => {
+  test(`${name}, and a database up to its end: each entry is applied once, for keys and for the v2 tree`, async () => {
     const { host, end, state } = await leave(options);
     host.disk.place(`${snapshots}/db`, end);
     const member = await host.start();
@@ -179,7 +179,7 @@ test("a database that an earlier release left after its import is removed at the
   assert.equal(await host.disk.stat(`${snapshots}/db`), undefined);
 });
 
-test("a database that is ahead of the log is not this member's, and is set aside instead of removed", async () => {
+test("a database that is ahead of the log belongs to another member, and is moved aside instead of removed", async () => {
   const { end } = await leave();
   const host = new BareHost();
   await (await host.start()).stop();

@@ -1,6 +1,6 @@
 /**
  * Imports the data directory of an etcd 3.4 to 3.7 member. The WAL and snapshot files are used as they are; the database,
- * `member/snap/db`, is imported into the live store. The `.snap` file and the database are at different log indexes:
+ * `member/snap/db`, is imported into the backend. The `.snap` file and the database are at different log indexes:
  *
  * - The `.snap` file provides the v2 tree and the members.
  * - Entries between it and the database's index are replayed for the v2 tree and the members only.
@@ -56,7 +56,7 @@ export interface FoundDatabase {
 const pageEntries = 1000;
 
 /**
- * Imports etcd's database into the live store, if there is one, and returns whether it did. After an import the backend is
+ * Imports etcd's database into the backend, if there is one, and returns whether it did. After an import the backend is
  * closed, and the caller must reopen it. A store that Go etcd has since overtaken is replaced; one that is as new as the database
  * is kept. Throws, keeping no partial data, if the database cannot be imported completely.
  */
@@ -138,7 +138,7 @@ async function findDatabase(
   return undefined;
 }
 
-/** Finds an intact database that Go etcd has advanced past the live store's index. Without one, log replay updates the store. */
+/** Finds an intact database that Go etcd has advanced past the backend's index. Without one, log replay updates the store. */
 async function findNewerDatabase(
   { ports, options, storage }: Omit<DatabaseImport, "backend">,
   storeIndex: number,

@@ -1,4 +1,4 @@
-/** A member starts from what `etcdctl backup` leaves: a log, a snapshot file with the v2 tree, a bbolt file. */
+/** Tests a start from the output of `etcdctl backup`: a WAL, a snapshot file with the v2 tree, and a bbolt file. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BulkWriter } from "@etcd-ts/bbolt";
@@ -20,7 +20,7 @@ function bbolt(bucket: string, { keys }: { keys: number }): Uint8Array {
   return file;
 }
 
-/** A data directory without its live store; some keys are in the snapshot file alone, others in the log. */
+/** Returns a data directory without its backend. Some keys are only in the snapshot file, and others in the log. */
 async function backedUp(): Promise<BareHost> {
   const host = new BareHost();
   const member = await host.start({ snapshotCount: 5, snapshotCatchupEntries: 1 });
@@ -70,7 +70,7 @@ test("a bbolt file that cannot be read is refused", async () => {
   await assert.rejects(host.begin(), /snap\/db is damaged/);
 });
 
-test("a member that has lost its live store refuses to start with partial data", async () => {
+test("a member that has lost its backend refuses to start with partial data", async () => {
   const host = await backedUp();
   await assert.rejects(host.begin(), /the live store is missing/);
 });

@@ -1,5 +1,5 @@
 /**
- * Starts from a WAL and a snapshot file without a live store, such as the output of `etcdctl backup`. The snapshot's data is the
+ * Starts from a WAL and a snapshot file without a backend, such as the output of `etcdctl backup`. The snapshot's data is the
  * v2 tree, which also contains the members and the cluster version; the log continues from there. The import is a single backend
  * commit, so an interrupted one starts over.
  *
@@ -26,7 +26,7 @@ export interface Import {
 }
 
 /**
- * Fills an empty live store from the snapshot file, if it contains a v2 tree, and returns whether it did. After an import the
+ * Fills an empty backend from the snapshot file, if it contains a v2 tree, and returns whether it did. After an import the
  * backend is closed, and the caller must reopen it.
  */
 export async function importSnapshot({ ports, options, storage, backend }: Import): Promise<boolean> {
@@ -50,7 +50,7 @@ export async function importSnapshot({ ports, options, storage, backend }: Impor
 }
 
 /**
- * Throws if the import could lose v3 data. A directory of this server that lost its live store resembles a v2 backup, but has no
+ * Throws if the import could lose v3 data. A directory of this server that lost its backend resembles a v2 backup, but has no
  * bbolt file and a cluster version of 3.0 or later.
  */
 async function checkNoV3(v2: V2Store, { ports, options }: Pick<Import, "ports" | "options">): Promise<void> {

@@ -1,5 +1,5 @@
 /**
- * Opens the replicated state from the live store. Each component loads its own buckets, and then the components are linked: keys
+ * Opens the replicated state from the backend. Each component loads its own buckets, and then the components are linked: keys
  * to their leases, and writes to watchers.
  */
 
@@ -25,7 +25,7 @@ export interface MemberState extends CoreState {
   readonly machine: StateMachine;
 }
 
-/** The live store to load the state from, and the values for watch response headers. */
+/** The backend to load the state from, and the values for watch response headers. */
 export interface StateSource {
   readonly backend: Backend;
   readonly identity: Identity;
@@ -108,7 +108,7 @@ export function openState(ports: StatePorts, options: StateOptions, source: Stat
   return { ...core, extensions, machine: new StateMachine(core, extensions) };
 }
 
-/** Reloads all state after a snapshot has replaced the live store's content. Watchers resume from their current revisions. */
+/** Reloads all state after a snapshot has replaced the backend's content. Watchers resume from their current revisions. */
 export function reloadState(state: MemberState): void {
   const { store, lessor, alarms, membership, v2, auth, extensions, watchHub } = state;
   assert(!store.isWriteSuspended, "the state is not reloaded in the middle of an entry");

@@ -12,7 +12,7 @@ export function missingLog({ path, wal }: { readonly path: string; readonly wal:
   );
 }
 
-/** Throws if a directory without a WAL has a live store. A new member creates its WAL first, so the WAL must be missing. */
+/** Throws if a directory without a WAL has a backend. A new member creates its WAL first, so the WAL must be missing. */
 export async function refuseStoreWithoutLog(
   { disk, openBackend }: Pick<MemberPorts, "disk" | "openBackend">,
   options: Pick<MemberOptions, "dataDir" | "walDir">,

@@ -17,7 +17,7 @@ function portsOn(disk: FakeDisk) {
 for (const walDir of [undefined, "/logs/etcd/wal"]) {
   for (const survival of survivals) {
     const where = walDir === undefined ? "in the data directory" : "in a directory of its own";
-    test(`a log ${where} that was just made is there after a power cut that leaves ${survival}`, async () => {
+    test(`a newly created log ${where} survives a power cut that leaves ${survival}`, async () => {
       const options = { dataDir: "/data/etcd", walDir, maxWals: 5 } as MemberOptions;
       const random = new SeededRandom(1);
       const disk = new FakeDisk({ random });
@@ -98,7 +98,7 @@ async function reopened(disk: FakeDisk) {
   return { first, last: raftLog.lastIndex(), opens: [...opens.values()] };
 }
 
-test("the log is read once, from the segment of the newest snapshot on", async () => {
+test("the log is read once, starting at the segment of the newest snapshot", async () => {
   const disk = await writtenDisk({ unrecorded: false });
   const segments = (await disk.readdir("/data/etcd/member/wal")).filter((name) => name.endsWith(".wal")).length;
   const { first, last, opens } = await reopened(disk);

@@ -1,8 +1,8 @@
 /**
  * Opens a member's on-disk state and checks that it is consistent: the directory lock, the WAL, the newest Raft snapshot recorded
- * in the WAL, and the live store. Nothing is modified until the checks have passed.
+ * in the WAL, and the backend. Nothing is modified until the checks have passed.
  *
- * Invariant: the live store is never ahead of the log, because entries are committed to it only after they are in the WAL. A
+ * Invariant: the backend is never ahead of the log, because entries are committed to it only after they are in the WAL. A
  * store that is ahead means that WAL segments are missing, and continuing would lose acknowledged writes.
  */
 import { etcdserverpb } from "@etcd-ts/proto";
@@ -187,7 +187,7 @@ function pointOf(snapshot: Snapshot | undefined): { index: number; term: number 
   return { index, term };
 }
 
-/** Throws if the live store is ahead of the log (see the file header), or ends before the log begins. */
+/** Throws if the backend is ahead of the log (see the file header), or ends before the log begins. */
 export function checkStoreBehindLog(raftLog: MemoryStorage, appliedIndex: number, storePath: string): void {
   const lastIndex = raftLog.lastIndex();
   if (appliedIndex > lastIndex) {

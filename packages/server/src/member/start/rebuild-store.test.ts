@@ -69,7 +69,7 @@ test("a member whose WAL begins at the first entry rebuilds its store alone", as
   await cluster.until(() => countOf(host.member!) === 5);
 });
 
-test("a single member whose WAL was shortened names the restore, and keeps the damaged store", async () => {
+test("a single member whose WAL was truncated recommends a restore, and keeps the corrupt store", async () => {
   const cluster = await BareCluster.start(1, { snapshotCount: 10 });
   await putSome(cluster, 25);
   await cluster.pass(2_000);

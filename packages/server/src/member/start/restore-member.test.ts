@@ -61,7 +61,7 @@ test("a restored member serves the keys at their revisions, and continues from t
   await member.stop();
 });
 
-test("a member that joins a restored cluster gets what was restored, not only what came after", async () => {
+test("a member that joins a restored cluster receives the restored data, not only later writes", async () => {
   const cluster = new BareCluster();
   const bootstrapMembers = ["m1", "m2", "m3"].map((name) => cluster.add(name));
   const initialCluster = bootstrapMembers.map(({ name, url }) => `${name}=${url}`).join(",");
@@ -123,7 +123,7 @@ for (const [where, isThere] of [
   ["that was not there", false],
   ["that was empty", true],
 ] as const) {
-  test(`restoreMember() leaves a data directory ${where} as it was when the snapshot turns out to be damaged`, async () => {
+  test(`restoreMember() leaves a data directory ${where} unchanged if the snapshot is corrupt`, async () => {
     const host = new BareHost();
     if (isThere) await host.disk.mkdir("m1.etcd");
     const before = await host.disk.stat("m1.etcd");
@@ -137,7 +137,7 @@ for (const [where, isThere] of [
   });
 }
 
-test("the largest bump leaves exact revisions", async () => {
+test("revisions stay exact after the largest allowed bump", async () => {
   const host = new BareHost();
   await restore(host, { revisionBump: 9e15 - 5 });
   const member = await host.start();

@@ -1,5 +1,5 @@
 /**
- * Removes Go etcd's databases from `member/snap` once the live store has superseded them. They are never updated here, so a
+ * Removes Go etcd's databases from `member/snap` once the backend has superseded them. They are never updated here, so a
  * job that backs up `member/snap/db` by copying it would keep saving old data and report success.
  */
 import { DiskError } from "../../ports/index.ts";
@@ -9,7 +9,7 @@ import { type DatabaseImport, openDatabase } from "./import-database.ts";
 /** Matches Go etcd's database, its temporary defragmentation and snapshot transfer files, and received snapshots. */
 const databaseName = /^(db|db\.tmp(\.\d+)?|tmp\d+|[0-9a-f]{16}\.snap\.db)$/;
 
-/** Removes Go etcd's stale databases. Call it only after the live store is opened and checked against the log. Failures are only logged. */
+/** Removes Go etcd's stale databases. Call it only after the backend is opened and checked against the log. Failures are only logged. */
 export async function removeStaleDatabases(opened: DatabaseImport): Promise<void> {
   const { disk, log } = opened.ports;
   const dir = memberPaths(opened.options).snapshots;

@@ -151,7 +151,7 @@ test("a directory with a store but no log is not treated as empty, and gets no n
   const first = await host.start({ walDir });
   await put(host, first, "a");
   await first.stop();
-  // The path of the live store, whose content the fake keeps elsewhere.
+  // The path of the backend, whose content the fake keeps elsewhere.
   await host.disk.mkdir("m1.etcd/member/store");
   const refusal = /member\/store belongs to a member whose WAL is not in m1\.etcd\/member\/wal: .*--wal-dir/;
   await assert.rejects(host.start(), refusal);

@@ -1,5 +1,5 @@
 /**
- * A cluster of members on fakes, in one process. Each host has a disk and a live store that outlive its member; all
+ * A cluster of members on fakes, in one process. Each host has a disk and a backend that outlive its member; all
  * share one clock and one network. Tests can stall disks, and kill and restart members. Time advances only while a test waits.
  */
 import assert from "node:assert/strict";

@@ -1,5 +1,5 @@
 /**
- * A fake host for single-member tests. Its disk and the committed content of its live store outlive the member. Time advances
+ * A fake host for single-member tests. Its disk and the committed content of its backend outlive the member. Time advances
  * only while a test waits.
  */
 import assert from "node:assert/strict";
@@ -30,7 +30,7 @@ export abstract class HostFixture<Started extends Member = Member> {
   disk = new FakeDisk({ random: this.random });
   store = new MemoryDisk();
   log: Logger = silentLogger;
-  /** Opens the live store. Tests can replace it, for example to simulate a lost store. */
+  /** Opens the backend. Tests can replace it, for example to simulate a lost store. */
   openBackend = (): Backend => new MemoryBackend({ disk: this.store });
   /** The client for peer requests before the member has joined a cluster. */
   peerClient: PeerClient = new LonelyNetwork();

@@ -1,5 +1,5 @@
 /**
- * A live store whose durability depends on a fake disk, so that a crash at any file operation also affects the store. The content
+ * A backend whose durability depends on a fake disk, so that a crash at any file operation also affects the store. The content
  * stays in memory. A file identifies the current version, and is replaced the same way that the real store replaces its
  * directory.
  */

@@ -10,7 +10,7 @@ import { AppendDecoder, AppendEncoder, EntriesEncoder, MessageDecoder, MessageEn
 /** One in this many pieces is split into two parts. */
 const wholePieces = 8;
 
-/** All links from one run of a member. */
+/** All peer connections of one member process. */
 export class WireLinks {
   readonly #from: bigint;
   readonly #entries = new EntriesEncoder();

@@ -2,35 +2,35 @@
  * The format of LMDB's data file, as lmdb 3.5.9 reads it: pages of one size, numbers in the order of the machine's bytes (little endian on
  * all that lmdb is built for), a B+tree for each database.
  *
- *   page       number 8 | transaction 8 | 0 2 | kind 2 | end of places 2 | start of nodes 2 | places of nodes, 2 each… | free | nodes…
+ *   page       number 8 | transaction 8 | 0 2 | kind 2 | end of offsets 2 | start of nodes 2 | node offsets, 2 each… | free | nodes…
  *   leaf node  value size 4 | flags 2 (1: the value is elsewhere, 2: it is a database) | key size 2 | key | value
  *   branch     child's page 6 | key size 2 | key; the first one has no key
- *   elsewhere  page 8 | transaction 8 | pages 8; that page has the number of pages instead of the two places, and the value follows
+ *   elsewhere  page 8 | transaction 8 | pages 8; that page has the number of pages instead of the two bounds, and the value follows
  *   database   page size 4 (of the first one, else 0) | flags 2 | depth 2 | branch, leaf and overflow pages 8 each | entries 8 | root page 8
  *   meta page  head | magic 4 | version 4 | address 8 | size of the map 8 | free pages (database) | names (database) | last page 8 |
  *              transaction 8 | boot 8
  *
- * The names of databases end with a zero byte. Pages 0 and 1 are meta pages, and the one with the higher transaction counts. Places count from the end of a page's head. Nodes stand at
- * even places and are written from the end of the page down.
+ * The names of databases end with a zero byte. Pages 0 and 1 are meta pages, and the one with the higher transaction is current. Node offsets count from
+ * the end of a page's header. Nodes are at even offsets and are written from the end of the page down.
  */
 
-/** Kinds of pages, as they are written. */
+/** The on-disk values of the page kinds. */
 export const pageKinds = { branch: 1, leaf: 2, overflow: 4, meta: 8 } as const;
 /** Flags of a leaf's node. */
 export const nodeFlags = { plain: 0, elsewhere: 1, database: 2 } as const;
-/** Bytes before the first place of a page. */
+/** Size of the page header, which precedes the node offsets. */
 export const pageHeadBytes = 24;
-/** Bytes of a node without its key and value. */
+/** Size of a node's header, which precedes its key and value. */
 export const nodeHeadBytes = 8;
 /** The size in bytes of a node's offset within a page. */
 export const placeBytes = 2;
 /** The size of a reference to a value in overflow pages. */
 export const elsewhereBytes = 24;
-/** Bytes of a database in its parent. */
+/** Size of a database record in its parent tree or meta page. */
 export const databaseBytes = 48;
-/** Pages before the first one of a tree. */
+/** Number of meta pages, which precede all tree pages. */
 export const metaPages = 2;
-/** The transaction that a new file counts as written by. */
+/** The transaction ID recorded in a newly built file. */
 export const firstTransaction = 1;
 
 /** The number that begins every meta page. */
@@ -52,7 +52,7 @@ export interface DatabaseRecord {
   readonly leafPages: number;
   readonly overflowPages: number;
   readonly entries: number;
-  /** Undefined when it is empty. */
+  /** The root page number; undefined if the database is empty. */
   readonly rootPage: number | undefined;
 }
 
@@ -129,7 +129,7 @@ export function encodeMetaPages(names: DatabaseRecord, { pageBytes, pageCount }:
   return bytes;
 }
 
-/** The sizes that a file's first pages declare. */
+/** The sizes recorded in a file's meta pages. */
 export interface Sizes {
   readonly pageBytes: number;
   readonly pageCount: number;

@@ -1,4 +1,4 @@
-/** One page of a tree that is being filled with nodes in their order. Its memory is used again for the next page. */
+/** A buffer for building one tree page from nodes in key order. It is reused for the next page. */
 import { firstTransaction, nodeHeadBytes, pageHeadBytes, placeBytes } from "./format.ts";
 
 export class PageDraft {
@@ -44,7 +44,7 @@ export class PageDraft {
     return true;
   }
 
-  /** Completes the head for a page of this number; the next node begins a new page in the same memory. */
+  /** Writes the page header with this page number. The next node starts a new page in the same buffer. */
   finish(page: number): void {
     const view = this.#view;
     view.setBigUint64(0, BigInt(page), true);

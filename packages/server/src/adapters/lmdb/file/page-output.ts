@@ -28,7 +28,7 @@ export class PageOutput {
     return this.#pageCount;
   }
 
-  /** Writes a page that was filled; returns its number. */
+  /** Writes a completed page, and returns its page number. */
   page(draft: PageDraft): number {
     const page = this.#pageCount++;
     draft.finish(page);

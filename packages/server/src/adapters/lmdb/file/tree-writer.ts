@@ -45,7 +45,7 @@ export class TreeWriter {
     this.#nodeBytesMax = nodeBytesMax(output.pageBytes);
   }
 
-  /** Returns whether a key sorts after all that were added. */
+  /** Returns whether a key sorts after all keys added so far. */
   accepts(key: Uint8Array): boolean {
     return this.#entries === 0 || compareBytes(key, this.#lastKey) > 0;
   }

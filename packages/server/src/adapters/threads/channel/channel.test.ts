@@ -82,7 +82,7 @@ test("a small view that waits for room is copied, so that it does not keep its b
   assert.deepEqual(received[1]?.payload, new Uint8Array(10).fill(7));
 });
 
-test("one notification serves all that a callback sends", async () => {
+test("all records sent by one callback share one notification", async () => {
   const { near, received, notifications } = pairOf(65_536);
   for (let id = 0; id < 100; id++) near.send(recordOf(id));
   while (received.length < 100) await nextTurn();

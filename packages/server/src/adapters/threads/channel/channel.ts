@@ -111,7 +111,7 @@ export class Channel<Incoming, Outgoing> {
     const last = at === 0 ? record : { ...record, payload: payload.subarray(at) };
     if (!this.#tryWrite(last)) this.#postpone(last, isLent || pinsLargerBuffer(payload));
 
-    // One notification serves all that the current callback sends.
+    // All records sent by the current callback share one notification.
     if (this.#willNotify) return;
     this.#willNotify = true;
     process.nextTick(this.#notifyReader);

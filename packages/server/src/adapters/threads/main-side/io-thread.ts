@@ -196,7 +196,10 @@ export class IoThread {
     this.#onDrained();
   }
 
-  /** Sends the listener's current certificates, unless the thread has them. Only the main thread reads their files, so all agree. */
+  /**
+   * Sends the listener's current certificates, unless the thread has them. Only the main thread reads their files,
+   * so all threads use the same ones.
+   */
   #announce(listener: ThreadedListener): KnownListener {
     const context = listener.tls?.current();
     const earlier = this.#listeners.get(listener);

@@ -9,7 +9,7 @@ import type { MainChannel, SentStatus, ToMain, ToThread } from "../protocol.ts";
 
 /** Bytes that a handler may send beyond the call's own queue on the I/O thread. */
 const streamWindowBytes = 128 * 1024;
-/** The requests of a thread share this much, down to a minimum each, so that many clients that do not read hold little. */
+/** The send window shared by a thread's requests, with a minimum for each. It bounds the buffers of clients that do not read. */
 const sharedWindow = { bytes: 4 * 1024 * 1024, bytesEachMin: 16 * 1024 } as const;
 /** Messages are encoded here, and then copied into the ring. */
 const scratch = new Uint8Array(1024 * 1024);

@@ -19,7 +19,7 @@ export class ThreadReads {
   readonly memory: KvsMemory;
   readonly channel: ThreadChannel;
   readonly #clock: Clock;
-  /** The work that waits for time, in the order of its turns. */
+  /** The work that is waiting for a time slice, in FIFO order. */
   readonly #waiting = new Set<Resumable>();
   /** The end of this turn's slice, once it has begun. */
   #endMs: number | undefined;

@@ -228,7 +228,7 @@ export class ThreadServer {
     this.#checkLater();
   }
 
-  /** Traffic leaves dead buffers, and V8 would let each thread gather more of them than a small memory limit has room for. */
+  /** Collects freed buffers early. V8 would let each thread accumulate more garbage than a small memory limit allows. */
   #collectIfDue(): void {
     if (this.#uncollectedBytes < this.#settings.budgets.connectionBytes / 4 / this.#shared.threadCount) return;
 

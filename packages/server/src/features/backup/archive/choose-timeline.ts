@@ -39,7 +39,7 @@ export async function findTimelines(store: ObjectStore): Promise<TimelineOvervie
 }
 
 async function overviewOf(timeline: Timeline): Promise<TimelineOverview | undefined> {
-  // Read first, so that the listings include everything that it calls complete.
+  // Read the heartbeat first, so that the listings include everything that it reports as complete.
   const heartbeat = await newestHeartbeat(timeline);
   const checkpoints = await timeline.checkpoints();
   const newest = checkpoints.at(-1);

@@ -36,7 +36,7 @@ export interface TimelineOverview {
 /** How a timeline relates to the others. `undecided` is one of several current timelines. */
 export type TimelineStanding = "default" | "undecided" | "side branch" | "superseded";
 
-/** These begin with an operator's act that may be a test. A promotion or a fork next to a running cluster needs a decision. */
+/** Timelines with these reasons may be drills. A promotion or a fork next to a running cluster needs an operator's decision. */
 const outlivable: readonly (TimelineReason | undefined)[] = [
   "bootstrap",
   "restore",
@@ -44,7 +44,7 @@ const outlivable: readonly (TimelineReason | undefined)[] = [
   "key change",
   "divergence",
 ];
-/** These replace their parent, or the timelines that have continued it since. */
+/** Timelines with these reasons supersede their parent, or the timelines that have continued it since. */
 const continuing: readonly (TimelineReason | undefined)[] = ["restore", "promotion", "forced"];
 
 function standingAgainst(one: TimelineOverview, other: TimelineOverview): "side branch" | "superseded" | undefined {
@@ -64,7 +64,7 @@ function standingAgainst(one: TimelineOverview, other: TimelineOverview): "side 
 
 function isOutlivable({ heartbeat }: TimelineOverview, by: TimelineOverview): boolean {
   const { reason, parent, supersedes: ended = [] } = heartbeat?.header ?? {};
-  // A current cluster that changes its key keeps its standing against the others. It loses only against a running copy of itself.
+  // A current cluster that changes its key keeps its rank among the others. It loses only against a running copy of itself.
   if (reason === "key change" && ended.length > 0) return by.timeline.path === parent?.timeline;
   return outlivable.includes(reason);
 }

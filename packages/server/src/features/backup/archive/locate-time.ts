@@ -75,7 +75,7 @@ async function pointsAround({ timeline, checkpoints, end }: TimelineOverview, ti
   return points.concat(near).sort((a, b) => a.index - b.index);
 }
 
-/** Returns how many of the points precede a time, and the episodes of a wrong clock that bear on that number. */
+/** Returns how many of the points precede a time, and the periods of clock error that affect that number. */
 export function cutAt(
   points: readonly { readonly timeMs: number }[],
   timeMs: number,
