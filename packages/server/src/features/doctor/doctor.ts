@@ -81,7 +81,7 @@ export class Doctor {
     clientUrls,
     isLearner,
   }: ReadonlyMember): Promise<doctorpb.ExaminedMember> {
-    const { clock } = this.#member.ports;
+    const { clock, log } = this.#member.ports;
     const known = doctorpb.ExaminedMember.create({
       id,
       name,
@@ -97,6 +97,8 @@ export class Doctor {
       const offset = { minMs: report.finishedMs - Math.ceil(clock.wallMs()), maxMs: report.startedMs - sentMs };
       return { ...known, report, clock: offset };
     } catch (error) {
+      // The examination carries only the message, so the log is the only place for the stack trace of a bug.
+      log.debug("doctor could not examine a member", { member: name, error });
       return { ...known, error: (error as Error).message || "no response", waiting: await this.#waitingAt(peerUrls) };
     }
   }
