@@ -1,10 +1,17 @@
 /** Configures the AWS SDK from an archive's URL, the AWS environment variables and the AWS profile, in this order. */
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
+import type { Agent } from "node:http";
 import { type PutObjectCommandInput, type S3ClientConfig, S3ServiceException } from "@aws-sdk/client-s3";
 import { loadConfig } from "@smithy/core/config";
 import type { S3Location } from "../../features/backup/archive/index.ts";
-import { forwardingAgent, type ProxyChoice, proxyOfEnvironment, tunnellingAgent } from "../http/proxy-agents.ts";
+import {
+  type AgentHooks,
+  forwardingAgent,
+  type ProxyChoice,
+  proxyOfEnvironment,
+  tunnellingAgent,
+} from "../http/proxy-agents.ts";
 import { parseProxy } from "../http/proxy-tunnel.ts";
 
 /** The limits for connecting and for a silent connection. */
@@ -35,8 +42,8 @@ export async function s3ConfigOf(
     expectContinueHeader: false,
     requestHandler: {
       ...timeouts,
-      httpAgent: forwardingAgent(proxyFor, pooling),
-      httpsAgent: tunnellingAgent(proxyFor, { ...pooling, ca }),
+      httpAgent: closingAfterRejectedUploads(forwardingAgent(proxyFor, pooling)),
+      httpsAgent: closingAfterRejectedUploads(tunnellingAgent(proxyFor, { ...pooling, ca })),
     },
   };
 }
@@ -57,6 +64,22 @@ export function describeS3Failure(error: Error): string {
     return "no AWS credentials found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use an AWS profile or role";
   }
   return error.message || ((error as NodeJS.ErrnoException).code ?? error.name);
+}
+
+/**
+ * Makes an agent close a connection on which an upload was rejected. MinIO closes it a little later, without `Connection: close`.
+ * After several lost races of conditional writes, such connections in the pool would use up the retries of the next request.
+ */
+function closingAfterRejectedUploads<Kind extends Agent>(agent: Kind): Kind {
+  const hooks = agent as unknown as AgentHooks;
+  const addRequest = hooks.addRequest.bind(agent);
+  hooks.addRequest = (request, destination) => {
+    request.once("response", ({ statusCode = 0 }) => {
+      if (request.method === "PUT" && statusCode >= 400) request.shouldKeepAlive = false;
+    });
+    addRequest(request, destination);
+  };
+  return agent;
 }
 
 /** Returns the first of the environment variables that is not empty, or else the profile's setting. */

@@ -15,7 +15,7 @@ interface Destination {
 }
 
 /** The methods of Node's agents that are meant to be overridden, which its type declarations lack. */
-interface AgentHooks {
+export interface AgentHooks {
   addRequest(request: ClientRequest, options: Destination): void;
   createConnection(options: Destination, done: (error: Error | null, socket?: Duplex) => void): Duplex | undefined;
 }

@@ -1,9 +1,9 @@
-/** Rate limits and rotated keys, against a mock bucket on loopback. `npm run suite -- witness` uses real S3 servers. */
+/** Rate limits, dropped connections and rotated keys, against a mock bucket on loopback. `npm run suite -- witness` uses real S3 servers. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage } from "node:http";
-import type { AddressInfo } from "node:net";
+import type { AddressInfo, Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
@@ -59,9 +59,14 @@ async function setUp(t: TestContext) {
   };
   rotateKey("first");
 
+  // Like MinIO, the server drops a connection after a failed precondition without announcing it.
+  const doomed = new WeakSet<Socket>();
   const server = createServer((request, response) => {
+    if (doomed.has(request.socket)) return void request.socket.destroy();
+
     void buffer(request).then((content) => {
       const { status, etag, body } = bucket.respond(request, content);
+      if (status === 412) doomed.add(request.socket);
       response.writeHead(status, { etag }).end(body);
     });
   });
@@ -93,6 +98,15 @@ test("a client writes an object at most once per second, and waits if another cl
 test("a bucket that allows one write per second to an object passes the probe", async (t) => {
   const { open } = await setUp(t);
   await probeStore({ store: await open(), random: new SeededRandom(1), witnessId: 1n, clusterId: 2n, memberId: 3n });
+});
+
+test("a read succeeds after rejected writes whose connections the server drops", async (t) => {
+  const { open } = await setUp(t);
+  const store = await open();
+
+  const swaps = ["a", "b", "c", "d"].map((name) => store.swap(name, { ...first, expected: '"outdated"' }));
+  assert.deepEqual(await Promise.all(swaps), [false, false, false, false]);
+  assert.equal(await store.read("a"), undefined);
 });
 
 test("an open witness and an open archive use a rotated key without a failed operation", async (t) => {
