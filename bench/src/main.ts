@@ -4,9 +4,11 @@
  */
 import { spawnSync } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
+import { parseArgs } from "node:util";
 import type { ProcessCluster } from "@etcd-ts/test";
 import { measureBigStore } from "./big-store.ts";
 import { coldStarts, measureColdStart } from "./cold-start.ts";
+import { positive, runCommand } from "./command.ts";
 import { inTurn } from "./in-turn.ts";
 import { bigStoreLoads, type Load, loads } from "./loads.ts";
 import { type Measurement, measure } from "./measurement.ts";
@@ -125,8 +127,12 @@ interface Settings {
 }
 
 /** Runs the benchmark with a command line's arguments and returns the exit code. */
-export async function main(args: readonly string[], ourBinary: string): Promise<number> {
-  const settings = readSettings(args, ourBinary);
+export function main(args: string[], ourBinary: string): Promise<number> {
+  return runCommand(() => compare(readSettings(args, ourBinary)));
+}
+
+/** Measures and prints the selected loads. Throws at the end if any failed. */
+async function compare(settings: Settings): Promise<void> {
   const { effort, binaries } = settings;
   for (const side of sides) console.log(`${side}: ${binaries[side] ?? "missing, left out"}`);
   console.log(`${effort.rounds} rounds of ${effort.seconds} s each, in alternation\n\n${tableHead}`);
@@ -161,7 +167,7 @@ export async function main(args: readonly string[], ourBinary: string): Promise<
   if (counted.length > 0) console.log(`\nfor each operation:\n\n${[countsHead, ...counted].join("\n")}`);
   if (!settings.isQuick && settings.only.length === 0) await checkPerf(binaries);
   if (settings.json !== undefined) writeFileSync(settings.json, `${JSON.stringify(rows, undefined, 2)}\n`);
-  return failures === 0 ? 0 : 1;
+  if (failures > 0) throw new Error(`${failures} of the loads failed`);
 }
 
 /** Selects loads by name: `put-1` is only that load, and `put` is every load whose name contains it. */
@@ -174,30 +180,39 @@ function selectionOf(only: readonly string[]): (name: string) => boolean {
   return (name) => only.length === 0 || only.some((word) => matches(name, word));
 }
 
-function readSettings(args: readonly string[], ourBinary: string): Settings {
-  const rest = [...args];
-  const take = (name: string): string | undefined => {
-    const at = rest.indexOf(name);
-    return at < 0 ? undefined : rest.splice(at, 2)[1];
-  };
-  const isQuick = rest.includes("--quick");
-  const base = isQuick ? quickEffort : fullEffort;
+/** Throws for an unknown option or an invalid number. */
+function readSettings(args: string[], ourBinary: string): Settings {
+  const { values, positionals } = parseArgs({
+    args,
+    allowPositionals: true,
+    options: {
+      quick: { type: "boolean", default: false },
+      counts: { type: "boolean", default: false },
+      only: { type: "boolean", default: false },
+      rounds: { type: "string" },
+      seconds: { type: "string" },
+      keys: { type: "string" },
+      json: { type: "string" },
+      client: { type: "string", default: "wire" },
+      exec: { type: "string", default: ourBinary },
+      etcd: { type: "string", default: "etcd" },
+    },
+  });
+  if (values.only !== positionals.length > 0) throw new Error("name the loads after --only");
+
+  const base = values.quick ? quickEffort : fullEffort;
   const effort: Effort = {
     ...base,
-    rounds: Number(take("--rounds") ?? base.rounds),
-    seconds: Number(take("--seconds") ?? base.seconds),
-    bigStoreKeys: Number(take("--keys") ?? base.bigStoreKeys),
-    client: take("--client") ?? "wire",
+    rounds: positive("--rounds", values.rounds ?? String(base.rounds)),
+    seconds: positive("--seconds", values.seconds ?? String(base.seconds)),
+    bigStoreKeys: positive("--keys", values.keys ?? String(base.bigStoreKeys)),
+    client: values.client,
   };
-  const json = take("--json");
-  const exec = take("--exec") ?? ourBinary;
-  const etcd = take("--etcd") ?? "etcd";
-  const at = rest.indexOf("--only");
-  const only = at < 0 ? [] : rest.slice(at + 1).filter((name) => !name.startsWith("--"));
+
   const binaries: Binaries = {};
-  if (existsSync(exec) || isOnPath(exec)) binaries.ours = exec;
-  if (isOnPath(etcd)) binaries.etcd = etcd;
-  return { effort, isQuick, counts: rest.includes("--counts"), json, only, binaries };
+  if (existsSync(values.exec) || isOnPath(values.exec)) binaries.ours = values.exec;
+  if (isOnPath(values.etcd)) binaries.etcd = values.etcd;
+  return { effort, isQuick: values.quick, counts: values.counts, json: values.json, only: positionals, binaries };
 }
 
 function isOnPath(program: string): boolean {
