@@ -87,7 +87,7 @@ test("a deleted store is detected when the WAL starts after a snapshot", async (
   const next = new EtcdProcess(memberFlags(dataDir, flags));
   assert.deepEqual(await next.exited, { code: 1, signal: null });
   const error = String(next.log.find(({ level }) => level === "error")?.["error"]);
-  assert.match(error, /the live store is missing, and the snapshot file has the v2 keys only/);
+  assert.match(error, /the backend is missing, and the snapshot file has the v2 keys only/);
 });
 
 test("an invalid file in place of a WAL segment is rejected", async (t) => {

@@ -72,5 +72,5 @@ test("a bbolt file that cannot be read is refused", async () => {
 
 test("a member that has lost its backend refuses to start with partial data", async () => {
   const host = await backedUp();
-  await assert.rejects(host.begin(), /the live store is missing/);
+  await assert.rejects(host.begin(), /the backend is missing/);
 });

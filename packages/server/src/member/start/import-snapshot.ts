@@ -59,10 +59,7 @@ async function checkNoV3(v2: V2Store, { ports, options }: Pick<Import, "ports" |
   const { disk } = ports;
   if ((await disk.stat(path)) === undefined) {
     if (v2.peek(versionPath)?.value?.startsWith("2.") === true) return;
-    throw new StoreCorruptionError(
-      paths.store,
-      "the live store is missing, and the snapshot file has the v2 keys only",
-    );
+    throw new StoreCorruptionError(paths.store, "the backend is missing, and the snapshot file has the v2 keys only");
   }
 
   const file = await disk.open(path, "read");

@@ -140,7 +140,7 @@ export class Records {
     const record = isLent ? backend.peek(buckets.key, this.#lookup) : backend.get(buckets.key, this.#lookup);
     if (record !== undefined) return record;
     if (this.#isRetired) throw etcdError("compacted");
-    const reason = `revision ${main}.${sub} is in the index, but not in the live store`;
+    const reason = `revision ${main}.${sub} is in the index, but not in the backend`;
     throw backend.reportCorruption?.(reason) ?? new Error(reason);
   }
 }
