@@ -49,7 +49,7 @@ import type { LogLevel } from "./ports/index.ts";
 const stopGraceMs = 5_000;
 /** How long in-flight calls may take after the member has failed. Those that can complete do so at once. */
 const failGraceMs = 500;
-/** Work that may wait until a fresh member has served its first requests. */
+/** The delay before the `settled` event, which lets a new process serve its first requests before V8 is tuned. */
 const settledMs = 1_000;
 const releaseVersion = "3.7.1";
 

@@ -1,5 +1,5 @@
 /**
- * A histogram of durations that is fine enough for a graph, with four steps per doubling, from a microsecond to half an hour. The buckets of metrics
+ * A histogram of durations for graphs, with four steps per doubling, from a microsecond to half an hour. The Prometheus buckets
  * begin at a millisecond, and most operations are faster than that.
  *
  *   step        0  1  2  3  4  5  6  7  8   9   10  …

@@ -28,7 +28,7 @@ export function quoteKey(key: Uint8Array): string {
   }
 }
 
-/** Returns all keys that have a prefix, as a request names them. */
+/** Returns the `key` and `rangeEnd` with which a request selects all keys that have a prefix. */
 export function keysBelow(prefix: Uint8Array): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
   return { key: prefix.length === 0 ? Uint8Array.of(0) : prefix, rangeEnd: prefixEnd(prefix) };
 }

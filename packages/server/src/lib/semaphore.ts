@@ -27,7 +27,7 @@ export class Semaphore {
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
-  /** Gives a slot back, or to the first in the queue. */
+  /** Releases a slot, which goes to the first waiter if there is one. */
   release(): void {
     const next = this.#waiting.shift();
     if (next === undefined) this.#running--;

@@ -125,7 +125,7 @@ export class Lifecycle {
     replicatedLog.tick();
     requests.reads.tick();
     leaders.tick();
-    // While a large entry is applied in slices, the lag behind it is no stall.
+    // While a large entry is applied in slices, the entries queued behind it do not count as apply lag.
     applyMonitor.tick(requests.appliedIndex, local.state.store.isWriteSuspended ? 0 : replicatedLog.applyLag);
     replication.tick();
 

@@ -85,7 +85,7 @@ export interface ReplicatedLog {
   stop(): void;
 }
 
-/** The log, and what the request path needs with it. */
+/** The replicated log, and the related operations that the request path needs. */
 export interface OpenedLog {
   readonly replicatedLog: ReplicatedLog;
   /** The releases that the other members run and, if it is cheap enough for polling, a way to send them requests. */

@@ -171,7 +171,7 @@ export class RaftEndpoint implements PeerEndpoint {
       return this.#refuse(request, { status: 400, text: "wrong raft message type" });
     const peer = this.#parts.peer(message.from);
     peer?.metrics.receivedBytes.inc(body.length);
-    // A probe for every posted message would double the requests; streams identify a peer that restarted.
+    // Identify the release only while it is unknown, since that may cost a probe. A restarted peer is identified by its new streams.
     if (peer?.release === undefined) peer?.heard(request.headers);
     this.#parts.stats.received(message);
     receiver.onMessages([message]);

@@ -13,7 +13,7 @@ const retryMs = 200;
 /** Dependencies of `ReleaseTracker`: a clock, and a way to probe the peer. */
 export interface ReleaseTrackerParts {
   readonly clock: Clock;
-  /** Probes the peer; resolves with whether it is this server, and rejects when it does not respond. */
+  /** Probes the peer; resolves with whether it runs etcd-ts, and rejects when it does not respond. */
   isOurs(): Promise<boolean>;
   isConnected(): boolean;
 }

@@ -55,7 +55,7 @@ export interface BackendPair extends BackendEntry {
   readonly bucket: Bucket;
 }
 
-/** A part of a bucket: entries with `start <= key < end`, without `end` to the bucket's last, in order. */
+/** A range of a bucket: the entries with `start <= key < end`, in order. Without `end`, it extends to the last key. */
 export interface SliceRange {
   readonly start: Uint8Array;
   readonly end?: Uint8Array | undefined;
@@ -155,7 +155,7 @@ export interface Backend {
   commit(): Promise<void>;
   /** Opens a view of what the last finished commit made durable. */
   view(): BackendView;
-  /** Absent where the store has no file. */
+  /** Lets other threads read committed records. Absent if the store has no file. */
   readonly sharing?: {
     /** Returns a value that is staged and may not be in the file yet. */
     staged(bucket: Bucket, key: Uint8Array): Uint8Array | undefined;
@@ -167,7 +167,7 @@ export interface Backend {
    * the call of `onReplaced` on, which must invalidate everything derived from the old content.
    */
   replace(content: AsyncIterable<BackendPair>, onReplaced?: () => void): Promise<void>;
-  /** Absent where the store has no files. */
+  /** Stores that are written in advance to replace this one. Absent if the store has no files. */
   readonly replacements?: Replacements;
   /** Number of views that are open, such as those of snapshots in progress. */
   readonly openViews?: number;

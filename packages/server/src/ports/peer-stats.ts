@@ -14,7 +14,7 @@ export interface AppendRates {
   readonly recvBandwidthRate: number;
 }
 
-/** Appends of a leader to one follower, and how long they took in milliseconds. */
+/** The counts and latency of a leader's appends to one follower. */
 export interface FollowerStats {
   readonly id: bigint;
   readonly failCount: number;

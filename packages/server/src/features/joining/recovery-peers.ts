@@ -1,5 +1,5 @@
 /**
- * `POST /cluster/recovery`: a survivor names its branch point, and a peer responds whether it has a client's write beyond
+ * `POST /cluster/recovery`: a survivor sends its last log position, and a peer reports whether it has a client write beyond
  * it. The request changes nothing. A member responds as soon as its WAL is open, so also while it waits for the survivor.
  */
 import { assert } from "../../lib/assert.ts";

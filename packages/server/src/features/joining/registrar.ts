@@ -25,7 +25,7 @@ import {
   textOf,
 } from "./protocol.ts";
 
-/** The time for which a member at another address must be unreachable before a new member of the same name replaces it. The same goes for a learner whose slot is needed. */
+/** How long a member must be unreachable before a joiner at another address may take its name, or any joiner its learner slot. */
 export const goneAfterMs = 30_000;
 /** Checks that are further apart than this do not show that a member was unreachable in between. */
 const checkGapMsMax = 15_000;

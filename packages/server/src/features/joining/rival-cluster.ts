@@ -1,5 +1,5 @@
 /**
- * Finds the cluster that this server should be part of, when its data makes it a second one.
+ * Detects that this server's data belongs to a duplicate cluster, and finds the cluster that the server should be part of.
  *
  * A call from another cluster proves little, because addresses are reused. That cluster must also list every voter of this one, by
  * name and URL. And it must have a quorum, or a leftover member could stop the cluster that was restored to replace it.
@@ -15,7 +15,7 @@ export interface RivalSearch {
   readonly voters: readonly Omit<Participant, "id">[];
   /** The ID of this server's cluster, and those that an operator has overruled. */
   readonly ignoredIds: readonly string[];
-  /** Set if this server bootstrapped alone from an empty disk. A cluster without a quorum counts too, then. */
+  /** Set if this server bootstrapped alone from an empty disk. The other cluster then counts even without a quorum. */
   readonly isLoneBootstrap: boolean;
 }
 

@@ -42,7 +42,7 @@ export interface AppenderParts {
   origin(): JournalOrigin | undefined;
   /** Returns whether the next batch must send a hint to the other servers. */
   sendsHint(): boolean;
-  /** Called when an append has ended: with the batch if this attempt stored it, otherwise only the journal knows the outcome. */
+  /** Called when an append has ended. `batch` is set if this attempt stored it; otherwise the caller must read the journal. */
   onAppended(batch: (StoredBatch & { readonly digest: Uint8Array }) | undefined, tookMs: number): void;
   /** Called when a batch is known to be committed, or has been abandoned with an unknown outcome. */
   onOutcome(isCommitted: boolean): void;
@@ -168,7 +168,7 @@ export class Appender {
     return { entryCount: records.length, data, digest: sha256(openDigest, data) };
   }
 
-  /** Removes the proposals that nobody waits for. The ID stays, so this version excludes an earlier one that is still in transit. */
+  /** Removes the proposals that nobody waits for. The batch keeps its ID, so only this version or an earlier one can be stored. */
   #dropAbandoned(batch: Batch): void {
     const { groups, request } = batch;
     const awaited = groups.flatMap(

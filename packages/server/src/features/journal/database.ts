@@ -46,7 +46,7 @@ export interface StoredBatch extends JournalPosition, JournalTerm {
   readonly data: Uint8Array;
 }
 
-/** The running database that served a reading. */
+/** Identifies the database instance that served a read. */
 export interface JournalOrigin {
   /** Identifies the tables. Physical copies and standbys share it; a database that was loaded from a dump does not. */
   readonly tables: string;

@@ -29,7 +29,7 @@ import { Tail, type VerifiedBatch } from "./tail.ts";
 import { WriteMonitor } from "./write-monitor.ts";
 
 const warningPauseMs = 5_000;
-/** How much is read while the local store is busy. Renewals and the contact with the journal need reading to go on. */
+/** The limit on bytes read while the store is busy. Reads continue up to it, because lease renewals and liveness depend on them. */
 const busyBytesMax = 16 * 1024 * 1024;
 /** The memory of an entry apart from its data. */
 const entryOverheadBytes = 128;

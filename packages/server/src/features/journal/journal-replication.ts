@@ -242,7 +242,7 @@ async function loadCheckpoint(parts: JournalParts): Promise<void> {
   core.requests.reads.release(index);
 }
 
-/** Every request with a token needs its digest, so the recent ones are cached. */
+/** The size of the cache of token digests. Every request with a token needs that token's digest. */
 const cachedDigestsMax = 10_000;
 
 /**

@@ -24,7 +24,7 @@ export interface PollScheduleParts {
   poll(): void;
 }
 
-/** One server's timer for polling, and its choice of sending hints. */
+/** Schedules one server's polls, and decides whether its appends send hints. */
 export class PollSchedule {
   readonly #parts: PollScheduleParts;
   #changedMs = Number.NEGATIVE_INFINITY;

@@ -1,5 +1,5 @@
 /**
- * Tracks whether this server can commit to the journal. Reads and heartbeats prove nothing about that: they use other connections,
+ * Tracks whether this server can commit to the journal. Reads and heartbeats do not show that: they use other connections,
  * and wait for no standby. The evidence is a recent append or, on an idle server, a probe that adds no entry.
  */
 

@@ -32,7 +32,7 @@ export function exemptionOf({ method, kind, message, http }: ClientRequest): Exe
   }
 }
 
-/** Returns whether a release failed or found nothing to delete. Unlock and Resign show the latter in their nested calls. */
+/** Returns whether a release failed or found nothing to delete. For Unlock and Resign, only their nested calls show a no-op. */
 export function releasedNothing({ method }: ClientRequest, { code, response, http }: RequestResult): boolean {
   if (code !== grpcCodes.ok) return true;
   if (http !== undefined) return http.status >= 300;
@@ -46,7 +46,7 @@ function isProbe({ key, rangeEnd }: RangeRequest): boolean {
   return rangeEnd.length === 0 && /(^|\/)health$/.test(keyString(key.subarray(-"/health".length)));
 }
 
-/** Gets of single keys are allowed, because Kubernetes reads the key when its conditional delete fails. */
+/** Returns whether a transaction only deletes. It may also get single keys, as Kubernetes does when its conditional delete fails. */
 function onlyDeletes({ compare, success, failure }: TxnRequest): boolean {
   return (
     compare.every(({ rangeEnd }) => rangeEnd.length === 0) &&

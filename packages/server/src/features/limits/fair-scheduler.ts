@@ -83,12 +83,12 @@ export class FairScheduler {
     return this.#spentMs >= turnMs || this.#shortReads.size > 0;
   }
 
-  /** Sets the weight of `handedOver`: full on two cores, and lower on more, where the threads compete less with other work. */
+  /** Sets the time that `handedOver` charges per byte. It is lower above two cores, where I/O threads compete less with other work. */
   countThreads(cores: number): void {
     this.#handedMsPerByte = threadMsPerByte * Math.min(1, 2 / cores);
   }
 
-  /** Counts bytes that a long read has left to an I/O thread toward the share of long reads. */
+  /** Charges long reads for the estimated time that an I/O thread takes to send this many bytes. */
   handedOver(sizeBytes: number): void {
     this.#creditMs -= sizeBytes * this.#handedMsPerByte;
   }

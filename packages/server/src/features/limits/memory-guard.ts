@@ -32,10 +32,10 @@ const checkMsMin = 10;
 const checkMsMax = 1_000;
 /** While load is shed, garbage collection takes at most 1/`collectRest` of the time. */
 const collectRest = 50;
-/** Like `collectRest`, while requests wait for the pressure to end; and the minimum pause between those collections. */
+/** While requests wait for memory, garbage collections are this many times their duration apart, and at least `urgentCollectMsMin`. */
 const urgentCollectRest = 4;
 const urgentCollectMsMin = 100;
-/** Pressure that has lasted this long is not a burst. */
+/** After this long, memory pressure counts as persistent, and requests are rejected instead of delayed. */
 const persistentMs = 10_000;
 /** The interval at which a waiting request is tried again. */
 const retryMs = 5;
@@ -217,7 +217,7 @@ export class MemoryGuard {
     if (bufferBytes <= tightBytes) return;
     for (const connections of this.#connections) {
       let count = connections.shed(connectionBytes);
-      // Requests that flow control holds back are waiting for the pressure to end.
+      // Spare uploads: flow control has only paused them until the pressure ends.
       if (tightBytes < connectionBytes) count += connections.shed(tightBytes, { sparesUploads: true });
       if (count > 0) this.#countShed("stream", count);
     }

@@ -1,7 +1,7 @@
 /**
  * Enforces the replicated rate limits on this member's requests; members do not share budgets. Every named limit that matches a
  * client applies, with one budget for all clients that it matches. A client that none matches gets a budget of its own from the
- * default limit, unless it has the role root. A request without a token waits in the `WaitQueue`.
+ * default limit, unless it has the role root. A request that exceeds a budget waits in the `WaitQueue`.
  *
  * Only reads, writes and watches are limited, so keep-alives, health checks, logins and administration always work. Probes
  * and releases (`exempt-requests.ts`) bypass the limit too. To prevent abuse of this, probes and releases that release
@@ -222,7 +222,7 @@ export class RateLimiter {
     return undefined;
   }
 
-  /** Only after success: otherwise the retry delay would reveal the size of a value that the client may not access. */
+  /** Charges values kept by `ignore_value`. Call it only after success, or the retry delay would reveal a forbidden value's size. */
   #chargeRewrites(request: ClientRequest): void {
     const matches = this.#limitsOf(request.client).filter(({ limit }) => limit.writeBytes > 0);
     if (matches.length === 0) return;

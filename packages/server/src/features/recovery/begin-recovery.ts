@@ -23,7 +23,7 @@ export interface ForcedRecovery {
   readonly survivor: Survivor;
   /** The request to carry out; undefined for `--force-new-cluster`. */
   readonly request: RecoveryRequest | undefined;
-  /** Whether the process advertises other peer URLs than its member has, as a copy for a drill does. */
+  /** Whether the advertised peer URLs differ from the member's stored ones, as when a copy is started for a recovery drill. */
   readonly hasMoved: boolean;
 }
 

@@ -15,7 +15,7 @@ export interface RecoveryPorts extends Pick<MemberPorts, "disk" | "clock" | "ran
   readonly witness?: WitnessOptions | undefined;
 }
 
-/** The evidence of a witness, or the reason why there is none. */
+/** The evidence from a witness, or the error that prevented reading it. */
 export type WitnessFinding = (WitnessEvidence & { readonly isHolderRunning: boolean }) | Error;
 
 /**

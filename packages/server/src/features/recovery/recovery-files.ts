@@ -72,7 +72,7 @@ export async function spendToken(disk: Disk, { dataDir, once }: { dataDir: strin
   await replaceTextFile(disk, { path, text: `${used}${JSON.stringify(once)}\n` });
 }
 
-/** Returns the locations of the last start; none if an earlier release made it. */
+/** Returns the locations that the last start recorded. They are unset if it ran a release that did not record them. */
 export async function readLocations(disk: Disk, dataDir: string): Promise<Locations> {
   const fields = objectIn((await readTextFile(disk, locationsPath(dataDir))) ?? "{}") ?? {};
   return { walDir: textOf(fields["walDir"]), backupUrl: textOf(fields["backupUrl"]) };

@@ -2,7 +2,7 @@
  * The file `recover-quorum` in a pod's data directory. An operator cannot run `etcdutl recover-quorum` while the container's first
  * process holds the data, and leaves this file instead. If it contains `accept-data-loss`, it acts like that flag.
  *
- * Invariant: the file applies only to the state in which it was created. It survives neither a start nor a quorum, and it is void
+ * Invariant: the file applies only to the state in which it was created. A start or a working quorum deletes it, and it is void
  * once the log has advanced.
  */
 import { waitMs, within } from "../../lib/wait.ts";

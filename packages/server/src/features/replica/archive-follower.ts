@@ -105,7 +105,7 @@ export class ArchiveFollower {
 
   async #round(): Promise<void> {
     const { source, machine, propose } = this.#parts;
-    // The install runs before the next entry, so there has to be one.
+    // A checkpoint is installed only before the next entry is applied, so propose an empty command.
     if (machine.record?.isInstallDue === true) await propose([{}]);
     if (source === undefined)
       throw new Error("the leader was started without --replica-of: set that flag on every member");
@@ -248,7 +248,7 @@ export class ArchiveFollower {
       }
     }
 
-    // Content that cannot be decoded must be found here: during the install it would stop every member.
+    // Detect undecodable content now: during the install it would stop every member.
     for await (const _ of decodeContent(proposed()).slices);
     if (machine.record?.partCount !== number)
       throw new Error(`a part of checkpoint ${name} was lost on its way to the log`);

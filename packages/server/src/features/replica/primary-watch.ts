@@ -26,7 +26,7 @@ const blindListMs = 30_000;
 const lineageMsMax = 600_000;
 /** The longest pause between comparisons of the timelines while the replica's is not the default. */
 const doubtMsMax = 60_000;
-/** How long a notice may stay without a response before the primary counts as having left the timeline. */
+/** Upload intervals without a response to a notice, after which the primary counts as having left the timeline. */
 const responseIntervals = 3;
 
 /** The result of comparing the replica's timeline with the others. */
@@ -172,7 +172,7 @@ export class PrimaryWatch {
   }
 }
 
-/** Changes with the facts of a heartbeat that affect which timeline is the default. */
+/** Returns a key made of the heartbeat fields that affect which timeline is the default, to detect changes in them. */
 function standingKeyOf(heartbeat: Heartbeat | undefined): string {
   const { header, problem, notice } = heartbeat ?? {};
   return [header?.outlived.at(-1), header?.choice?.number, problem, notice].join();

@@ -218,7 +218,7 @@ export const replicaExtension: Extension<ReplicaMachine> = {
   kinds: ["replica"],
   keyPrefix: "replica/",
   scope: "cluster",
-  // So that `--replica-of` is still ignored after a promoted cluster is restored.
+  // The record survives a restore, so that a restored promoted cluster still ignores `--replica-of`.
   survivesRestore: true,
   authorizesItself: true,
   fence: {

@@ -152,7 +152,7 @@ export class Replica implements Service {
     const record = () => required(this.#machine.record, "a replica keeps its record");
     if (!record().isPromoted) await this.#propose({ refresh: true });
 
-    // The next check may already be in progress.
+    // Wait for two checks, because the next one to finish may have begun before this call.
     const wanted = record().checkCount + 2;
     for (;;) {
       const { isPromoted, checkCount, problem } = record();

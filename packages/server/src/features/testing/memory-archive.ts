@@ -16,7 +16,7 @@ import { type Replay, restorePoint, verifyTimeline } from "../backup/index.ts";
 import { MemoryObjectStore } from "../backup/testing/index.ts";
 import { extensions } from "../index.ts";
 
-/** Runs what is due at once, such as the next batch of a compaction, and never runs later timers. */
+/** A clock that runs immediate work, such as the next batch of a compaction, and never fires later timers. */
 const instantClock: Clock = {
   nowMs: () => 0,
   wallMs: () => 0,

@@ -9,13 +9,13 @@ import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
 
-/** The store has one of these tokens. An empty token stands for a missing object. */
+/** The member's current and next token; the store holds one of the two. An empty token stands for a missing object. */
 interface Tokens {
   readonly held: string;
   readonly next: string | undefined;
 }
 
-/** Finishing an interrupted renewal takes one round, an own renewal another, and a lost response a third. */
+/** The maximum rounds of `renew`. It may need one to finish an interrupted renewal, one for its own, and one after a lost response. */
 const roundsMax = 4;
 
 /** One member's token at one witness. */

@@ -19,7 +19,7 @@ const retryMs = 2_000;
 const readMsMax = 5_000;
 /** How long a read of the record remains valid as evidence for accepting a voter with a short log. */
 const clearanceMs = 5_000;
-/** The election timeouts within which a running voter has campaigned. */
+/** The number of election timeouts within which any running voter will have campaigned. */
 const deferenceTimeouts = 3;
 
 /** `unread`: the first read is in progress. `unknown`: the witness has not responded. `outdated`: it holds the witness with old data. */
@@ -141,7 +141,7 @@ export class HolderGuard {
     const isOutdated = this.#isHeldBy(record, memberId) && (isCopy || record.term > term);
     this.#standing = isOutdated ? "outdated" : "current";
 
-    // One read may come from a cache. And a leader that was elected without this member has all commits.
+    // Report only after two such reads, since one may be cached, and not while another member leads, since it has all commits.
     if (!isOutdated || !wasOutdated || (leaderId !== 0n && !isLeader)) return;
     this.#report(
       `member ${this.#nameOf(memberId)} has committed alone, and this data directory is an older copy of its data`,
@@ -150,7 +150,7 @@ export class HolderGuard {
     events.superseded.emit({ code: "reverted-holder", reason: this.#problem, loses, mayKeepData: false });
   }
 
-  /** A writer of a later epoch counts too, because its release says nothing about the voters that this member knows. */
+  /** Returns whether `id` holds the witness. In a later epoch even a released record counts, because that epoch's voters may differ. */
   #isHeldBy(record: WitnessRecord, id: bigint): boolean {
     const { epoch } = this.#link;
     if (record.writer !== id || epoch === 0) return false;

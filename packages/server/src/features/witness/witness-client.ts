@@ -32,7 +32,7 @@ export class WitnessClient {
   }
 
   /**
-   * Makes the round trips of an update, with the conditional write going to the token, and calls `onRehearsed`. Then probes the store
+   * Rehearses an update by reading the record and renewing the token, and calls `onRehearsed`. Then probes the store
    * if that is due, and returns the record's payload. Overlapping calls share the run of the first.
    */
   check(onRehearsed = () => {}): Promise<Uint8Array> {

@@ -14,13 +14,13 @@ import { connectedVoters } from "./witness-peers.ts";
 import type { WitnessPlace } from "./witness-place.ts";
 import type { RecordStep } from "./witness-record.ts";
 
-/** Each check costs one small write. */
+/** The interval between checks of the witness. Each check costs one small write. */
 const checkIntervalMs = 10_000;
 const retryIntervalMs = 2_000;
 
 /** The time that an update of the record may take, however short the election timeout is. */
 export const updateTimeoutMs = 10_000;
-/** The rest of the timeout is left for a conflict, a retry, or a store that has become slower since. */
+/** The time limit of a check's rehearsal. The rest of `updateTimeoutMs` is headroom for a conflict, a retry or a slower store. */
 const rehearsalMsMax = updateTimeoutMs / 4;
 const slowProblem = `the store is too slow for a dependable failover: two reads and a write took more than ${rehearsalMsMax / 1000} s`;
 
@@ -34,7 +34,7 @@ interface Connection {
 /** Opens the store at a URL without contacting it. Rejects if the URL is invalid, with an error that does not quote it. */
 export type OpenWitnessStore = (url: string) => Promise<WitnessStore>;
 
-/** Returns the place of a witness, as a member uses it. */
+/** Returns the `WitnessPlace` through which a member accesses a witness. */
 export function placeOf(
   { ports, clusterId, memberId }: Member,
   { store, witnessId }: Pick<WitnessPlace, "store" | "witnessId">,

@@ -12,7 +12,7 @@ import { connectedVoters, isInHalf, witnessSections } from "./witness-peers.ts";
 
 const peerTimeoutMs = 4_000;
 
-/** The page needs no login, so these name neither the store nor its errors. */
+/** The reasons for failing. `/readyz` needs no login, so they name neither the store nor its errors. */
 const reasons = {
   unusable: 'this member cannot use the witness yet; run "etcdctl witness status"',
   unreleased: "the leader has not released the witness yet, so this member could not take over",
@@ -39,7 +39,7 @@ export class WitnessReadiness {
     return reason;
   }
 
-  /** A leader waits only for its first attempt. If it failed too while the store is down, clients would have no endpoint. */
+  /** A leader fails the check only until its first witness update ends. Otherwise a store outage would leave no member ready. */
   #asLeader(monitor: WitnessMonitor | undefined): string | undefined {
     if (this.#hasPassed || monitor === undefined || monitor.hasUpdateFailed) return undefined;
 

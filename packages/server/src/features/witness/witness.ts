@@ -17,7 +17,7 @@ import { WitnessReadiness } from "./witness-readiness.ts";
 import { WitnessRecord } from "./witness-record.ts";
 import { assessWitness } from "./witness-status.ts";
 
-/** Both fit in the default timeout of `etcdctl`. */
+/** The time limits of a check and of a peer's report. Each is below the default timeout of `etcdctl`. */
 const checkMsMax = 3_500;
 const reportMsMax = 4_200;
 const urlLengthMax = 2_048;
@@ -203,7 +203,7 @@ export class Witness implements Service {
     if (failure !== undefined) throw failure;
   }
 
-  /** The leader would drop a change that no majority can commit, and the request would time out. */
+  /** Returns the link to Raft. Throws unless a majority is connected, because the change would otherwise only time out. */
   #linkForChange(): WitnessLink {
     const { membership, memberId, cluster } = this.#member;
     if (this.#link === undefined) throw refused("the cluster uses a PostgreSQL journal, which needs no quorum");

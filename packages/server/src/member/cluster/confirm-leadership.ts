@@ -4,8 +4,8 @@ import type { MemberCore } from "../member-core.ts";
 type Barrier = "linearizableRead" | "confirmQuorum";
 
 /**
- * Returns whether a quorum confirms this member as the leader of its present term. The term matters, because a leader in between
- * would confirm the read too. After the default barrier, the member has also applied all that was committed.
+ * Returns whether a quorum confirms this member as the leader of its present term. The term must not change, since another leader
+ * would confirm the read too. With the default `barrier`, the member has then also applied every committed entry.
  */
 export async function confirmLeadership(
   { leader, requests }: MemberCore,

@@ -51,7 +51,7 @@ export class ExtensionFence {
     if (!leader.isSelf || this.#missingAt(to) !== undefined) return;
 
     const isSending = snapshots.isSendingTo(to);
-    // The peer needs time to install the last one.
+    // Give the peer time to install the previous snapshot.
     if (!isSending && clock.nowMs() - (this.#sendingMs.get(to) ?? Number.NEGATIVE_INFINITY) < snapshotIntervalMs)
       return;
 

@@ -87,7 +87,7 @@ export function hasWritesBeyond(
   const shared = raftLog.term(overlap) === branch.term ? overlap : branch.commit;
   if (raftLog.firstIndex() > shared + 1 || appliedIndex > Math.max(shared, raftLog.lastIndex())) return true;
 
-  // A write is acknowledged before the commit index is durable. So any entry may be committed, unless that needed the survivor.
+  // A write is acknowledged before the commit index is durable. So any entry may be committed, unless the recovery was lossless.
   const commit = Math.max(raftLog.initialState().hardState.commit, appliedIndex);
   const last = branch.loss === "none" ? commit : raftLog.lastIndex();
   return entriesAfter(raftLog, shared).some((entry) => entry.index <= last && isClientWrite(entry));

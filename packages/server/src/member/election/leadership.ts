@@ -53,7 +53,7 @@ export class Leadership {
     if (member === undefined || member.isLearner) return etcdError("badLeaderTransferee");
     if (isAutomatic) return this.#move(target, 2 * electionMs);
 
-    // Recorded first: the new leader requests it as soon as it is elected.
+    // Record the transfer before it starts: the new leader asks for this record as soon as it is elected.
     this.lastRequested = { target, atMs: clock.nowMs() };
     return this.#move(target, timeoutMs);
   }

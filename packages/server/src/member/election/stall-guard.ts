@@ -3,7 +3,7 @@
  * election timeout. Its connections stay healthy, so no follower would start an election; the leader transfers leadership itself.
  *
  * Deleting millions of keys is different: it stalls every member, each for a slightly different time. Afterwards a member neither transfers
- * leadership nor lets its election timeout expire, for twice the time that it took itself.
+ * leadership nor lets its election timeout expire, for twice as long as its own deletion took.
  *
  * Invariants: at most one attempt per election timeout. After an event loop stall, the transfer starts only if this member is
  * still the leader one tick later, because messages received during the stall may already have deposed it.
@@ -94,7 +94,7 @@ export class StallGuard {
     this.#loopStalled = false;
   }
 
-  /** Uses real time. A leap of an embedded member's clock is not a stall, and a new leader would extend the leases that it expires. */
+  /** The real time. Advancing an embedded member's clock must not count as a stall: a new leader would extend the expiring leases. */
   get #nowMs(): number {
     const { clock } = this.#parts;
     return clock.nowMs() - (clock.leaptMs ?? 0);

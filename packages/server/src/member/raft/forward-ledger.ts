@@ -7,7 +7,7 @@
  */
 import type { Message } from "@etcd-ts/raft";
 
-/** Each restart of a follower adds a session. */
+/** The default limit on remembered sessions. Each restart of a follower adds one. */
 const defaultSessionsMax = 1_024;
 const outOfOrderMax = 1_000_000;
 

@@ -9,7 +9,7 @@ import { forwardTypes } from "../../ports/index.ts";
 import { ForwardLedger } from "./forward-ledger.ts";
 import { joinedBytesMax, type ProposalBatcher } from "./proposal-batcher.ts";
 
-/** Dependencies of `ForwardReceiver`: the Raft core, its batching, and the way to peers. */
+/** Dependencies of `ForwardReceiver`: the Raft core, its batching, and a way to send messages to peers. */
 export interface ForwardReceiverParts {
   readonly node: Pick<RawNode, "basicStatus" | "proposeBatch">;
   readonly batches: Pick<ProposalBatcher, "add" | "countForwarded">;

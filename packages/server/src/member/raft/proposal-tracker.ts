@@ -21,11 +21,11 @@ import {
 import { forwardTypes, type PeerNetwork } from "../../ports/index.ts";
 import type { Submission } from "../replicated-log.ts";
 
-/** Two ticks span at least one whole heartbeat interval, which operators set above the round-trip time. */
+/** Ticks until a forward is overdue. Two span at least one heartbeat interval, which operators set above the round-trip time. */
 const overdueTicks = 2;
 const queriedMax = 4_096;
 
-/** Dependencies of `ProposalTracker`: the Raft core, and the way to the leader. */
+/** Dependencies of `ProposalTracker`: the Raft core, and a way to send messages to the leader. */
 export interface ProposalTrackerParts {
   readonly memberId: bigint;
   /** A random ID of this process, which scopes its sequence numbers. */

@@ -105,7 +105,7 @@ function connect(
   const { ports, options, events, memberId } = core.local;
   const { membership } = core.state;
   const cluster = new MemberCluster({ ...parts, core, raftLog: storage.raftLog, wal: storage.wal });
-  // The leader of the previous term will not confirm them.
+  // The previous leader will not confirm the pending reads.
   events.leaderElected.subscribe(() => core.requests.reads.leaderChanged());
   events.leaderChanged.subscribe(() => cluster.leaderChanged());
   events.termChanged.subscribe(() => cluster.leaderChanged());

@@ -69,7 +69,7 @@ export class WitnessLink {
     return this.#parts.membership.witness?.epoch ?? 0;
   }
 
-  /** How this member uses the witness; `none` unless it leads. Only `released` means that the loss of any half is survived. */
+  /** How this member uses the witness; `none` unless it leads. Only with `released` does the cluster survive losing either half. */
   get role(): WitnessRole {
     return this.#parts.raft.witnessRole;
   }

@@ -47,7 +47,7 @@ export interface Refusal {
 export interface Delay {
   /**
    * Starts the wait. Calls `done` once, possibly at once: without an argument when the request may proceed, or else with its refusal,
-   * ahead of the deadline. Returns a function that abandons the wait, and returns false if that was over already.
+   * ahead of the deadline. Returns a function that abandons the wait, and returns false if the wait had already ended.
    */
   start(deadlineMs: number | undefined, done: (refusal?: Refusal) => void): () => boolean;
 }

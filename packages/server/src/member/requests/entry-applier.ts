@@ -65,7 +65,7 @@ export class EntryApplier {
   #appliedIndex = 0;
   #confState: ConfState = emptyConfState();
   #paused: Promise<void> | undefined;
-  /** Whether entries were left to the next start. The log may still deliver later ones before it stops. */
+  /** Whether the shutdown left entries unapplied until the next start. The log may still deliver later entries before it stops. */
   #hasAbandoned = false;
 
   constructor(parts: EntryApplierParts) {
@@ -181,7 +181,7 @@ export class EntryApplier {
     let step: IteratorResult<undefined, AppliedRequest>;
 
     do {
-      // While an entry of an earlier term is applied, the previous leader's revocations may still be queued behind it.
+      // Release urgent reads only for an entry of this term: a previous leader's lease revocations may be queued behind an older one.
       if (entry.term === opened.replicatedLog.leader.term) reads.releaseUrgent();
       await waitMs(clock, 0);
       step = slices.next();

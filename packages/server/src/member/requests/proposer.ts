@@ -208,7 +208,7 @@ export class Proposer {
     };
   }
 
-  /** Abandoned proposals are left out but stay pending, because their first copy may still commit. */
+  /** Returns the data to resend. Abandoned proposals are left out but stay pending, because their first copy may still commit. */
   #takeForResend(batch: readonly Proposal[]): Uint8Array[] {
     const awaited = batch.filter(({ id, isAwaited }) => this.pending.has(id) && isAwaited?.() !== false);
     this.#parts.repeats.inc(awaited.length);

@@ -1,5 +1,5 @@
 /**
- * The way of a request into the replicated log and back out of it. Every write is proposed here. A read either waits for
+ * The path of a request, from its proposal to the replicated log until its result. Every write is proposed here. A read either waits for
  * `linearizableRead` or accesses the state directly.
  *
  * Invariants: each entry is applied once, in index order; a proposal succeeds only after its entry is committed and applied; a

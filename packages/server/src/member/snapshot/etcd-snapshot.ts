@@ -98,7 +98,7 @@ export async function* readEtcdSnapshot({ data, metadata }: Snapshot, file: Disk
   const storedIndex = await notes?.get(new TextEncoder().encode("consistent_index"));
   const index = storedIndex === undefined ? 0 : readAppliedIndex({ get: () => storedIndex });
 
-  // Entries between the two would be applied twice.
+  // If the database were ahead of the snapshot, the entries between their indexes would be applied twice.
   if (index > metadata.index)
     throw new Error(`the database holds entry ${index}, its snapshot ends at ${metadata.index}`);
 

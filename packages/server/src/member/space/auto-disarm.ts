@@ -1,5 +1,5 @@
 /**
- * Clears the NOSPACE alarm once every member is below its quota again (`--auto-disarm-nospace`). The leader does it. A member that cannot
+ * Clears the NOSPACE alarm once every member is below its quota again (`--auto-disarm-nospace`). Runs on the leader. A member that cannot
  * be queried, because it is down or does not report its size, keeps the alarm active: it might be the one that is full.
  */
 

@@ -46,7 +46,7 @@ export async function backUpV2(ports: BackupPorts, { from, to }: Backup): Promis
   }
 }
 
-/** Returns undefined if the member is running, or is Go etcd and so may be. */
+/** Locks the data directory. Returns undefined if the member is running, or if it is Go etcd, which has no lock file to check. */
 async function lockIfStopped(disk: Disk, dataDir: string): Promise<DirectoryLock | undefined> {
   // A lock file that root creates in Go etcd's directory would keep the directory's owner from migrating it.
   if ((await disk.stat(`${dataDir}/LOCK`)) === undefined) return undefined;
@@ -59,7 +59,7 @@ async function lockIfStopped(disk: Disk, dataDir: string): Promise<DirectoryLock
   }
 }
 
-/** Starts over if the member may have appended to a file or removed it during the read. */
+/** Reads the log of a running member. Retries if the member may have appended to a file or removed it during the read. */
 async function readLiveLog(ports: BackupPorts, from: DirectoryPaths): Promise<SourceLog> {
   for (let attempt = 1; ; attempt++) {
     try {

@@ -28,7 +28,7 @@ export interface SnapshotExport extends Pick<MemberOptions, "dataDir" | "walDir"
 }
 
 const readBytes = 1024 * 1024;
-/** The defaults of the flags. Only the minimum TTL of a lease that is granted in the WAL's tail depends on them. */
+/** Member options for replaying the WAL. They affect the result only through the minimum TTL of leases granted in the WAL's tail. */
 const replayOptions = {
   heartbeatMs: 100,
   electionMs: 1000,

@@ -159,7 +159,7 @@ function isInEveryMajority(standings: ReadonlyMap<bigint, Standing>, self: bigin
   return voters.length <= 2 && standings.get(self) === "voter";
 }
 
-/** The members that are left behind may still use the witness, so the new cluster must not. */
+/** Returns the change that removes the witness, if there is one, because the removed members may still use it. */
 function witnessRemoval({ hasWitness }: CommittedGroup): ConfChange[] {
   return hasWitness ? [{ id: 0n, ...witnessConfChange({ type: "remove" }) }] : [];
 }

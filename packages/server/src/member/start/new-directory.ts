@@ -91,7 +91,7 @@ async function whileLocked(disk: Disk, build: Build, fill: () => Promise<void>):
     await fill();
     await syncUpward(disk, snapshots);
   } catch (error) {
-    // The marker goes last, so it stays if the cleanup fails too. After an interrupted restore it stays until one succeeds.
+    // Remove the marker last, so that it stays if the cleanup fails. A failed retry of an interrupted restore keeps it too.
     const undo = async () => {
       await discard(disk, target);
       if (isRetry) return;
@@ -191,7 +191,7 @@ async function contentsOf(disk: Disk, path: string): Promise<string[]> {
 /** Syncs a directory and its ancestors: a new name is durable only once its parent is synced. */
 async function syncUpward(disk: Disk, path: string): Promise<void> {
   await disk.syncDirectory(path).catch((error) => {
-    // This process did not create a directory that it may not open.
+    // Ignore a permission error: a directory that this process cannot open was not created by it, and needs no sync.
     if (!(error instanceof DiskError && error.code === diskErrorCodes.denied)) throw error;
   });
   if (path !== "." && path !== "/") await syncUpward(disk, parentOf(path));

@@ -165,7 +165,7 @@ function bumpRevision(
   const finished = backend.get(buckets.meta, new TextEncoder().encode("finishedCompactRev"));
   const compacted = finished === undefined ? 0 : decodeRevisionKey(finished).main;
 
-  // Counting from the last record agrees with etcd's tool. A compaction may have removed that record, and the bump must still pass it.
+  // Bump from the last record, as etcd's tool does. If the result would not exceed the compacted revision, bump from that instead.
   const base = from + revisionBump > compacted ? from : compacted;
   checkBump(base, revisionBump);
   const revision = base + revisionBump;

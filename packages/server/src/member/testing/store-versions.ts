@@ -7,7 +7,7 @@ import { type BackendPair, DiskError } from "../../ports/index.ts";
 import type { FakeDisk } from "../../ports/testing/index.ts";
 import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
 
-/** Holds every version of the stores of one test, and opens the one that a disk names. */
+/** Holds every version of the stores of one test, and opens the version that a fake disk's file refers to. */
 export class StoreVersions {
   readonly #versions: MemoryDisk[] = [];
 

@@ -1,7 +1,7 @@
 /**
  * The links from one member to others in simulations. Every message is encoded and decoded with the codecs and the
- * state of the two real streams, in pieces as from a socket. So members share no memory, and anything that the codecs
- * lose is lost.
+ * state of the two real streams, in pieces as from a socket. So members share no memory, and any field that the codecs
+ * drop is missing in simulations too.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";

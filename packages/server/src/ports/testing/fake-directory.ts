@@ -1,5 +1,5 @@
 /**
- * One directory of the fake disk: the names the system shows, the names a power cut leaves for certain, and the
+ * One directory of the fake disk: its visible names, the names that are certain to survive a power cut, and the
  * changes between them in order. A rename is one change. After a power cut a directory holds the names of some moment
  * between its last sync and the cut: journals keep order within a directory, but promise nothing across two.
  */

@@ -65,7 +65,7 @@ export class FakeDisk implements Disk {
     return this.#isOff;
   }
 
-  /** Operations so far that changed the disk. */
+  /** The number of operations so far that changed the disk. */
   get operationCount(): number {
     return this.#operationCount;
   }

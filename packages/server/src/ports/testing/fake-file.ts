@@ -41,7 +41,7 @@ export class FakeFile {
     return this.#current.sizeBytes;
   }
 
-  /** Changes since the last sync: what a sync that starts now will make durable. */
+  /** The number of changes since the last sync, which a sync that starts now will make durable. */
   get unsyncedCount(): number {
     return this.#unsynced.length;
   }

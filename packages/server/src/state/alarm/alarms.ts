@@ -21,7 +21,7 @@ type AlarmBackend = Pick<Backend, "put" | "delete" | "slice">;
 export class Alarms {
   readonly #backend: AlarmBackend;
   readonly #metrics: Metrics;
-  /** By kind, then in the order they were raised (by member after a restart). Never changed in place. */
+  /** The active alarms, sorted by kind and then by when they were raised (by member ID after a restart). Never modified in place. */
   #active: readonly Readonly<AlarmMember>[] = [];
 
   /** Loads what the backend holds; throws the codec's `DecodeError` when it cannot be read. */

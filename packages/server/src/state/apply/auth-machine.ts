@@ -188,7 +188,7 @@ function change<Request>(
 /**
  * Issues a simple token for a user whose password was verified before the proposal. The token ends with the index of the previous
  * entry. Returns an empty string with signed tokens: the entry then has no random part, and a token without one would be
- * guessable. If `password` holds the digest of the random part, that takes its place; releases without digests assign no token then.
+ * guessable. If `password` holds a digest of the random part, the digest is used instead; older releases then assign no token.
  */
 function authenticate(
   { store, tokens }: Auth,

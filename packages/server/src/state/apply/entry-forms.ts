@@ -13,7 +13,7 @@
  * matter which member replicated an entry: one that etcd 3.7 passes on still contains the v2 request.
  *
  * The exception is this server's first release (commit 0d187ec). It skips carried requests and those about auth and downgrades, and would
- * diverge. It is sent the former unwrapped, and the latter not at all.
+ * diverge. So it receives carried requests unwrapped, and never receives auth or downgrade requests.
  *
  * An extension request (`extension.ts`) has no form for a member that does not advertise its kind, so replication to it pauses there.
  */

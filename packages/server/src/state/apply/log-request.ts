@@ -31,7 +31,7 @@ export interface KnownRequests {
 
 /** Decodes an entry's data, using `known` if it has the request. Throws `DecodeError` if the data is neither a v2 nor a v3 request. */
 export function readLogRequest(data: Uint8Array, known?: KnownRequests): LogRequest {
-  // Fast path only: a failed attempt to decode the v3 form would cost a stack trace.
+  // Check for a v2 request first, only for speed: a failed attempt to decode it as v3 would cost a stack trace.
   const v2Id = peekV2RequestId(data);
   if (v2Id !== undefined) return asV2(data, known?.requestOf(v2Id, data));
   const view = peek(data);

@@ -35,7 +35,7 @@ export class Setting<Value> implements ExtensionState {
   }
 
   apply(payload: Uint8Array): void {
-    // The payload is a view of the entry, and the decoded value may be a view of the payload.
+    // Copy the payload: it is a view of the log entry, and the decoded value may keep referring to it.
     const record = Uint8Array.from(payload);
     this.#value = this.codec.decode(record);
     this.#core.backend.put(buckets.meta, this.#key(), record);

@@ -45,6 +45,6 @@ export function openAuth({ backend, leases, clock, log, passwords, tokenTtlSecon
 /** Reloads users and roles after a snapshot has replaced the backend's content. */
 export function reloadAuth({ store, tokens }: Auth): void {
   store.reload();
-  // The new state may have deleted their users or changed their passwords.
+  // Invalidate all tokens: the snapshot may have deleted their users or changed those users' passwords.
   tokens.clear();
 }

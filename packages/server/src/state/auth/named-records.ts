@@ -10,7 +10,7 @@ import { compareBytes } from "../../lib/bytes.ts";
 import { shortenedKey } from "../../lib/shortened-key.ts";
 import { type Backend, type Bucket, backendKeyBytesMax } from "../../ports/index.ts";
 
-/** The longest key that etcd's store takes. */
+/** The maximum length of a name, which is the maximum key length in Go etcd's store. */
 export const nameBytesMax = 32_768;
 
 /** Names may begin with a byte order mark, which is part of them. */

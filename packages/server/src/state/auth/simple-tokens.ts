@@ -107,7 +107,7 @@ export class SimpleTokens {
     this.#holders.clear();
   }
 
-  /** Drops expired tokens from the front, which has the oldest. One that was used since moves to the end, and the first recent one ends the scan. */
+  /** Drops expired tokens, oldest first, up to the first recently placed one. An old token that is still in use moves to the end. */
   #dropExpired(nowMs: number): void {
     let drops = 0;
     for (const [token, found] of this.#tokens) {

@@ -1,5 +1,5 @@
 /**
- * The choice of a lease id for a grant that names none. The server that takes the request chooses, before the grant goes
+ * Chooses a lease ID for a grant that has none. The member that receives the request does so before the grant goes
  * into the log, so that every member applies the same id.
  */
 import type { Random } from "../../ports/index.ts";

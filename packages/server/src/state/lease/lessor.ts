@@ -3,7 +3,7 @@
  *
  * Replicated, applied from log entries, free of time: grant, revoke, attach, detach, checkpoint. What they change is
  * staged in the store together with everything else the entry changes. Volatile, on the leader only: when each lease
- * runs out. Expiry never revokes by itself; it names leases, and their revocation goes through the log.
+ * runs out. Expiry only reports leases; their revocation goes through the log.
  *
  * Invariants: a TTL is a lower bound, under renewal, restart and change of leader; an expired lease is never renewed
  * (etcd-io/etcd#14758, #20615), so no client holds a renewal for a lease whose revocation is in progress.
@@ -49,7 +49,7 @@ export interface LeaseTimeToLive {
   readonly keys: Uint8Array[];
 }
 
-/** Settings of a `Lessor`, those with a default optional. */
+/** Settings of a `Lessor`. The optional ones have defaults. */
 export interface LessorOptions {
   /** Minimum TTL in seconds; see `minLeaseTtl`. */
   readonly minTtl: number;
@@ -69,7 +69,7 @@ export interface LessorParts {
 }
 
 const defaultCheckpointIntervalMs = 5 * 60_000;
-/** Three quarters of the leader's revocation rate limit. */
+/** The default of `expiriesPerSecond`: three quarters of the leader's revocation rate limit. */
 const defaultExpiriesPerSecond = 750;
 const revokesPerCall = 500;
 const checkpointsPerCall = 500;
@@ -314,7 +314,7 @@ interface LeaseMetrics {
   readonly ttl: Histogram;
 }
 
-/** From one second to about three months. */
+/** Histogram buckets for lease TTLs, from one second to about three months. */
 const ttlBuckets = Array.from({ length: 24 }, (_, i) => 2 ** i);
 
 /** Declares the series of one member's leases. */

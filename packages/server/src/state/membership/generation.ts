@@ -28,7 +28,7 @@ const pattern = /^([0-9a-f]{1,16})\.(\d{1,15})\.(\d{1,15})\.(\d{1,15})\.(none|un
 const contextPattern = /^\{"generation":"([^"]*)"\}$/;
 /** The lineage of a cluster that was never recovered. */
 const initial = "initial";
-/** The newest generations that peers exchange, so that a header stays small. */
+/** Peers exchange only this many of the newest generations, so that the header stays small. */
 const exchangedMax = 32;
 
 /** Returns the text of a generation, as it is stored and sent. */
@@ -64,7 +64,7 @@ export function generationName(generations: readonly Generation[]): string {
   return current === undefined ? initial : formatId(current.id);
 }
 
-/** Returns how a peer's generation relates to the own one. Neither of two `rival` generations descends from the other. */
+/** Returns how a peer's generation relates to this member's. Neither of two `rival` generations descends from the other. */
 export function compareLineage(
   peer: readonly Generation[],
   own: readonly Generation[],

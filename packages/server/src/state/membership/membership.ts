@@ -226,7 +226,7 @@ export class Membership {
     this.#backend.put(buckets.membersRemoved, encodeText(formatId(id)), encodeRemovalCause(change.cause));
   }
 
-  /** Applies the change of the witness at a log index. A change that is repeated or no longer holds does nothing. */
+  /** Applies the change of the witness at a log index. A repeated or obsolete change does nothing. */
   applyWitness(change: WitnessChange, index: number): void {
     const current = this.#witness;
     const epoch = this.voters.length % 2 === 0 ? index : 0;

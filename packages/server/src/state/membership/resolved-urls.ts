@@ -9,7 +9,7 @@ import { waitMs } from "../../lib/wait.ts";
 import type { Clock, DnsResolver } from "../../ports/index.ts";
 import { compareText, isIp, isUnix, type MemberUrl, parseUrls, quote } from "./urls.ts";
 
-/** A machine that has just booted may have no name server yet. */
+/** How long lookups are retried, because a host that has just booted may have no name server yet. */
 const timeoutMs = 30_000;
 const retryMs = 1_000;
 

@@ -1,4 +1,4 @@
-/** Events of the past, read from the records in the order they were made, for watchers that catch up. */
+/** Reads past events from the stored records, in revision order, for watchers that catch up. */
 import { KeyValue } from "@etcd-ts/proto";
 import { type Backend, buckets, isCutSlice } from "../../ports/index.ts";
 import type { Records } from "./records/records.ts";

@@ -2,7 +2,7 @@
  * The multi-version store: every change of every key by revision, until it is compacted. Revisions are numbered main.sub:
  * one main revision per write transaction, one sub revision per change in it; an empty store is at revision 1.
  *
- * Parts: the key index (what changed when), the records (what it became), write transactions, ranges, history for
+ * Parts: the key index (what changed when), the records (the stored versions), write transactions, ranges, history for
  * watchers, compaction and hashes. Everything is synchronous and single-threaded: a write transaction is atomic because
  * nothing can run in between or, if it runs in slices, because reads stay at the revision before it and the backend does not commit.
  * Other long work (large ranges, compaction, hashes) proceeds in slices too.
@@ -94,7 +94,7 @@ export class MvccStore {
   #isWriting = false;
   /** Set between two slices of a write transaction. Settles when that ends. */
   #suspension: Promise<void> | undefined;
-  /** The reads of `betweenWrites` that wait for it. */
+  /** The reads of `betweenWrites` that wait for the suspended write transaction to end. */
   readonly #waitingReads: (() => void)[] = [];
   /** Keys that a write transaction handles between two pauses. */
   readonly sliceKeys: number;
@@ -209,7 +209,7 @@ export class MvccStore {
     this.#meta.setApplied(index, term);
   }
 
-  /** Reads a range at once: for few keys. */
+  /** Reads a range in one step. Use it only for ranges with few keys. */
   range(request: RangeRequest): RangeResult | Failure {
     const { ranges, rangeSeconds, failedRangeSeconds } = this.#metrics;
     ranges.inc();

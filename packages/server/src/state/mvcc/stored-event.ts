@@ -18,7 +18,7 @@ export interface StoredEvent {
   /** Encoded mvccpb.KeyValue; of a deletion only key and mod revision. */
   readonly kvRaw: Uint8Array;
   readonly modRevision: number;
-  /** Revision of the put that made the key, 0 for a deletion. */
+  /** The revision of the put that created the key; 0 for a deletion. */
   readonly createRevision: number;
   /** Number of puts since the key was made, 0 for a deletion. */
   readonly version: number;
@@ -46,6 +46,6 @@ export interface KeySpan {
 export interface AppliedEvents {
   readonly revision: number;
   readonly events: Iterable<StoredEvent>;
-  /** Only for a very large transaction. */
+  /** The range of changed keys; set only for a very large transaction. */
   readonly span?: KeySpan;
 }

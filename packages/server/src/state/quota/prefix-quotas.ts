@@ -95,7 +95,7 @@ export class PrefixQuotas {
       : this.refusalOfOperations([{ requestPut: put }], mayRead);
   }
 
-  /** Returns the error for operations, in the order in which they run, that together would exceed a quota. It has figures only for a writer who may read all keys of the quota. */
+  /** Returns an error if these operations, run in order, would exceed a quota. It shows usage only to a writer who may read the prefix. */
   refusalOfOperations(operations: readonly Partial<RequestOp>[], mayRead: MayRead): EtcdError | undefined {
     const { puts, deleted } = finalWrites(operations);
     const growths = new Map<Quota, Growth>();

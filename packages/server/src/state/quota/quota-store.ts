@@ -12,7 +12,7 @@ import { hasPrefix, prefixRange, quoteKey } from "../../lib/prefix.ts";
 import { type Backend, type BackendEntry, buckets } from "../../ports/index.ts";
 import { type CountedStore, PrefixQuotas } from "./prefix-quotas.ts";
 
-/** The most quotas, and separately the most rate limits. */
+/** The maximum number of quotas, and separately of rate limits. */
 const rulesMax = 10_000;
 const prefixBytesMax = 1024;
 

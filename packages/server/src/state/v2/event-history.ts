@@ -1,6 +1,6 @@
 /**
  * The last 1,000 events, for watches that begin in the past. Since every change has one event and one index, an event
- * is found by its index; renewals keep their place but match no watch. Source: etcd's v2 API document, "Waiting for a
+ * is found by its index; TTL refreshes take an index but match no watch. Source: etcd's v2 API document, "Waiting for a
  * change".
  */
 import { assert } from "../../lib/assert.ts";

@@ -25,7 +25,7 @@ export interface V2Event {
   readonly prevNode: NodeView | undefined;
   /** Whether this is a TTL refresh, which notifies no watcher. */
   readonly refresh: boolean;
-  /** A file's value stayed although it was updated: only an update with 0.2 semantics does that. Not stored. */
+  /** Whether an update kept the file's previous value, which happens only with 0.2 semantics. This field is not stored. */
   readonly keptValue?: boolean;
   /** Set only inside `EventHistory`, where the event's values are left in the backend. */
   readonly lacksValues?: true;

@@ -23,7 +23,7 @@ export function withoutValues(event: V2Event): V2Event {
   return { ...event, node: withValue(node), prevNode: prevNode && withValue(prevNode), lacksValues: true };
 }
 
-/** Returns an event that lacks its values, with those of its record. The other fields stay, because not all are stored. */
+/** Returns a copy of `event` with the values of `stored`. Its other fields are kept, because not all of them are stored. */
 export function withValuesOf(event: V2Event, stored: V2Event): V2Event {
   const { lacksValues: _, node, prevNode, ...rest } = event;
 

@@ -23,7 +23,7 @@ export function recordAddedMember(member: Pick<RecordedMember, "id" | "peerUrls"
   return Request.create({ method: "PUT", path: raftAttributes(member.id), val: raftValue(member), prevExist: false });
 }
 
-/** Returns the request that records other peer URLs of a member, or its promotion. */
+/** Returns the request that records a member's new peer URLs, or its promotion. */
 export function recordUpdatedMember(member: Pick<RecordedMember, "id" | "peerUrls" | "isLearner">): Request {
   return Request.create({ method: "PUT", path: raftAttributes(member.id), val: raftValue(member), prevExist: true });
 }
@@ -76,7 +76,7 @@ export function recordMachine({
   return Request.create({ method: "PUT", path: `${machinesPath}/${name}`, val });
 }
 
-/** Returns the request by which a machine leaves; this one goes through the log. */
+/** Returns the request that unregisters a machine. It is proposed through the log. */
 export function recordMachineGone(name: string): Request {
   return Request.create({ method: "DELETE", path: `${machinesPath}/${name}` });
 }

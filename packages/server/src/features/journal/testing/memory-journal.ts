@@ -18,7 +18,7 @@ import {
   type StoredBatch,
 } from "../database.ts";
 
-/** Few batches per reading, so that tests need several. */
+/** The maximum number of batches per read. It is small, so that catching up takes several reads in tests. */
 const readBatchesMax = 8;
 
 type Hint = Parameters<Parameters<JournalDatabase["onHint"]>[0]>[0];

@@ -1,9 +1,9 @@
 /**
- * Log entries as members of etcd wrote them, read from their write-ahead logs. Each was alone, called `default`, and served clients at
+ * Log entries recorded from the WALs of Go etcd. Each member was a single-member cluster, named `default`, and served clients at
  * http://127.0.0.1:22011.
  */
 
-/** By release, then by the field of InternalRaftRequest; in hexadecimal. `v2…`: bare requests of v2. */
+/** The entries in hexadecimal, by release and then by InternalRaftRequest field. Names that start with `v2` are bare v2 requests. */
 export const recordedEntries = {
   "3.4.23": {
     v2Attributes:

@@ -4,7 +4,7 @@
  * power of two of them: a queue that grows at its end and is truncated at its start by compaction. It moves to another size when it is
  * full or mostly empty, so each change costs O(1) amortized.
  *
- * The mark takes 31 bits of its number, and the size of the version the 22 above: in bytes below 2 MiB, and from there on in KiB.
+ * A pair's second number holds the mark in its low 31 bits, and the version's size in the next 22: in bytes below 2 MiB, else in KiB.
  *
  * A handle names a block: `class + 32 * index`, the class being the power of two. 0 is the empty history.
  */

@@ -1,11 +1,11 @@
 /**
  * Every key the store knows, in byte order, with the revisions at which it changed: etcd's treeIndex. A B+-tree that counts
  * live keys per subtree, so that the number of keys of an interval and the n-th key cost O(log n) at the current
- * revision. The newest revision of a key stands in its leaf, older ones in the history pool.
+ * revision. The newest revision of a key is stored in its leaf, older ones in the history pool.
  *
  * Only main and sub revision of older versions are kept: their create revision and version are in the stored record.
  * Invariant: the revisions of a key ascend; a tombstone is followed by a put or by nothing.
- * Scans and compaction proceed leaf by leaf and can be interrupted anywhere: they go on from a key, not from a place.
+ * Scans and compaction proceed leaf by leaf and can be interrupted anywhere: they resume from a key, not from a position in the tree.
  */
 import { assert } from "../../../lib/assert.ts";
 import { compareBytes } from "../../../lib/bytes.ts";
@@ -422,7 +422,7 @@ export class KeyIndex {
       }
       leaf.setHistory(slot, this.#histories.dropFirst(handle, now));
       dropped += now;
-      // Nothing is left of a key but a tombstone that no watch can start from.
+      // Remove the key if all that remains is a tombstone from before the compacted revision.
       const isGone = now === due && leaf.isDead(slot) && leaf.modRevision(slot) < revision;
       if (!isGone) continue;
       drop(leaf.modRevision(slot), leaf.sub(slot), true);

@@ -51,7 +51,7 @@ export function liveBytesIn(index: KeyIndex, { start, end }: KeyInterval): numbe
   return liveBytesBelow(index.root, start, end);
 }
 
-/** An undefined bound lies outside the node. */
+/** Returns the size of the live keys under a node, from `start` to before `end`. An undefined bound does not limit that side. */
 function liveBytesBelow(node: Node, start: Uint8Array | undefined, end: Uint8Array | undefined): number {
   if (!(node instanceof Branch))
     return liveBytesOf(node, start ? node.lowerBound(start) : 0, end ? node.lowerBound(end) : node.count);

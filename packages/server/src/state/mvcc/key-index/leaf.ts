@@ -1,6 +1,6 @@
 /**
  * A leaf of the key index: up to 1,024 keys with the state each has now, in typed arrays, so that a million keys are about
- * 1,500 leaves. Keys stand in slots in order of arrival; `order` lists the slots in key order, so an insertion moves
+ * 1,500 leaves. Keys occupy slots in insertion order; `order` lists the slots in key order, so an insertion moves
  * bytes, not records. Key bytes lie in one arena.
  *
  *   numbers (3 per slot)   create revision, mod revision, version

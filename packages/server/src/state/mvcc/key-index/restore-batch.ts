@@ -1,5 +1,5 @@
 /**
- * Changes on their way back into the key index after a restart: collected in the order of their revisions, handed on in the
+ * A batch of changes for rebuilding the key index after a restart. They are added in revision order, and drained in the
  * order of their keys, those of one key still by revision. Sorting visits them at random, so each change is one run of bytes in an arena,
  * which costs one or two cache misses. It begins at a multiple of eight bytes, and that multiple is its position:
  *

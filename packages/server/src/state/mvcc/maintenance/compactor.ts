@@ -5,7 +5,7 @@
  *
  *   compact(R): scheduled = R (staged with the log entry) → hash → index → records, oldest first → finished = R → commit → done
  *
- * After a restart between the two marks the index holds again what is still stored, and the compaction runs again. The hash is of all
+ * After a restart between "scheduled" and "finished", the index is rebuilt and the compaction runs again. The hash covers all
  * records since the last compaction, so a repeated one computes none: some of them may be gone.
  */
 import { etcdError } from "@etcd-ts/proto";

@@ -77,12 +77,12 @@ export class RangeCursor {
     return this.#scan.count;
   }
 
-  /** The keys that are known to be in the interval, up to the limit. At an earlier revision, more may turn up. */
+  /** The number of keys known so far to be in the interval, up to the limit. For a read at an earlier revision, it may still grow. */
   get expectedCount(): number {
     return Math.min(this.#scan.count, this.#plan.limit);
   }
 
-  /** Returns the encoded key-values that follow, which may be none before the end. The end closes the cursor. */
+  /** Returns the next encoded key-values; the result may be empty even if more follow. Reaching the end closes the cursor. */
   next(budget: SliceBudget): Uint8Array[] {
     const found: Uint8Array[] = [];
     const read = (revision: Revision) => this.#records.oneOfMany(revision);
@@ -92,7 +92,7 @@ export class RangeCursor {
     return found;
   }
 
-  /** Hands over the key-values that follow one by one; each is valid during the call only. The end does not close the cursor. */
+  /** Calls `visit` for each of the next key-values, which is valid only during the call. Reaching the end does not close the cursor. */
   visit(budget: SliceBudget, visit: (kv: Uint8Array) => void): void {
     const emit = this.#plan.keysOnly ? (record: Uint8Array) => visit(keyPart(record)) : visit;
     this.#read(budget, { read: (revision) => this.#records.peek(revision), emit });
@@ -104,7 +104,7 @@ export class RangeCursor {
     return this.#records.sharing !== undefined && keep === undefined && order === undefined && !keysOnly;
   }
 
-  /** Like `next`, but only names the records that are not in memory. The end does not close the cursor. */
+  /** Like `next`, but returns only the backend key of a record that is not in memory. Reaching the end does not close the cursor. */
   locate(budget: SliceBudget): LocatedRecord[] {
     const found: LocatedRecord[] = [];
     this.#read(budget, { read: (revision) => this.#records.locate(revision), emit: (one) => found.push(one) });

@@ -1,5 +1,5 @@
 /**
- * The work that is left of one slice of a range. Bytes and keys bound it while the records are in the page cache. Time bounds it when they
+ * The remaining budget of one slice of a range. Bytes and keys bound it while records are in the page cache. Time bounds it when they
  * are not: each record then blocks the event loop for a disk read.
  */
 import type { Clock } from "../../../ports/index.ts";

@@ -40,7 +40,7 @@ export function writeApplied(
   new MetaBucket(backend).setApplied(index, term);
 }
 
-/** Returns the same as store entries, for code that replaces a store. */
+/** Returns the position of the last applied entry as backend pairs, for code that replaces a store. */
 export function appliedPairs({ index, term }: { readonly index: number; readonly term: number }): BackendPair[] {
   return [
     { bucket: buckets.meta, key: consistentIndexName.slice(), value: encodeUint64(index) },

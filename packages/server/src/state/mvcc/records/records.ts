@@ -46,7 +46,7 @@ export class Records {
   readonly #backend: Backend;
   readonly #cache: RecordCache;
   readonly #slab = new RecordSlab();
-  /** For keys and tombstones. They are not cached, and the cached records in their slab would keep them alive. */
+  /** A separate slab for keys and tombstones, which are not cached. In a shared slab, cached records would keep them alive. */
   readonly #uncachedSlab = new RecordSlab();
   /** The key of the last read; each read overwrites it. */
   readonly #lookup = new Uint8Array(17);
@@ -70,7 +70,7 @@ export class Records {
     const cached = this.#cache.get(revision.main, revision.sub);
     if (cached !== undefined) return cached;
 
-    // The backend puts small records into slabs, together with those of scans.
+    // Caching a view of one of the backend's slabs would keep the whole slab alive, including the records of scans.
     const record = retainable(this.#read(revision));
     this.#cache.set(revision.main, revision.sub, record);
     return record;

@@ -48,7 +48,7 @@ function refusedLease({ lease }: PutRequest, leases: LeaseAttachments): Failure 
   return lease !== 0n && !leases.exists(lease) ? failure("leaseNotFound") : undefined;
 }
 
-/** `ignoreValue` and `ignoreLease` reuse parts of the current version, so the key must exist. */
+/** Returns `keyNotFound` for a put with `ignoreValue` or `ignoreLease` of a key that does not exist. */
 function refusedIgnore(store: MvccStore, { key, ignoreValue, ignoreLease }: PutRequest): Failure | undefined {
   return (ignoreValue || ignoreLease) && store.newest(key) === undefined ? failure("keyNotFound") : undefined;
 }

@@ -1,7 +1,7 @@
 /**
  * Compares of a transaction. A missing key compares as if all its numbers were 0, but a value compare of it is false
- * whatever the operator. Over an interval every key must hold; an empty one is treated as a missing key. The union member
- * of another target counts as unset, an unknown operator as true.
+ * whatever the operator. Over an interval it must hold for every key; an empty interval counts as a missing key. An operand
+ * that does not match the compare's target counts as unset, and a compare with an unknown operator is true.
  */
 import { type Compare, CompareResult, CompareTarget, KeyValue } from "@etcd-ts/proto";
 import { compareBytes } from "../../../lib/bytes.ts";
@@ -20,7 +20,7 @@ export function holds(store: MvccStore, compare: Compare): boolean {
     const found = store.every(intervalOf(key, rangeEnd), (record) => holdsFor(KeyValue.decode(record), compare));
     return found.count === 0 ? holdsFor(undefined, compare) : found.holds;
   }
-  // The numbers are in the index: no record is read for the compares that locks and leases are made of.
+  // Revisions and versions are in the index, so the compares that locks use need no record read.
   if (target !== CompareTarget.VALUE && target !== CompareTarget.LEASE) return holdsFor(store.newest(key), compare);
   const record = store.get(key);
   return holdsFor(record && KeyValue.decode(record), compare);

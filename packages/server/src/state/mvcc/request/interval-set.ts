@@ -30,7 +30,7 @@ export class IntervalSet {
     return this.#holding(key) !== undefined;
   }
 
-  /** Whether all of an interval is in the set; of an empty one, its start. */
+  /** Returns whether the set contains the whole interval. For an empty interval, it checks only the start key. */
   covers({ start, end }: KeyInterval): boolean {
     const interval = this.#holding(start);
     if (interval === undefined || interval.end === undefined) return interval !== undefined;

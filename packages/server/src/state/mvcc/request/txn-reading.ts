@@ -1,6 +1,6 @@
 /**
  * A transaction that only reads, carried out in slices at one revision: its compares are evaluated and its ranges opened at once, so
- * that all of them see the same; what the ranges hold is then read incrementally. Nothing is proposed, nothing is changed.
+ * that all of them see the same revision. The ranges are then read incrementally. Nothing is proposed or changed.
  *
  * Bounds: reading fails when the key-values are longer than `responseBytesMax` together. Until it is done or closed, compaction
  * keeps what it reads.

@@ -65,7 +65,7 @@ const messageBytesMax = 2 ** 31 - 1;
 const filterNoPut = 0;
 const filterNoDelete = 1;
 
-/** A stream of watches, for the client's side and for the hub's. */
+/** A watch stream: implements `WatchStream` for the API layer, and `WatcherStream` for the hub. */
 export class HubStream implements WatchStream, WatcherStream {
   readonly #parts: StreamParts;
   readonly #outbox: Outbox;
@@ -321,7 +321,7 @@ export class HubStream implements WatchStream, WatcherStream {
     return this.#parts.headers.at(this.#parts.revision());
   }
 
-  /** Sends progress now and then to watchers that requested it and got no events meanwhile. */
+  /** Periodically sends progress notifications to watchers that requested them and got no events in the interval. */
   #startProgressTimer(): void {
     const { clock, progressIntervalMs, revision, metrics } = this.#parts;
     this.#progressTimer ??= clock.setTimer(progressIntervalMs, () => {

@@ -1,6 +1,6 @@
 /**
  * The first pass over a large revision. A gRPC message starts with its length, so the events are measured before they are sent.
- * One scan serves all watchers that stand at the revision, and finds the part that each has to read again.
+ * One scan serves all watchers positioned at the revision, and finds the part that each has to read again.
  */
 import { keyString } from "../../../lib/key-string.ts";
 import type { PlacedEvent } from "../stored-event.ts";

@@ -15,7 +15,7 @@ import type { WatchHistory } from "./watch-history.ts";
 import { watchesKey } from "./watched-range.ts";
 import type { RevisionShare, Watcher } from "./watcher.ts";
 
-/** One HTTP/2 frame, and about all that a paused stream has queued. */
+/** The size of one piece, which is one HTTP/2 frame. A paused stream has about this much queued. */
 const pieceBytes = 16 * 1024;
 const cacheBytesMax = 8 * 1024 * 1024;
 /** Memory of a cached chunk in addition to its bytes and its key. */

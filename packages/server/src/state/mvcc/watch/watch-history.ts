@@ -1,5 +1,5 @@
 /**
- * The store as watching sees it: the current revision, and events of the past. The multi-version store implements it.
+ * The interface through which watches read the store: the current revision, and past events. The multi-version store implements it.
  *
  * A revision is watchable from the compacted one on, that one included: an event at exactly the compacted revision, a
  * deletion too, must still be in the history (etcd-io/etcd#18089, #19179).

@@ -34,7 +34,7 @@ const bytesMax = 16 * 1024 * 1024;
 export interface WatchHubOptions {
   /** Time between periodic progress responses of an idle watcher. Default 10 minutes. */
   readonly progressIntervalMs?: number;
-  /** Largest request; fragments are cut at 512 KiB more. Default 1.5 MiB. */
+  /** The maximum request size. Responses are split into fragments at this size plus 512 KiB. Default 1.5 MiB. */
   readonly maxRequestBytes?: number;
   /** Responses with events of several revisions, and buffers for several responses, are filled up to this. Default 64 KiB. */
   readonly answerBytes?: number;
@@ -61,7 +61,7 @@ export interface WatchHubParts {
 const grpcOverheadBytes = 512 * 1024;
 /** With more queued events than this, they are flushed before the batch is complete. */
 const flushAtEvents = 16_384;
-/** An event above the default HTTP/2 window is queued even for a prompt reader, so only this many bytes of copies are made at once. */
+/** Limits the bytes copied at once for events larger than the default HTTP/2 window, which are queued even for a fast client. */
 const fanOut = { eventBytesMin: 64 * 1024, bytesMax: 4 * 1024 * 1024 } as const;
 
 /** Holds all watches of a member, and delivers each event to the watchers of its key. */
@@ -268,7 +268,7 @@ export class WatchHub {
     }
   }
 
-  /** Moves the diverted watchers to the history, and protects it from compaction: they were not slow. */
+  /** Makes the diverted watchers read from the history, and pins it against compaction: a large revision, not slowness, delayed them. */
   #streamFromHistory(): void {
     const watchers = [...this.#diverted];
     this.#diverted.clear();
@@ -337,7 +337,7 @@ class RecentEvents {
     this.#head = 0;
   }
 
-  /** Detaches the events that were added since the last call, so that they take about as much memory as they count for. */
+  /** Detaches the events that were added since the last call, so that their real memory use is close to their counted size. */
   detach(): void {
     const events = this.#events;
     for (let at = Math.max(this.#head, events.length - this.#newCount); at < events.length; at++) events[at]!.detach();

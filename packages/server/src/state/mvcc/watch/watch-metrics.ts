@@ -13,13 +13,13 @@ export interface WatchFigures {
 /** Series that streams count and time themselves. */
 export interface WatchMetrics {
   readonly sentEvents: Counter;
-  /** Sending all events that wait for a stream. */
+  /** The time to send all events that are queued for a stream. */
   readonly sendSeconds: Histogram;
-  /** The same, divided by the number of the events. */
+  /** `sendSeconds` divided by the number of events sent. */
   readonly sendSecondsPerEvent: Histogram;
-  /** Sending the response to a request. */
+  /** The time to send the response to a request. */
   readonly controlSeconds: Histogram;
-  /** Sending progress to the watchers of a stream that wait for it. */
+  /** The time to send periodic progress notifications to the watchers of a stream. */
   readonly progressSeconds: Histogram;
 }
 

@@ -24,7 +24,7 @@ export const watchRefusals = {
   /** The refusal of a negative start revision, as releases from late 2025 on have it (etcd-io/etcd#20707). */
   negativeStart: "etcdserver: mvcc: required revision has been compacted",
   tooManyWatchers: "mvcc: too many watchers on the WatchStream",
-  /** Not in etcd. Cancels a running watch. */
+  /** The reason for cancelling a running watch whose response would be too large. Go etcd has no such message. */
   revisionTooLarge: "mvcc: the events of one revision exceed 2 GiB; watch with fragment enabled",
 } as const;
 

@@ -11,7 +11,7 @@ export interface WatchedRange {
 }
 
 /**
- * Returns the range of a watch request, `undefined` when its end is not above its key. No key at all is the key of one zero
+ * Returns the range of a watch request, `undefined` when its end is not above its key. An empty key is treated as one zero
  * byte; `rangeEnd` has the three forms that `state/mvcc/key-interval.ts` describes.
  */
 export function watchedRangeOf(key: Uint8Array, rangeEnd: Uint8Array): WatchedRange | undefined {

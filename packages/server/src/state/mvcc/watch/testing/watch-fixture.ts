@@ -100,13 +100,13 @@ export class WatchClient implements WatchSink {
     return received;
   }
 
-  /** Returns the responses seen, in short. */
+  /** Returns the received responses in the short form of `inShort`. */
   seen(): object[] {
     return this.take().map(inShort);
   }
 }
 
-/** Everything that differs from its default; events as `2:a=1`, `3:-a`, and behind a `<` the previous value. */
+/** Returns the non-default fields of a response. Events appear as `2:a=1` or `3:-a`, with any previous value after `<`. */
 export function inShort(message: WatchResponse): object {
   const { header, events, ...fields } = message;
   const set = Object.fromEntries(
