@@ -34,7 +34,7 @@ const commands = {
   "etcdctl-archive": "ctl/dist/adapters/archive/index",
   etcdutl: "ctl/dist/etcdutl-main",
 };
-/** Modules to import, by the same; each has types too. */
+/** Importable modules by the name of their file in `dist/`. Each also gets type declarations. */
 const libraries = {
   client: "client/dist/index",
   embedded: "embedded/dist/index",
@@ -147,7 +147,7 @@ function copyWithImports(path, { placeOf, done }) {
   writeFileSync(place, rewritten);
 }
 
-/** The declarations behind an import in those of `path`; undefined for those of others. */
+/** Resolves an import in the declaration file `path` to its `.d.ts` file; undefined for modules outside this project. */
 function declarationOf(path, specifier) {
   if (specifier.startsWith(".")) return join(dirname(path), specifier.replace(/\.(ts|js)$/, ".d.ts"));
   const [, name, entry] = /^@etcd-ts\/([a-z]+)(\/node)?$/.exec(specifier) ?? [];

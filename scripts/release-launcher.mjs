@@ -5,10 +5,10 @@
  * so that copying the commands of a new release never starts an old one.
  */
 export function launcherOf(command, { build, places, hasLibraries }) {
-  // Unlike bin/signals.cjs, these also cover the time in which Node starts.
+  // Unlike the handlers in bin/signals.cjs, these Node options already apply while Node starts.
   const canDisableInspector = process.allowedNodeEnvironmentFlags.has("--disable-sigusr1");
   const options = [canDisableInspector ? "--disable-sigusr1" : "--inspect-publish-uid=stderr"];
-  // As in bin/etcd, whose shell line would run the `node` on the PATH.
+  // Repeats the option from the shell line of bin/etcd, which is bypassed because it would run the `node` on the PATH.
   if (command === "etcd") options.push("--max-semi-space-size=32");
 
   const libraryPath = `  export LD_LIBRARY_PATH="\${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$home/runtime/lib"\n`;

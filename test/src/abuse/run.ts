@@ -41,7 +41,7 @@ interface Comparison {
 const attackersAtOnce = 8;
 const honestTimeoutMs = 5_000;
 const growthBytesMost = 200 * 2 ** 20;
-/** A run of ten minutes makes some 24,000 attacks: a leak of a kilobyte for each is more than this. */
+/** Allowed memory growth. A ten-minute run makes about 24,000 attacks, so a leak of one kilobyte per attack exceeds it. */
 const usedGrowthBytesMost = 16 * 2 ** 20;
 const collectionMs = 10_000;
 /** A module that Node preloads. On a signal, it collects garbage and reports the remaining heap. */
@@ -50,7 +50,7 @@ v8.setFlagsFromString("--expose-gc"); const collect = vm.runInNewContext("gc");
 process.on("SIGUSR2", () => { collect(); collect(); const { heapUsed, external } = process.memoryUsage();
 console.error("abuse: in use " + (heapUsed + external)); });`;
 const collectorEnv = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(collector)}` };
-/** The log is held in memory up to its next snapshot; 100,000 entries, the default, would look like a leak. */
+/** Snapshots often, because the Raft log stays in memory until then. The default of 100,000 entries would look like a leak. */
 const shortLog = ["--snapshot-count", "1000"];
 const descriptorsLeftMost = 10;
 const outputShown = 2_000;

@@ -8,7 +8,7 @@ export interface Credential {
   readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string };
 }
 
-/** A response, or the beginning of one that streams. */
+/** A complete response, or the first chunk of a streaming one. */
 export interface Reply {
   readonly status: number;
   readonly text: string;

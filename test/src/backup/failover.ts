@@ -1,6 +1,6 @@
 /**
  * A real kube-apiserver runs on three members with an encrypted backup and a replica. The key is rotated and a restore drill runs
- * while objects are created. Then the primary is destroyed, and the promoted replica must have every object from before its lag.
+ * while objects are created. Then the primary is destroyed, and the promoted replica must have every object older than its lag.
  */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";

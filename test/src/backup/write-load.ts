@@ -1,11 +1,11 @@
-/** A load of puts, deletes and transactions on a cluster, and the model of its keys that a watch yields. */
+/** A load of puts, deletes and transactions on a cluster, and a model of its keys that is built from watch events. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { EtcdClient, Message, ProcessCluster, SeededRandom } from "../harness/index.ts";
 
 /** An acknowledged write. Times are Unix milliseconds. */
 export interface Acknowledged {
   readonly revision: number;
-  /** `key=value` of a put that it made. */
+  /** The `key=value` that this write put, if it put any. */
   readonly pair: string | undefined;
   readonly sentMs: number;
   readonly ackedMs: number;

@@ -40,7 +40,7 @@ async function saveSnapshots(stage: Stage): Promise<void> {
   }
 }
 
-/** All maintenance by name. Rolling restarts and member changes are among the faults, because requests may fail. */
+/** The maintenance episodes by name. Rolling restarts and member changes count as faults instead, because requests may fail. */
 export const maintenanceEpisodes: ReadonlyMap<string, Episode> = new Map<string, Episode>([
   ["compact", compact],
   ["defragment all in turn", defragment],

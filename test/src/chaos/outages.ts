@@ -3,8 +3,8 @@
  * one, campaign within another half, and retry soon after a split vote. On two cores with a load of fifteen times their
  * capacity, that took up to 2.1 timeouts (etcd 3.4: 2.3, and 6.4 with a partitioned leader).
  *
- * Time in which this process was stalled does not count, because it cannot measure then. It cannot see when a member is
- * starved of CPU, so one outage per round, but not a second, may be a quarter longer.
+ * Time in which this process was stalled does not count, because it cannot measure then. It cannot detect that a member is
+ * starved of CPU, so at most one outage per round may exceed its limit by a quarter.
  */
 import type { Outage } from "./probe.ts";
 

@@ -105,7 +105,7 @@ async function underLoad(
   const logs = [recorder.history.observer, ...watchLogs(recorder)];
   const watchers = logs.map((log) => new Watcher({ recorder, log, pick }));
   const side = new SideLoad({ random, pick, hasV2: cast.hasV2 });
-  // Starts after the bystander, whose first watch a compaction must not overtake.
+  // The load starts after the bystander, so that it cannot compact the start revision of the bystander's first watch.
   const run = (): Promise<void> => {
     const load = new Load({ recorder, random, seed, pick, hasEtcd: cast.hasEtcd });
     return act().finally(() => load.stop());
@@ -156,7 +156,7 @@ async function play(
   print(`${name}: writes away for ${outages.join(", ")}; took ${((performance.now() - begunMs) / 1000).toFixed(1)} s`);
 }
 
-/** After all faults have healed, checks each member's data, and that no member has more than the others. */
+/** After all faults have healed, reads each member's keys, hash and leases, and checks that the members agree. */
 async function examine(stage: Stage): Promise<void> {
   const { recorder, cluster } = stage;
   await stage.settle();

@@ -16,7 +16,7 @@ const faultCount = 8;
 const faultMs = 6_000;
 const ttlSeconds = 12;
 const lockName = "stable/lock";
-/** A watch without traffic leaves a frozen member after the keepalive interval and timeout. */
+/** Covers the keepalive interval and timeout, after which an idle watch moves away from a frozen member. */
 const settleMs = 20_000;
 const requestsPerSecondMax = 60;
 
@@ -44,7 +44,7 @@ class ModelRun {
   readonly #grants: number[] = [];
   /** Lock keys that the schedule deleted, or tried to. */
   readonly #stolen = new Set<string>();
-  /** Those of them whose deletion was acknowledged. */
+  /** The keys in `#stolen` whose deletion was acknowledged. */
   readonly #deleted = new Set<string>();
   /** Keys that expired while their lease's signal had not aborted. */
   readonly #unsignalled: string[] = [];
@@ -163,7 +163,7 @@ class ModelRun {
   async #changePermission(): Promise<void> {
     this.#isPermitted = !this.#isPermitted;
     await this.#cluster.setVolatileAccess(this.#isPermitted).catch((error: EtcdError) => {
-      // The request that granted it may have been lost.
+      // A revocation fails if the earlier request that granted the permission was lost.
       if (error.code !== "permissionNotGranted") throw error;
     });
   }

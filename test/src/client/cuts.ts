@@ -27,7 +27,7 @@ export interface CutReport {
 const watcherCount = 8;
 /** Maximum number of changes that a watcher may lag, so that the replay after one disconnect finishes before the next. */
 const behindMax = 50;
-/** A silent member is abandoned after 200 ms. On loopback it is never that slow. */
+/** The client drops a connection whose keepalive ping gets no response in 200 ms. A healthy one on loopback is faster. */
 const impatient = { keepaliveIntervalMs: 300, keepaliveTimeoutMs: 200, connectTimeoutMs: 2_000 };
 
 /** Runs the client through the cuts, and rejects at the first violated guarantee. */

@@ -10,7 +10,7 @@ import { SeededRandom } from "@etcd-ts/server/testing";
 import { type ByteStream, GrpcServer, streamPair } from "@etcd-ts/wire";
 import { type Life, Network, SimulatedHost, World } from "../sim/index.ts";
 
-/** Kind of token: one that members keep in memory, or a signed one that any change of a role outdates. */
+/** The kind of auth token: a simple one, which members keep in memory, or a JWT, which any role change invalidates. */
 export type TokenKind = "simple" | "jwt";
 
 /** Lifetime of both kinds of token. */

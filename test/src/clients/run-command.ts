@@ -9,7 +9,7 @@ export interface StepOutput {
   readonly exit: string | undefined;
 }
 
-/** The input of a command. With `untilLines`, it gets SIGINT when it has printed this many lines, and then nothing for `silenceMs`. */
+/** The input of a command. With `untilLines`, it gets SIGINT once it has printed that many lines and been silent for `silenceMs`. */
 export interface StepOptions extends ProgramOptions {
   readonly untilLines: number | undefined;
   readonly silenceMs: number;

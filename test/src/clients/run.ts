@@ -46,7 +46,7 @@ export const main = defineSuite({
   },
 });
 
-/** Our etcdctl against the real one. These need CPU time, so they share a lane, next to the checks that mostly wait. */
+/** Our etcdctl against the real one. These checks need CPU time, so they run one after another, in one lane. */
 function ownEtcdctlChecks({ exec: binary, etcdctl: real, seed, lines }: Settings): Check[] {
   const checks: Check[] = [
     {
@@ -180,7 +180,7 @@ async function mirrorBothWays(server: ServerProcess): Promise<void> {
   expectNoComplaints(ended.flatMap((one) => (one.status === "rejected" ? [String(one.reason)] : [])));
 }
 
-/** A script whose client library is not installed fails on its import. */
+/** Runs a Python script against the server, and throws if it fails, as it does if its client library is not installed. */
 async function runPython(script: string, { ports }: ServerProcess): Promise<void> {
   const path = fileURLToPath(new URL(`../../src/clients/${script}`, import.meta.url));
   const { code, stdout, stderr } = await runProgram(python, [path, "127.0.0.1", String(ports[0])], {
@@ -189,7 +189,7 @@ async function runPython(script: string, { ports }: ServerProcess): Promise<void
   assert.ok(code === 0, `${script} exited with ${code}\n${stdout}${stderr}`);
 }
 
-/** Everything that our client expects of a server must also hold for the real etcd. */
+/** Runs the checks of our client against a server. They must pass on Go etcd too. */
 async function checkOwnClient({ endpoint }: ServerProcess, cutCount: number): Promise<string> {
   const complaints: string[] = [];
   for (const { name, run } of clientChecks) {

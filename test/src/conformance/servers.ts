@@ -44,7 +44,7 @@ export async function startGrpcServer(
   return { program, endpoint: program.endpoint, [Symbol.asyncDispose]: async () => void (await program.stop()) };
 }
 
-/** Starts a server for the HTTP scenarios of a dialect, with that release's own command line, which `ServerProcess` cannot produce. */
+/** Starts a server for the HTTP scenarios of a dialect, with that release's flags, which `ServerProcess` cannot produce. */
 export async function startHttpServer(
   dialect: Dialect,
   { binary, flags = [] }: Launch = {},

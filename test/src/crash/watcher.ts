@@ -19,7 +19,7 @@ export class Watcher {
   /** The violations found in the events so far. */
   readonly complaints: string[] = [];
   #revision = 1;
-  /** Ahead of `#revision` only while a response with several revisions is being processed. */
+  /** The revision of the last event. It is ahead of `#revision` only while a response is being processed. */
   #newest = 1;
   #waiting: { revision: number; done: () => void } | undefined;
   eventCount = 0;

@@ -54,7 +54,7 @@ export const incidentScenario: Scenario = {
   },
 };
 
-/** Under writes, a follower knows of entries that the leader's last report lacks. Keeps the page on one such response. */
+/** Checks that the page shows no lag for the leader, even if its last report is older than a follower's. */
 async function showsLeaderAhead(page: Page, { client }: ClusterMember, shoot: ScenarioParts["shoot"]) {
   const json = await eventually("the leader's report is older than the follower's", async () => {
     await client.call("KV.Put", { key: Buffer.from("busy"), value: Buffer.from("") });
@@ -73,7 +73,7 @@ async function showsLeaderAhead(page: Page, { client }: ClusterMember, shoot: Sc
   await page.unroute("**/api/cluster");
 }
 
-/** Everything happens on a member other than the one that serves the page. */
+/** Checks that the page shows client activity on a member other than the one that serves the page. */
 async function showsActivity(page: Page, { client, name }: ClusterMember, shoot: ScenarioParts["shoot"]) {
   const watch = client.stream("Watch.Watch").on("error", () => undefined);
   watch.write({ createRequest: { key: Buffer.from("watched/far") } });

@@ -86,8 +86,8 @@ async function openThreadTime(page: Page): Promise<() => Promise<number>> {
 }
 
 /**
- * Scrolls by the wheel, by pages and to both ends; returns the longest time that the page was busy between two frames, and the most rows that it ever
- * had.
+ * Scrolls by the wheel, by pages and to both ends. Returns the longest time that the page was busy between two frames,
+ * and the highest number of rendered rows.
  */
 async function scroll(page: Page, time: () => Promise<number>): Promise<{ pauseMs: number; rows: number }> {
   const tree = page.getByRole("tree", { name: "Keys" });

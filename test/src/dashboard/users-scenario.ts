@@ -61,7 +61,7 @@ async function logIn(page: Page, name: string): Promise<void> {
   await page.getByRole("button", { name: "Log in", exact: true }).click();
 }
 
-/** Root's v3 login opens the v2 keys, and the page warns once v2's own guest role opens them to everybody. */
+/** Checks that root's v3 login gives access to the v2 keys, and that the page warns once v2's guest role makes them public. */
 async function checkV2(page: Page, endpoint: string): Promise<void> {
   await page.goto(`http://${endpoint}/dashboard/#keys/v2`);
   await page.getByRole("treeitem", { name: "old" }).waitFor();

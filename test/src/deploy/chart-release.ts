@@ -100,7 +100,7 @@ export class ChartRelease {
     const write = async () => {
       while (isChanging) {
         const key = `written/${written.length}`;
-        // A leader that is removed may drop one request. An election is shorter than the second one's timeout, a lost quorum is not.
+        // Retry once, because a removed leader may drop a request. The retry's timeout outlasts an election, but not a lost quorum.
         const put = () => this.pods.etcdctl(0, "put", key, "value", "--command-timeout=20s");
         await put().catch(put);
         written.push(key);

@@ -73,13 +73,13 @@ async function scaleAndRestore({ release, s3Url }: Stage): Promise<void> {
   });
   await release("restored", async (restored) => {
     await install(restored, `replicas=2,restore.url=${s3Url}`);
-    // Pod 0's volume is as a kill during an earlier attempt leaves it.
+    // Make pod 0's volume look as if an earlier restore had been killed halfway.
     mkdirSync(join(restored.pods.volumeOf(0), "data/member/store"), { recursive: true });
     writeFileSync(join(restored.pods.volumeOf(0), "data/RESTORE_INCOMPLETE"), "");
     await restored.grow([0, 1], 2);
     await restored.expectKeys(1, keys);
     await restored.expectAuth(1);
-    // With the value still set, a lost volume must not bring the backup back.
+    // Although `restore.url` is still set, a pod that loses its volume must not restore the backup again.
     await restored.helm("replicas=3");
     await restored.grow([2], 3);
     await restored.pods.etcdctl(0, "put", "later", "value");
@@ -89,7 +89,7 @@ async function scaleAndRestore({ release, s3Url }: Stage): Promise<void> {
   });
 }
 
-/** Returns the written keys, once all of them are backed up. */
+/** Scales the cluster up and down under writes, then to zero and back. Returns the written keys once they are backed up. */
 async function scale(release: ChartRelease): Promise<string[]> {
   const { pods } = release;
   const ca = (await release.dataOf("secrets/etcd-member"))!["ca.crt"];
@@ -125,7 +125,7 @@ async function scale(release: ChartRelease): Promise<string[]> {
   return written;
 }
 
-/** The disk of a busy test machine may really be slow. */
+/** Waits until `doctor` passes. It skips the fsync check, because the disk of a busy test machine may really be slow. */
 async function expectHealthy({ pods }: ChartRelease): Promise<string> {
   return until("doctor finds nothing", () => pods.etcdctl(0, "doctor", "--skip=fsync"));
 }
@@ -148,7 +148,7 @@ async function joinAfterFailures(release: ChartRelease): Promise<void> {
   await release.grow([1, 0], 2);
 }
 
-/** The running pods still have the old password in their environment. */
+/** Changes root's password, then scales down while the running pods still have the old one in their environment. */
 async function scaleDownAfterNewPassword(release: ChartRelease): Promise<void> {
   const { pods } = release;
   await pods.exec(0, ["sh", "-c", "echo new | etcdctl user passwd root --interactive=false"]);
@@ -205,7 +205,7 @@ async function recoverQuorum(release: ChartRelease): Promise<void> {
   for (const ordinal of [0, 1, 2]) await release.expectKeys(ordinal, ["first", "recovered"]);
 }
 
-/** The first pods run the chart, the script and the server of 1.0.0. */
+/** Installs the chart, script and server of release 1.0.0, and upgrades them in place. */
 async function upgradeInPlace(release: ChartRelease, hasTls: boolean): Promise<void> {
   const { pods } = release;
   const { root } = await buildRelease(firstChart);

@@ -14,7 +14,7 @@ import { type Environment, output, Service } from "./programs.ts";
 const isolation = "--isolation=chroot";
 const installers = { kubeadm: kubeadmContainer, Milvus: milvusContainer, chart: chartContainer };
 
-/** Also restores a snapshot with a copied command, which must find its installation and run `etcdutl` without Node on the PATH. */
+/** Saves a snapshot and restores it with a copy of `etcdctl`, which must find and run `etcdutl` without Node on the PATH. */
 const clientScript = `cd /tmp && cp /usr/local/bin/etcdctl . && etcdctl put a b && etcdctl snapshot save db &&
   ./etcdctl snapshot restore db --data-dir restored`;
 

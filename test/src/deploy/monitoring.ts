@@ -88,7 +88,7 @@ function queries(): string[] {
   ];
 }
 
-/** Starts the three services with the command and environment that `docker-compose config` resolves, plus backup and audit log. Client ports come first. */
+/** Starts the three services as `docker-compose config` resolves them, plus backup and audit log. `ports` lists client ports first. */
 async function startComposeMembers(
   dir: string,
   { ports, archive }: { ports: readonly number[]; archive: string },

@@ -147,7 +147,7 @@ export class BystanderLease {
     return performance.now() - this.#sentMs - this.#ttlMs / (this.#pendingSinceMs === undefined ? 4 : 8);
   }
 
-  /** With this much delay at each of three members, a renewal still reaches the last one within the TTL. */
+  /** Records a renewal as late once it is overdue by an eighth of the TTL. With less, it can still try three members within the TTL. */
   #noteLateness(): void {
     if (this.#overdueMs > this.#ttlMs / 8) this.#lateMs = performance.now();
   }

@@ -12,7 +12,7 @@ const probeEveryMs = 1_000;
 /** Longer than a member takes to detect that it is unhealthy. */
 const healthTimeoutMs = 10_000;
 const reachTimeoutMs = 2_000;
-/** With a quorum, a write succeeds and a member is healthy at least this often, whatever the faults. */
+/** The longest tolerated time without a successful write, or without a healthy member, whatever the faults. */
 const outageMs = 15_000;
 
 const view = new BystanderView(workerData as BystanderOptions);

@@ -71,7 +71,7 @@ export class BystanderView {
     return this.contacts[(index + 1) % this.contacts.length]!;
   }
 
-  /** Calls a method at a healthy member if there is one. Resolves to undefined if that fails, and records a refusal unless `handle` returns true. */
+  /** Calls a method, preferring a healthy member. On failure, resolves to undefined and records it, unless `handle` returns true. */
   async call(method: string, request: Message, handle?: (error: Message) => boolean): Promise<Message> {
     const healthy = this.contacts.filter(({ health }) => health === "healthy");
     const choice = healthy.length > 0 ? healthy : this.contacts;

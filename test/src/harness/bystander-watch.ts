@@ -22,7 +22,7 @@ export class BystanderWatch {
   #contact: Contact | undefined;
   #stream: Stream | undefined;
   #openedMs = 0;
-  /** When the watch last had an event, or nothing to wait for. */
+  /** When the watch last received an event or was up to date. */
   #currentMs = 0;
 
   /** `index` selects the preferred member. */

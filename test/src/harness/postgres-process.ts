@@ -84,7 +84,7 @@ export class PostgresProcess {
     return server;
   }
 
-  /** Copies this server and starts the copy: as a streaming standby, or as an independent primary with today's data. */
+  /** Copies this server and starts the copy: as a streaming standby, or as an independent primary with the current data. */
   async copy(
     { isStandby }: { readonly isStandby: boolean },
     settings: PostgresSettings = {},

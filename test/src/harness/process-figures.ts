@@ -9,7 +9,7 @@ export interface ProcessFigures {
   /** User and system time of all threads, dead ones included, in microseconds. */
   readonly cpuUs: number;
   readonly rssBytes: number;
-  /** The private part of that memory, without mapped files such as the store. */
+  /** The private part of the RSS, without mapped files such as the store. */
   readonly ownBytes: number;
   readonly descriptors: number;
 }

@@ -1,6 +1,6 @@
 /**
- * Loaded into a server before its own modules (`node --import`): makes the files below SHORTAGE_DIR share the number of bytes that
- * the file SHORTAGE_LIMIT holds, as long as there is one. A write that would grow them beyond fails with ENOSPC, as on a full disk, and
+ * Loaded into a server before its own modules (`node --import`): limits the total size of the files below SHORTAGE_DIR to the number
+ * of bytes in the file SHORTAGE_LIMIT, while that file exists. A write beyond the limit fails with ENOSPC, as on a full disk, and
  * the free space is reported accordingly.
  */
 import fs, { type StatsFs } from "node:fs";

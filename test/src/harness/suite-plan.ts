@@ -88,7 +88,7 @@ function selectNamed(checks: readonly Check[], only: string): Selected[] {
   const wholeChecks = new Set<Check>();
   const partNames = new Set<string>();
 
-  // A comma that a space follows belongs to a name.
+  // A comma followed by a space is part of a name, not a separator.
   for (const word of only.split(/,(?! )/)) {
     const exact = checks.find(({ name }) => name === word);
     if (exact !== undefined) {

@@ -27,7 +27,7 @@ export async function writeThrough(cluster: ProcessCluster, { victim, signal }: 
     if (signal !== "SIGSTOP") await exited;
     await writers.expectProgress();
 
-    // A resumed leader finds old forwards in its sockets, so duplicates are counted only after its return.
+    // A resumed leader reads stale forwarded proposals from its sockets, so duplicates are counted only after it is back.
     if (signal === "SIGSTOP") void victim.process!.kill("SIGCONT");
     else await cluster.run(victim);
     await writers.expectProgress();

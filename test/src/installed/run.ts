@@ -78,7 +78,7 @@ async function pack(tools: Project): Promise<{ tarball: string; "client tarball"
   return { tarball: whole.path, "client tarball": client.path };
 }
 
-/** Users get the code, its types and the license, but no tests and no build tools. The client comes alone. */
+/** Users get the code, its types and the license, but no tests and no build tools. The client installs no dependencies. */
 async function checkContent({ folder }: Project, name: string): Promise<void> {
   const all = await readdir(join(folder, "node_modules", name), { recursive: true });
   const files = all.filter((file) => !file.startsWith("node_modules"));

@@ -141,7 +141,7 @@ export const databaseChecks: ChecksOn<TestDatabase> = {
       const sql = "SELECT sum(pg_total_relation_size(relid)) AS bytes FROM pg_stat_user_tables";
       sizes.push(Number((await postgres.query(sql, database))[0]!["bytes"]));
     }
-    // Autovacuum can make one vacuum skip a table. Without any, the size would quadruple.
+    // Allow for a vacuum that skips a table because of autovacuum. Without any vacuum, the size would quadruple.
     assert.ok(sizes.at(-1)! < 2 * sizes[4]!, `sizes: ${sizes}`);
   },
 

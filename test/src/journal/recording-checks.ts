@@ -14,7 +14,7 @@ const membershipScenarios: Record<Kind, readonly string[]> = {
     "cluster-unknown-member",
     "cluster-update",
   ],
-  // The first v2 index counts the records of the members.
+  // The scenario `boot-index` is listed because the initial v2 index counts the membership records.
   http: ["boot-index", "members", "members-add", "members-remove-self", "peer-endpoints"],
 };
 

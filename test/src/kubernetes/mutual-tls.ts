@@ -13,7 +13,7 @@ export async function prepareMutualTls(dir: string, user: string): Promise<Clust
   for (const name of ["member", "root", user]) await makeCert(dir, name, "ca");
 
   const tls = tlsFilesIn(dir, "member");
-  // A truncated WAL makes a rebuilt member fetch its state from a peer.
+  // Frequent snapshots truncate the log, so that a rebuilt member must fetch its state from a peer.
   const flags = ["--log-level", "warn", "--snapshot-count", "200", "--snapshot-catchup-entries", "100"];
   return { clientTls: tls, peerTls: tls, flags, startTimeoutMs: 120_000 };
 }

@@ -145,7 +145,7 @@ async function leads(cluster: ProcessCluster, member: ClusterMember): Promise<vo
   await eventually(`${member.name} leads`, isLeading, 2 * leadsAgainMsMax);
 }
 
-/** Stops the preferred member, and waits for another leader, so that it cannot simply win the election. */
+/** Stops the preferred member, and waits for another leader, so that on its return it cannot simply win the election. */
 async function depose(cluster: ProcessCluster, signal: NodeJS.Signals): Promise<ClusterMember> {
   const preferred = cluster.member("m3");
   await preferred.process!.kill(signal);

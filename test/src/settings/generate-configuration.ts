@@ -66,7 +66,7 @@ function asFile(random: SeededRandom, settings: Setting): Configuration {
   const lines = [random.pick(["# comment", "---", "unknown-key: [1]", "proxy: 'off'", "debug: false", "name: m"])];
   const sections = { client: [] as string[], peer: [] as string[] };
 
-  // Only without a file does Go etcd derive this from the other settings.
+  // With a config file, Go etcd does not derive `initial-cluster` from the other settings.
   const cluster = { "initial-cluster": `${settings["name"]}=${settings["initial-advertise-peer-urls"]}` };
   for (const [name, value] of Object.entries({ ...cluster, ...settings })) {
     const [, peer, tlsKey] = tlsFlag.exec(name) ?? [];

@@ -34,7 +34,7 @@ export interface BackupVerdict {
 
 type RestoredState = Awaited<ReturnType<MemoryArchive["restore"]>>["state"];
 
-/** Every other restore drops its history, as one with a revision bump does, from this many old revisions on. */
+/** Every second restore may drop old revisions once there are more than this, as a restore with a revision bump does. */
 const droppedHistoryMax = 4;
 const revisionsChecked = 8;
 const everything = RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });

@@ -1,6 +1,6 @@
 /**
  * Bystanders (`bystander.ts`) under one disturbance after another: large deletes and revocations, pauses, slow and hung disks, restarts,
- * leadership transfers and maintenance. Besides what they check, health probes must pass whenever no election is due, and a write
+ * leadership transfers and maintenance. In addition to their checks, health probes must pass unless an election is due, and a write
  * may fail only if its own member is disturbed or may be cut off.
  *
  * Deleting a key blocks its member for `deleteMs`, so that a few hundred keys stand for millions. Odd seeds have authentication on,

@@ -101,7 +101,7 @@ export class Bystander {
     }
   }
 
-  /** Go's client closes its session after a whole TTL without a renewal. */
+  /** Reports a violation if no renewal was acknowledged for a whole TTL, after which Go's client would close its session. */
   #checkRenewals(): void {
     const { world, complain } = this.#parts;
     const sinceMs = this.#nowMs - bystanderTtl * 1000;

@@ -67,7 +67,7 @@ export class Drives {
     return this.#delayMs({ kind: "datasync" });
   }
 
-  /** Opens the backend for that process. */
+  /** Opens the backend for the process that the disk is attached to. */
   openBackend(user: DriveUser): Backend {
     this.#backend = new MemoryBackend({ disk: this.#store, beforeCommit: () => this.#commitDelay(user) });
     return this.#backend;

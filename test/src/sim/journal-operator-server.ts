@@ -31,7 +31,7 @@ const allKeys = RangeRequest.create({
 });
 const textOf = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
 
-/** A server is established two election timeouts after it has registered, which takes a few statements. */
+/** The time until a server is established: two election timeouts, plus the few statements that its registration takes. */
 const establishedAfterMs = 2 * baseOptions.electionMs + 100;
 
 const strayExit: Excuse = { name: "exit of a copied or misdirected server", errorClass: JournalError };

@@ -158,7 +158,7 @@ export class JournalSimulation {
     });
   }
 
-  /** A statement must not arrive long after its process died, or it would look like a heartbeat of a duplicate process. */
+  /** Runs a delayed statement, unless its process has died: it would then look like the heartbeat of a duplicate process. */
   #late(operation: () => unknown, life: Life): void {
     if (!life.clock.dead) operation();
   }

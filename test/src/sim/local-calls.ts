@@ -11,7 +11,7 @@ export type Answer<Response> =
   | { readonly ok: false; readonly code: number; readonly text: string };
 
 const internal = 13;
-/** Returns a client with a certificate for a user. The name is irrelevant while authentication is disabled. */
+/** Returns the peer info of a client with a user's certificate. The name is irrelevant while authentication is disabled. */
 const peerNamed = (commonName: string): UnaryCall["peer"] => ({
   address: "simulation",
   tls: { isVerified: true, certificate: { commonName, dnsNames: [], ipAddresses: [], uris: [] } },

@@ -103,7 +103,7 @@ export class Operator {
     }
   }
 
-  /** A new voter may be needed for the quorum before it has started: any member list that includes it confirms the addition. */
+  /** Adds a host's member. Any member list that includes it confirms that, because there may be no quorum until it has started. */
   async #add(index: number, isLearner: boolean): Promise<void> {
     for (;;) {
       const request = { peerUrls: [Network.urlOf(index)], isLearner };

@@ -102,7 +102,7 @@ function plantInBackend(backend: Backend, reach: Reach): Backend {
   const commit = backend.commit.bind(backend);
   backend.commit = () =>
     commit().catch((error) => {
-      // The cause alone would be excused.
+      // The planted error wraps an ENOSPC error, which by itself would be excused.
       if (String(error).includes("ENOSPC")) reach("full disk", error);
       throw error;
     });

@@ -257,7 +257,7 @@ class QuotaSimulation {
     });
   }
 
-  /** The store is reloaded only when a snapshot is installed. */
+  /** Counts installed snapshots by hooking the store's `reload`, which nothing else calls. */
   #countSnapshots({ store }: Member): void {
     const reload = store.reload.bind(store);
     store.reload = () => {

@@ -200,7 +200,7 @@ class Simulation {
     }
   }
 
-  /** The histories end before this, because their checks assume that nothing is lost. */
+  /** Stops the watches, then makes the journal lose entries. This is not recorded, because the history checks assume no loss. */
   async #loseTail(journal: JournalSimulation): Promise<void> {
     for (const { client } of this.#watches.splice(0)) client.drop();
     await journal.loseTail();
@@ -316,7 +316,7 @@ class Simulation {
       case "moveLeader":
         return this.#moveLeader(what.to);
       case "place":
-        // The observer stays: it sees everything from the first revision on.
+        // Host 0 always rejoins, because it serves the observer, which must see every revision.
         return this.#operator.place(index, { ...what, stays: what.stays || index === 0 });
       case "damage":
         return this.#operator.damage(index, { ...what, stays: true });

@@ -302,7 +302,7 @@ export class SimulatedHost {
     const v2 = openV2({ member, clock: life.clock, log: life.log, dialect: v2Dialect });
     life.v2 = mutation?.v2?.(v2, life) ?? v2;
     mutation?.member?.(member, life);
-    // As `ListenerOpening` does in a real process.
+    // Begin the member's isolation when no leader is found, as `ListenerOpening` does in a real process.
     const { leaders, isolation } = member.cluster;
     const stopWatching = leaders.onMissing(() => void (isolation.isActive || isolation.begin()));
     member.published().then(

@@ -25,7 +25,7 @@ const methods = {
   read: "GET",
 } as const;
 const flag = (is: boolean) => (is ? "true" : undefined);
-/** Requests that wait for a quorum commit at once. More than this could pass through a member's history before it is dumped. */
+/** Maximum pending writes. They can all commit at once, and more could overflow a member's event history before it is dumped. */
 const pendingMax = 600;
 const pendingMs = 10_000;
 /** The signal of a request that is never cancelled. */

@@ -35,7 +35,7 @@ export interface V2Asked {
   readonly form: V2Form;
 }
 
-/** No schedule turns authentication on. */
+/** A stub for password hashing, because no schedule enables v2 authentication. */
 const passwords = {
   hash: () => Promise.reject(new Error("no schedule makes users")),
   matches: () => Promise.resolve(false),

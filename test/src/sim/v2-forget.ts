@@ -42,7 +42,7 @@ function survivingIndex(dumps: readonly V2Dump[], now: V2Dump): number {
   let index = Math.max(0, now.index - now.events.length);
   for (const event of now.events) {
     const known = before.get(index + 1);
-    // No member was sampled while only the survivor had this event.
+    // A membership event that no sample of the old cluster contains comes from the forced start.
     const isNew = known === undefined && event.node?.key?.startsWith(ofMembers) === true;
     if (isNew || (known !== undefined && known !== show(withoutTtl(event)))) break;
     index++;

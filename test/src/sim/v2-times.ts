@@ -138,7 +138,7 @@ export class V2Times {
     }
   }
 
-  /** Returns a time in the period before which every proposal must precede the call in the log, because another call made then completed in time. */
+  /** Returns the start of the last call that completed well before `call`. Earlier proposals must precede `call` in the log. */
   #provenMs({ calls }: Reign, call: V2Call): number {
     let provenMs = Number.NEGATIVE_INFINITY;
     for (const other of calls) {

@@ -32,7 +32,7 @@ const shrinking = { ...growing, voters: 3, changes: 2 };
 const replacing = { ...growing, entries: 4, changes: 3 };
 const sites = { nodes: 4, voters: 4, terms: 2, entries: 2, changes: 0, late: true };
 
-/** Each seeded error has the bounds of a search without it. */
+/** All searches. For each one with a seeded error, there is one with the same bounds and no error. */
 const searches: readonly Search[] = [
   { ...pair, isQuick: true },
   { ...pair, error: "IGNORES_HOLDER" },

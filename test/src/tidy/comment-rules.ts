@@ -1,6 +1,6 @@
 /**
  * Rules for comments: every file starts with one, and none is a to-do note or commented-out code. Fenced examples in doc
- * comments are documentation, not dead code, and are left alone. Doc comments say the contract first.
+ * comments are documentation, not dead code, and are left alone. Doc comments start with the contract.
  */
 import ts from "typescript";
 import { type Finding, findingAt, isGenerated, isTest, type Rule, type Source } from "./source.ts";

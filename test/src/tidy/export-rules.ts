@@ -47,7 +47,7 @@ export function exportedSymbols(source: Source): ExportedSymbol[] {
   });
 }
 
-/** Overloads count once: the last declaration of a function, the implementation, carries the comment of the first. */
+/** Returns whether a statement has a doc comment. For an overloaded function, a comment on any overload counts. */
 function isDocumented(statement: ts.Statement): boolean {
   if (ts.getJSDocCommentsAndTags(statement).length > 0) return true;
   if (!ts.isFunctionDeclaration(statement) || statement.name === undefined) return false;

@@ -212,7 +212,7 @@ function judgeServerArrow(from: string, to: string): string | undefined {
   return levelOf(toArea) < levelOf(fromArea) ? undefined : `${from} may not import ${to}: arrows point downward only`;
 }
 
-/** Tests and fixtures follow the arrows of production code, and may also import a folder that cannot import theirs. */
+/** Tests and fixtures follow the import rules of production code, but may also import a same-level folder that cannot import theirs. */
 function judgeTestArrow(from: string, to: string): string | undefined {
   const refusal = judgeServerArrow(from, to);
   if (refusal === undefined) return undefined;

@@ -18,7 +18,7 @@ interface Session {
   readonly hasAuth: boolean;
 }
 
-/** Fills a member of the release, stops it with `signal`, and starts the working tree on its directory twice, with a rollback attempt between. Throws at any difference. */
+/** Throws unless data from the release, stopped by `signal`, survives two starts of the working tree and a rollback attempt between. */
 export async function checkDataDirectory(release: Release, signal: "SIGTERM" | "SIGKILL"): Promise<string> {
   const dataDir = mkdtempSync(join(tmpdir(), "etcd-upgrade-"));
   const [clientPort = 0, peerPort = 0] = await freePorts(2);

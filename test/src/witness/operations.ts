@@ -138,7 +138,7 @@ export async function runMixed(dir: string): Promise<void> {
   });
 }
 
-/** The copy runs on other ports, and cannot reach the cluster, which is stopped during this check. */
+/** Checks that a copy of a member, started on other ports while the cluster is down, reports that it is a clone and rejects writes. */
 async function refuseClone(cluster: ProcessCluster, dataDir: string): Promise<void> {
   const original = cluster.members[0]!;
   await original.process?.kill("SIGTERM");

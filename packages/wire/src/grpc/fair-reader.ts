@@ -25,7 +25,7 @@ export class FairReader implements ByteStream {
     return this.#stream.peer;
   }
 
-  /** An unknown number counts as nonzero, so that written arrays are not reused. */
+  /** The wrapped stream's buffered bytes, or 1 if it does not report them, so that written arrays are not reused. */
   get bufferedBytes(): number {
     return this.#stream.bufferedBytes ?? 1;
   }

@@ -63,7 +63,7 @@ export class MessageAssembly {
     if (sizeBytes <= this.#body.length) return;
     const old = this.#body;
     const wanted = Math.max(sizeBytes, initialSizeBytes);
-    // Only the last array leaves this class, so those before it can be recycled.
+    // Only the final, full-size array is handed to the caller, so the smaller ones can come from the pool.
     this.#body = 2 * wanted > this.sizeBytes ? new Uint8Array(this.sizeBytes) : connectionBuffers.take(wanted);
     if (old.length === 0) return;
     this.#body.set(old.subarray(0, this.#filled));

@@ -34,7 +34,7 @@ export function shedBuffers(
   return count;
 }
 
-/** Returns the unsent responses of a stream and the requests that it holds, in bytes. */
+/** Returns the number of bytes that a stream buffers in unsent responses and in requests. */
 export function heldBytesOf(connection: Http2Connection, stream: Http2Stream, sparesUploads: boolean): number {
   const unsentBytes = stream.queue === undefined ? 0 : stream.queuedBytes;
   return unsentBytes + stream.heldBytes + (sparesUploads ? 0 : connection.inbound.uploads.incompleteBytes(stream));

@@ -58,7 +58,7 @@ function codeTree(): Int32Array {
 const noSymbol = 0x1ff;
 const failed = -1;
 
-/** `steps[16 * node + nibble]`: next node and, above nine bits, the symbol completed on the way. */
+/** `steps[16 * node + nibble]`: the next node in the low nine bits, and any completed symbol in the higher bits. */
 const steps = nibbleSteps();
 
 function nibbleSteps(): Int32Array {

@@ -35,7 +35,7 @@ interface Claim extends UploadReservation {
 /** The memory for incomplete large requests, shared by connections. */
 export class UploadPool {
   readonly #options: UploadPoolOptions;
-  /** Both in order of arrival. */
+  /** This set and the next one are in order of arrival. */
   readonly #waiting = new Set<Claim>();
   readonly #granted = new Set<Claim>();
   #grantedBytes = 0;

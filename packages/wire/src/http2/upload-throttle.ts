@@ -110,7 +110,7 @@ export class UploadThrottle {
     return this.#queuedBytes <= this.#connection.limits.assemblySizeMax + this.#windows.inFlightBytesMax();
   }
 
-  /** Keeps counting the complete, only request of a stream until `release`, so that a slow handler slows the sender too. */
+  /** Keeps counting a stream's single, fully received request until `release`, so that a slow handler slows the sender too. */
   awaitResponse(stream: Http2Stream): void {
     const queued = this.#queued.get(stream);
     if (queued !== undefined) this.#reserve(stream, queued);
@@ -132,7 +132,7 @@ export class UploadThrottle {
     if (this.#queued.delete(stream) || this.#admitted.delete(stream)) this.#adjust();
   }
 
-  /** Releases the requests whose response is overdue; returns when the next one is. */
+  /** Releases the requests whose response is overdue. Returns the time at which the next one expires. */
   expire(nowMs: number): number {
     let dueMs = Number.POSITIVE_INFINITY;
     for (const [stream, { expiresMs }] of this.#admitted) {

@@ -6,7 +6,7 @@
 /** V8 stores an array up to this size on its own heap. Copying it is cheaper than reading its `buffer`, which moves it off that heap. */
 const heapArrayBytesMax = 64;
 
-/** Returns `bytes`, or a copy of them, such that the result keeps at most twice its length alive. */
+/** Returns `bytes`, or a copy of them, such that the result's underlying buffer is at most twice its length. */
 export function retainable(bytes: Uint8Array): Uint8Array {
   const fillsBuffer = bytes.length > heapArrayBytesMax && 2 * bytes.length >= bytes.buffer.byteLength;
 

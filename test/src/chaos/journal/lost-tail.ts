@@ -60,7 +60,7 @@ export async function checkLossIsDetected({ arena, seed, print }: LostTailParts)
   }
 }
 
-/** Checks the checkers: loses entries together with every server that knew of them, and throws unless the history is rejected. */
+/** Checks the checkers: loses entries, wipes every server that had them, and throws unless the history is rejected. */
 export async function checkLossIsReported({ arena, seed, print }: LostTailParts): Promise<void> {
   const loseEntries = async (stage: Stage) => {
     await outrunStandby(stage, arena);

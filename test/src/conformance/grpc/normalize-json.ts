@@ -22,7 +22,7 @@ export function normalizeJson(value: Json, place: Place): Json {
   }
 
   if (isObject(value)) {
-    // The key comes before the lease, and may contain its ID.
+    // Name the lease first: the `key` field precedes it, and may contain the lease ID.
     if (value["lease"] !== undefined) place.variables.lease(String(value["lease"]));
     return mapFields(value, (field, key) => normalizeJson(field, { ...place, key }));
   }

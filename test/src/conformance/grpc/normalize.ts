@@ -63,7 +63,7 @@ export function normalizeMessage(
 ): Json {
   if (type.name === "ResponseHeader") return normalizeHeader(message as Header, variables);
 
-  // The key comes before the lease, and may contain its ID.
+  // Name the lease first: the `key` field precedes it, and may contain the lease ID.
   if (typeof message["lease"] === "string") variables.lease(message["lease"]);
 
   const recorded: JsonObject = {};

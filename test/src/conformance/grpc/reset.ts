@@ -31,7 +31,7 @@ export async function reset(connection: Connection): Promise<Header> {
     if (ID !== self.member_id) await call("Cluster.MemberRemove", { ID });
   }
 
-  // The last revision is the same deletion, whatever the previous scenario left.
+  // Put and delete one key, so that the last revision holds the same event whatever the previous scenario left.
   await call("KV.DeleteRange", allKeys);
   await call("KV.Put", { key: Buffer.from("\0reset"), value: Buffer.from("x") });
   const header = (await call("KV.DeleteRange", allKeys))["header"] as Header;

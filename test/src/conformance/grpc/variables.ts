@@ -11,7 +11,7 @@ export type Header = { cluster_id: string; member_id: string; revision: string; 
 
 type Kind = "L" | "M" | "T" | "H";
 
-/** Shorter numbers occur in error messages by chance. */
+/** The minimum length of an ID that is replaced in error messages. A shorter number could match by chance. */
 const idDigitsMin = 6;
 /** A lease ID that a server chooses is larger than this. */
 const uint32Max = 0xffff_ffffn;
@@ -38,7 +38,7 @@ export class Variables {
     }
   }
 
-  /** Returns the name of a value, which is new if the value is. Members count from 0, the server itself. */
+  /** Returns the variable name of a value, and assigns one on first use. Members count from `$M0`, the server itself. */
   name(kind: Kind, value: string): string {
     const names = this.#names[kind];
     const name = names.get(value) ?? `$${kind}${kind === "M" ? names.size : names.size + 1}`;

@@ -35,7 +35,7 @@ const exactHeaders = [
 /** Only the presence of these is compared. */
 const opaqueHeaders = ["x-raft-index", "x-raft-term", "x-etcd-cluster-id"];
 const rfc3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
-/** An earlier expiration is Go's zero time, and is compared literally. */
+/** An expiration before this time is taken for Go's zero time, and is compared literally. */
 const expirationMinMs = Date.UTC(2000, 0);
 
 /** Returns the normalized form of what has arrived of a response. */

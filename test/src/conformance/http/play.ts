@@ -13,7 +13,7 @@ import { appliesTo, type HttpScenario, type HttpStep, type Target } from "./scen
 
 interface Run {
   readonly base: number;
-  /** By position in the scenario. */
+  /** The responses, keyed by the position of their step in the scenario. */
   readonly responses: ReadonlyMap<number, Observed>;
 }
 

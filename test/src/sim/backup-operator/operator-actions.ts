@@ -20,7 +20,7 @@ import { type Host, readingOf, type Site } from "./site.ts";
 type Action = (world: OperatorWorld) => Promise<void> | void;
 
 const yearMs = 365 * 86_400_000;
-/** In intervals: the stated time within which the uploader notices a deleted object. */
+/** The documented number of upload intervals within which the uploader detects a deleted object. */
 const deletionNoticeIntervals = 100;
 
 const replicaBehind: Excuse = { name: "promotion that needs --force", errorClass: EtcdError, message: /use --force/ };

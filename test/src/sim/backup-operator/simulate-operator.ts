@@ -28,7 +28,7 @@ export interface OperatorOptions {
 }
 
 const actionCount = 6;
-/** In intervals: the stated time within which every status reflects an operator's act, including the election of a new cluster. */
+/** The documented number of upload intervals until every status reflects an operator's action, including a new cluster's election. */
 const noticeIntervals = 20;
 
 /** Runs and checks one seed. */

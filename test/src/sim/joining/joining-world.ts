@@ -50,9 +50,9 @@ export class JoiningWorld implements HostSurroundings {
   /** The leader of each cluster and term. */
   readonly leaders = new Map<string, bigint>();
   readonly #clusterIds = new Set<bigint>();
-  /** The stores of the disk on which each ID first ran. */
+  /** The disk on which each member ID last ran, identified by its map of stores. */
   readonly #disks = new Map<bigint, unknown>();
-  /** When each pair of members was last connected, and last not. */
+  /** When each leader was last connected to each member, and when it was last disconnected. */
   readonly #links = new Map<string, { upMs: number; downMs: number }>();
   #urlCount = 0;
   #writeCount = 0;

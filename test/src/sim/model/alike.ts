@@ -1,5 +1,5 @@
 /**
- * Checks whether two values would format identically, without formatting them. They nearly always do, and formatting thousands of responses is slow.
+ * Checks whether two values would format identically. It avoids formatting them where it can, because that is slow.
  */
 import { show } from "./answers.ts";
 

@@ -21,7 +21,7 @@ export interface LeaseFacts {
 
 /** Seconds that a leader change may add to a lease's remaining TTL, rounded up, including the spreading of expiries. */
 const extensionSeconds = 2;
-/** An event may precede a response that was observed up to this many observations earlier. */
+/** A TimeToLive response may reflect a revision that clients first see up to this many observations after that response. */
 const slackSightings = 50;
 
 /** Checks the lifecycle of every lease, and returns the violations. */
@@ -86,7 +86,7 @@ class LeaseCheck {
     if (!this.#mayHold(call, keys)) this.#complain(call, `names keys ${keys}, which it did not hold at the time`);
   }
 
-  /** The keys come from the leader and the revision from the contacted member, so the keys may be from any time during the call. */
+  /** Returns whether the lease had these keys at some time during the call. They come from the leader, and the revision may not. */
   #mayHold({ calledAt, returnedAt, request }: Call<"timeToLive">, keys: string): boolean {
     const { model, timeline } = this.#facts;
     for (let revision = timeline.seenBefore(calledAt); revision <= model.latest; revision++) {
@@ -119,7 +119,7 @@ class LeaseCheck {
     }
   }
 
-  /** A successful put needs a lease that existed, and a rejected one a lease that may not have. */
+  /** Checks that the lease of a successful put existed, and that one reported as not found did not expire early. */
   #attach(call: Call<"put"> | Call<"txn">): void {
     if (errorOf(call) === "leaseNotFound" && call.kind === "put") {
       const lease = this.#lease(call.request.lease);

@@ -44,7 +44,7 @@ export async function recoverQuorum(
   return result;
 }
 
-/** Runs `etcdutl rejoin` on a machine, if that still asks for it. */
+/** Runs `etcdutl rejoin` on a machine, if its server is still waiting for that command. */
 export async function rejoin(world: OperationsWorld, { name, volume, process }: Machine): Promise<void> {
   if (!process?.waiting?.command.startsWith("etcdutl rejoin") || volume.isHung) return;
 

@@ -93,7 +93,7 @@ function hangDisks(world: OperationsWorld, machine: Machine): void {
 async function loseDisk(world: OperationsWorld, machine: Machine): Promise<void> {
   if (!world.features.joins) return returnEmpty(world, machine);
 
-  // Without any data, nothing shows that there ever was a cluster.
+  // Wipe the volume only while another machine serves. If all data were lost, no member could tell that a cluster had existed.
   if (world.machines.some((other) => other !== machine && other.process?.isListening)) machine.replaceVolume();
 }
 
@@ -207,7 +207,7 @@ function slowWitness(world: OperationsWorld): void {
   world.storage.witnessLatencyMs = world.pick([200, 500, 1_100]);
 }
 
-/** Two folders are two witnesses. The members must find that out at their next check, which `doctor` triggers. */
+/** Mounts a copy of the witness's folder on one machine. The members must detect that at their next check, which `doctor` triggers. */
 async function copyWitness(world: OperationsWorld, machine: Machine): Promise<void> {
   if (!world.features.hasWitness || !(await becomesRedundant(world))) return;
   await world.pass(startMs);
@@ -220,7 +220,7 @@ async function copyWitness(world: OperationsWorld, machine: Machine): Promise<vo
   world.storage.unmountCopies();
 }
 
-/** The link is cut before the next check, so each half sees a working witness and a dead peer. */
+/** Like `copyWitness`, but partitions the members before their next check: each half sees a working witness and a dead peer. */
 async function copyWitnessAndCut(world: OperationsWorld, machine: Machine): Promise<void> {
   if (!world.features.hasWitness) return;
   excuseLaterFork(world, "two leaders through a witness that was copied just before a partition");
@@ -232,7 +232,7 @@ async function copyWitnessAndCut(world: OperationsWorld, machine: Machine): Prom
   world.storage.unmountCopies();
 }
 
-/** The operator sees only what a machine reaches, and acts on that. */
+/** Runs `doctor` with the network connectivity of one machine, and then verifies its OK or follows its advice. */
 async function consultDoctor(world: OperationsWorld, site: Machine): Promise<void> {
   const terminal = new Terminal(world, site);
   const diagnosis = await terminal.doctor();

@@ -81,7 +81,7 @@ export class Ledger {
     return this.#sentCount++;
   }
 
-  /** Permits a fork that shares the kept writes, and none that is sent from now on. */
+  /** Permits a fork whose branches share all kept writes, but no write that is sent from now on. */
   announce(announcement: Announcement): void {
     this.#announcements.push({ ...announcement, sentCount: this.#sentCount });
   }

@@ -17,7 +17,7 @@ const readOnlyKinds: readonly string[] = ["inspect", "shell", "saveSnapshot", "a
 /** Runs the commands of a diagnosis that change something, whatever their conditions. */
 export async function followAdvice(world: OperationsWorld, { terminal, diagnosis }: Consultation): Promise<void> {
   for (const { action, command, host } of diagnosis.findings.flatMap(({ advice }) => advice ?? [])) {
-    // This operator leaves `--dry-run` out of the plan, so the recovery that follows it has been run already.
+    // This operator runs the advised dry run as a real recovery, so the `recoverQuorum` action that follows it is skipped.
     if (readOnlyKinds.includes(action.kind) || action.kind === "recoverQuorum") continue;
 
     const [program, ...words] = command.replace(/\s+#.*/, "").split(" ");
@@ -37,7 +37,7 @@ export async function followAdvice(world: OperationsWorld, { terminal, diagnosis
   }
 }
 
-/** Recovers the quorum on a machine and starts it. The operator accepts data loss in one case in five, and whenever a refusal suggests it for a lost member. */
+/** Recovers the quorum on a machine and starts it. Accepts data loss one time in five, or if a refusal advises it for a lost member. */
 export async function recoverOn(world: OperationsWorld, machine: Machine): Promise<void> {
   const { plan } = await recoverQuorum(world, { machine, acceptsLoss: world.oneIn(5) });
   if (plan?.refusal?.includes("if it is lost too")) await recoverQuorum(world, { machine, acceptsLoss: true });

@@ -92,7 +92,7 @@ function needsReplacement({ flags, process, hasExited }: Machine): boolean {
   return !flags().some((flag) => flag.startsWith("--join=")) && (hasExited || process?.waiting !== undefined);
 }
 
-/** Removes the member of a machine, and starts that with an empty volume and `--join`. */
+/** Removes a machine's member from the cluster, and restarts the machine with an empty volume and `--join`. */
 async function replaceMember(
   world: OperationsWorld,
   { machine, leader }: Record<"machine" | "leader", Machine>,

@@ -46,7 +46,7 @@ export interface Launch {
 
 const peerRequestTimeoutMs = 5_000;
 const starting = { status: 503, headers: {}, body: new TextEncoder().encode("the member is starting\n") };
-/** A blocking fsync could not hang in a simulation. */
+/** Uses the `pool` mode, because a simulated disk can make only an asynchronous fsync hang. */
 const walTuning = { segmentSizeBytes: 16_384, syncMode: "pool" } as const;
 
 /** A server that runs from its construction until `end`. */

@@ -15,7 +15,7 @@ export const dataDir = "/data";
 /** A volume that can hang, lose power and be copied. */
 export class Volume {
   disk: FakeDisk;
-  /** The file in a store's folder holds its position here, so a store moves with its folder. */
+  /** All stores. A file in each store's folder holds its index in this list, so a store moves with its folder. */
   #stores: MemoryDisk[] = [];
   #isHung = false;
   /** Holds the operations of a hung disk. */

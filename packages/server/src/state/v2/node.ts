@@ -73,7 +73,7 @@ export function viewAlone(node: TreeNode, nowNs: bigint): NodeView {
   return viewUnder(node, { key: node.path, nowNs });
 }
 
-/** Returns the node alone, with its path as the request spelled it. */
+/** Returns the node without its children, under `key`: its path as the request spelled it. */
 export function viewUnder(node: TreeNode, { key, nowNs }: { key: string; nowNs: bigint }): NodeView {
   return {
     key,

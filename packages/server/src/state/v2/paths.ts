@@ -6,7 +6,7 @@
 /** The root directories for members, for client keys, and for users and roles. */
 export const namespaces = { members: "/0", keys: "/1", auth: "/2" } as const;
 
-/** Returns the path in its one normal form: a leading slash, and what Go's `path.Clean` makes of the rest. */
+/** Normalizes a path as Go's `path.Clean` does, and makes it start with a slash. */
 export function cleanPath(path: string): string {
   if (isPlainlyClean(path) || (path.startsWith("/") && !/\/\.{0,2}(?:\/|$)/.test(path))) return path;
   const kept: string[] = [];

@@ -8,7 +8,7 @@ export function fieldsOf(json: unknown): Readonly<Record<string, unknown>> | und
   return typeof json === "object" && json !== null && !Array.isArray(json) ? { ...json } : undefined;
 }
 
-/** Returns whether a value is an index, a count or a size: a whole number from 0 on. */
+/** Returns whether a value is an index, a count or a size: a non-negative integer. */
 export function isIndex(value: unknown): value is number {
   return typeof value === "number" && Number.isSafeInteger(value) && value >= 0;
 }

@@ -13,7 +13,7 @@ export class RecordBytes {
   #slab = new Uint8Array(0);
   #used = 0;
 
-  /** The text in UTF-8; it belongs to the caller. */
+  /** Encodes the text as UTF-8. The caller owns the returned bytes. */
   of(text: string): Uint8Array {
     const sizeMax = bytesPerUnitMax * text.length;
     if (sizeMax > slabSizeBytes / 4) return encoder.encode(text);

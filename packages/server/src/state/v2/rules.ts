@@ -7,9 +7,9 @@
 export interface TreeRules {
   /** In-order keys have 20 digits, so that they sort as text. */
   readonly paddedKeys: boolean;
-  /** An update or compare-and-swap without a TTL leaves the present one. */
+  /** An update or compare-and-swap without a TTL keeps the node's current TTL. */
   readonly keepsTtl: boolean;
-  /** An update with an empty value leaves the value and the modified index. */
+  /** An update with an empty value keeps the node's value and modified index. */
   readonly keepsValue: boolean;
 }
 

@@ -21,7 +21,7 @@ export interface SnapshotSource {
   /** The root node, whose path is always written as `/`. */
   readonly root: SnapshotNode;
   readonly index: number;
-  /** Oldest first, without a gap; `firstIndex` and `lastIndex` are 0 when there is none. */
+  /** Consecutive events, oldest first. `firstIndex` and `lastIndex` are 0 if there are no events. */
   readonly history: {
     readonly firstIndex: number;
     readonly lastIndex: number;
@@ -37,7 +37,7 @@ export const breath: Uint8Array = new Uint8Array(0);
 const storeVersion = 2;
 /** The approximate size of a piece in characters, to within one node or event. */
 const pieceChars = 128 * 1024;
-/** Nodes or events between two pieces: well below a millisecond, unless they are large. */
+/** Maximum number of nodes or events between two yields. They take well below a millisecond, unless they are large. */
 const partsMax = 100;
 
 /** Returns a node of the tree in memory, with its children in Go's order; the tree must not change while it is written. */

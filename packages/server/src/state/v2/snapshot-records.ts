@@ -18,7 +18,7 @@ import { V2Bucket } from "./v2-bucket.ts";
 export interface SnapshotRecords {
   /** Returns a node with its content, if it exists. */
   peek(path: string): NodeView | undefined;
-  /** Yields the pairs of the store's bucket, once. */
+  /** Yields the records of bucket `v2` as key-value pairs. Call it only once. */
   pairs(): Generator<BackendPair>;
 }
 

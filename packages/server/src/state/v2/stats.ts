@@ -42,7 +42,7 @@ export function createStats(): V2Stats {
   };
 }
 
-/** The counter of an operation's outcome. */
+/** The operations whose successes and failures are counted. */
 export type CountedOperation = "gets" | "sets" | "delete" | "update" | "create" | "compareAndSwap" | "compareAndDelete";
 
 /** Counts one outcome of an operation. */

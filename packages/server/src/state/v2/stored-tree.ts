@@ -27,7 +27,7 @@ import {
 export type { TreeView };
 
 /**
- * Size of the newest events in a snapshot that is taken often or held in memory. Its reader reports older ones as cleared, as it
+ * Size limit of the history in a snapshot that is taken often or held in memory. Its reader reports older events as cleared, as it
  * does for those beyond the last 1,000.
  */
 export const snapshotHistoryBytesMax: number = 32 * 1024 * 1024;
@@ -86,7 +86,7 @@ export function* storedKeysPieces(view: TreeView, stats?: V2Stats): Generator<Ui
 const newestVersion = "3.4.0";
 const membersName = nameJsonOf(namespaces.members);
 const versionName = nameJsonOf("/version");
-/** The first release that takes the records of the members only. */
+/** The first release that accepts only membership records in a v2 snapshot. */
 const firstWithoutKeys = "3.6.0";
 
 function readableBy(release: string, root: SnapshotNode): SnapshotNode {
@@ -138,7 +138,7 @@ class StoredTree {
     this.#view = view;
   }
 
-  /** Notes every node; yields pauses. */
+  /** Records the ID and the parent of every node. Yields empty pieces, so that the caller can pause. */
   *load(): Generator<Uint8Array> {
     // The records of events come before this key.
     let start: Uint8Array = indexKey;

@@ -67,7 +67,7 @@ type NewNode = Omit<StoredNode, "id" | "modifiedIndex">;
 /** The options for creating a node. */
 interface Making {
   readonly action: V2Action;
-  /** The file or directory that it replaces. */
+  /** The existing node that the new one replaces. */
   readonly previous: TreeNode | undefined;
   /** The path as it was requested. */
   readonly key: string;
@@ -184,7 +184,7 @@ export class V2Tree {
     return this.#rewrite(node, { ...write, action: v2Actions.compareAndSwap, keepsValue: false });
   }
 
-  /** Removes a node; a directory only with `dir`, and one that holds something only with `recursive`. */
+  /** Removes a node; a directory only with `dir`, and a non-empty one only with `recursive`. */
   delete(write: TreeWrite): TreeOutcome {
     const node = this.#writable(write.path);
     if (isV2Failure(node)) return { failure: node };

@@ -33,16 +33,16 @@ export interface LoadedV2 {
 }
 
 const pageEntries = 10_000;
-/** The values in a larger record of an event are not even parsed when the bucket is loaded. */
+/** When the bucket is loaded, the values in an event record above this size are skipped without being parsed. */
 const parsedBytesMax = 8 * 1024;
 /** Events beyond this total size are staged ahead of the commit, so that they count toward the limit on staged bytes. */
 const eventCharsMax = 1024 * 1024;
 /** Nodes beyond this size are staged early too. Up to it they wait, so that a node that changes again is written once. */
 const nodeCharsMax = 16 * 1024 * 1024;
 const waitingNodesMax = 12_000;
-/** Staged in one turn: 2 to 4 ms of small nodes. */
+/** The number of characters staged in one event loop turn, which takes 2 to 4 ms with small nodes. */
 const sliceChars = 256 * 1024;
-/** Characters that a node counts in addition to its path and value. */
+/** Estimated size of a node's record without its path and value, in characters. */
 const nodeChars = 64;
 /** Maximum number of slices that a commit waits for while nodes keep changing. */
 const slicesMax = 1_000;
@@ -62,7 +62,7 @@ export class V2Bucket implements TreeObserver {
   /** The number of slices staged for the upcoming commit. */
   #slices = 0;
   #stagedIndex = 0;
-  /** Waits to be staged after `rewrite`. */
+  /** The index passed to `rewrite`, until it is staged. */
   #restoredIndex: number | undefined;
   /** The newest event whose size was counted. */
   #seenIndex = 0;

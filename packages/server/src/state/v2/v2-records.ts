@@ -5,8 +5,8 @@
  *   "n" id (8 bytes, big endian)      → JSON [directory's id, name, createdIndex, modifiedIndex, expiration, dir, value]
  *   "e" index mod 1000 (2 bytes)      → the event as JSON, as etcd stores it
  *   "i"                               → the index of a snapshot that was restored, as JSON
- * A directory has a smaller id than what it holds, so records in order of key build the tree. The root has the directory 0.
- * The index is the newest event's, or the restored one while that has no event.
+ * A directory has a smaller id than its children, so the tree can be rebuilt in key order. The root's directory id is 0.
+ * The tree's index is that of the newest event, or the restored index if there is no event yet.
  */
 import { equalBytes } from "../../lib/bytes.ts";
 import { quoteKnown } from "../../lib/go-json.ts";
@@ -60,7 +60,7 @@ export function nodeIdOf(key: Uint8Array): number {
   return Number(new DataView(key.buffer, key.byteOffset).getBigUint64(1));
 }
 
-/** Returns the directory's id in a node's record, which it begins with: without reading the rest. */
+/** Returns the parent directory's ID from the start of a node's record, without parsing the rest. */
 export function parentIdOf(key: Uint8Array, bytes: Uint8Array): number {
   const end = bytes.indexOf(0x2c);
   const text = decoder.decode(bytes.subarray(1, Math.max(end, 1)));
@@ -105,7 +105,7 @@ export interface NodeTexts {
   readonly valueJson: string;
 }
 
-/** Returns a node's record, name and value as they are stored. */
+/** Returns the fields of a node's record, with name and value still JSON-encoded. */
 export function nodeTexts(key: Uint8Array, bytes: Uint8Array): NodeTexts & { readonly dir: boolean } {
   const parts = nodeForm.exec(decoder.decode(bytes));
   if (parts === null) throw corrupt(key, "no node");
@@ -122,7 +122,7 @@ export function decodeIndex(key: Uint8Array, bytes: Uint8Array): number {
   return index;
 }
 
-/** Returns an event's record, in which a renewal is marked as in etcd's own snapshots. */
+/** Returns an event's record, in which a refresh is marked as in etcd's own snapshots. */
 export function eventRecord(event: V2Event, form: NodeForm = storedForm): string {
   const text = formatEvent(event, form);
   return event.refresh ? `${text.slice(0, -1)},"refresh":true}` : text;

@@ -137,7 +137,7 @@ export class V2Store {
     return this.#read({ path, recursive, sorted }, nanosOf(nowMs));
   }
 
-  /** Returns whether a read would list more than can be written in a millisecond. It does not count as a read. */
+  /** Returns whether a read would list more nodes than can be serialized in a millisecond. It updates no statistics. */
   isLargeRead({ path, recursive }: Pick<ReadOptions, "path" | "recursive">): boolean {
     const node = this.#tree.find(cleanPath(path));
     return !isV2Failure(node) && isLargeDirectory(node, recursive);

@@ -54,7 +54,7 @@ export class CommitQueue {
   }
 }
 
-/** Calls every pre-commit hook to stage a batch of its pending writes. Returns true if none has writes left, or else what to wait for, if anything. */
+/** Lets the pre-commit hooks stage a batch each. Returns whether all are done, or the promise of the first hook that must wait. */
 export function stageLast(stagers: readonly (() => boolean | Promise<void>)[]): boolean | Promise<void> {
   let isAll = true;
   for (const stage of stagers) {

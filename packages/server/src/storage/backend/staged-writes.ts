@@ -88,7 +88,7 @@ export class StagedWrites {
   }
 }
 
-/** Keys and values, one after another; never empty. */
+/** Keys and values packed into one byte array. A block holds at least one entry. */
 class Block {
   count = 0;
   readonly #bytes = new Uint8Array(blockBytes);

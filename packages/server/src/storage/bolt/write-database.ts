@@ -68,7 +68,7 @@ export function* writeDatabase(
   return writer.finish();
 }
 
-/** A cluster that starts from the file has no witness, and Go etcd takes every key of that bucket for a member ID. */
+/** Skips the witness's records: a cluster restored from the file has no witness, and Go etcd would parse their keys as member IDs. */
 function withoutWitness(visit: VisitEntry): VisitEntry {
   const decoder = new TextDecoder();
   return (name, value) => {

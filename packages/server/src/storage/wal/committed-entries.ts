@@ -16,7 +16,7 @@ export interface WantedEntries {
   consume(entries: readonly raftpb.Entry[]): Promise<void>;
 }
 
-/** Stops the reading of a segment. */
+/** Thrown to stop reading a segment early. */
 class Finished extends Error {}
 
 /**

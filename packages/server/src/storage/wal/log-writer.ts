@@ -160,7 +160,7 @@ export class LogWriter {
     return () => this.#drain();
   }
 
-  /** Records a snapshot and makes the record durable. `confState` must be there, except for index 0. */
+  /** Records a snapshot and makes the record durable. `confState` is required, except for index 0. */
   saveSnapshot(snapshot: walpb.Snapshot): Promise<void> {
     assert(!this.isClosed, "append to a closed log");
     assert(snapshot.confState !== undefined || snapshot.index === 0, "a snapshot is recorded with its members");
@@ -334,7 +334,7 @@ export class LogWriter {
 
     acknowledge(group);
 
-    // `close` would not wait for a cut that its own last write begins, and the new segment would stay open and locked.
+    // Do not cut while closing: `close` would not wait for the cut, and the new segment would stay open and locked.
     if (!this.isClosed) this.#cutIfFull();
   }
 
@@ -411,7 +411,7 @@ export class LogWriter {
       this.#deps.metrics.writtenBytes.inc(this.#encoder.length);
       await this.#sync(spare.file);
 
-      // Finds a lack of file descriptors while the cut can still be postponed; after the rename it cannot.
+      // This fsync detects a lack of file descriptors before the rename, while the cut can still be postponed.
       await this.#deps.disk.syncDirectory(this.#state.dir);
       return spare;
     } catch (error) {

@@ -27,7 +27,7 @@ export interface SyncedEnd {
   readonly offset: number;
 }
 
-/** The directory of a log, and its metadata, by which the mark of another log is ignored. */
+/** The directory and metadata of a log. The metadata seeds the checksum, so the mark of another log is ignored. */
 export interface MarkedLog {
   readonly dir: string;
   readonly metadata: Uint8Array;
@@ -62,7 +62,7 @@ export class SyncMark {
   /** Opened with the first sync, so that merely reading a log leaves its directory unchanged. */
   #file: DiskFile | undefined;
   #opening: Promise<void> | undefined;
-  /** The position that the file does not have yet. */
+  /** The latest synced position, until it is written to the file. */
   #unwritten: SyncedEnd | undefined;
   #dueMs = Number.NEGATIVE_INFINITY;
   #hasWarned = false;

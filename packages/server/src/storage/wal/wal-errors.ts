@@ -38,7 +38,7 @@ export class WalFailedError extends Error {
   }
 }
 
-/** Throws the error; a `DiskError` of a full or failing disk gets the repair appended to its message. */
+/** Rethrows the error. For a `DiskError` of a full or failing disk, appends repair advice to the message. */
 export function throwWithRepair(error: unknown): never {
   const isDiskFault =
     error instanceof DiskError && (error.code === diskErrorCodes.noSpace || error.code === diskErrorCodes.io);

@@ -275,7 +275,7 @@ async function syncParent(disk: Disk, dir: string): Promise<void> {
   try {
     await disk.syncDirectory(parentOf(dir));
   } catch (error) {
-    // This process cannot have created a directory in one that it may not open.
+    // If access to the parent is denied, this process cannot have created the WAL directory, so no fsync is needed.
     if (!(error instanceof DiskError && error.code === diskErrorCodes.denied)) throw error;
   }
 }

@@ -1,4 +1,4 @@
-/** Outgoing TLS connections that trust what a member trusts. Certificates from files are reloaded when those change. */
+/** Opens TLS connections that verify servers by the same rules as a member. Certificate files are reloaded when they change. */
 import { constants, type X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { RequestOptions } from "node:https";
@@ -66,7 +66,7 @@ export class TlsDialer {
     };
     if (certFile !== "") this.#own = new WatchedFiles([certFile, keyFile], readOwn);
 
-    // As in Go, a CA file may be empty at first, which trusts no server. Later, that means that it is being rewritten.
+    // As in Go, an empty CA file is accepted at startup, and no server is trusted. On reload, an empty file is being rewritten.
     const readTrusted = () =>
       this.#trusted === undefined ? usableCertificates(readFileSync(caFile)) : readCertificates(caFile);
     if (caFile !== "") this.#trusted = new WatchedFiles([caFile], readTrusted);

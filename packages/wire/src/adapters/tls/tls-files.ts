@@ -22,7 +22,7 @@ export function pemBlocks(bytes: Uint8Array): PemBlock[] {
   return blocks;
 }
 
-/** Windows editors may save UTF-16, where every other byte of ASCII text is zero. */
+/** Decodes a file and drops zero bytes, because Windows editors may save ASCII text as UTF-16. */
 function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("latin1").replaceAll("\0", "");
 }

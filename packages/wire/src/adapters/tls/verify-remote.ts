@@ -46,7 +46,7 @@ export function verifyRemote(socket: TLSSocket, verification: Verification): Ver
   return mismatch ?? { names, chain };
 }
 
-/** Before Node 24, this works once on a client socket, and later certificate getters return nothing. */
+/** Returns the peer's chain. Before Node 24, this works only once on a client socket: later certificate getters return nothing. */
 function takeChain(socket: TLSSocket): X509Certificate[] {
   const chain: X509Certificate[] = [];
   for (let one = socket.getPeerX509Certificate(); one !== undefined; one = one.issuerCertificate) chain.push(one);

@@ -31,7 +31,7 @@ export function walFakes(options: (clock: FakeClock) => Partial<FakeDiskOptions>
   return { disk, clock, metrics: new RecordedMetrics(), log: silentLogger };
 }
 
-/** Makes an entry whose data is its index. */
+/** Makes an entry whose data is the text `value INDEX `, repeated to fill `sizeBytes`. */
 export function entryOf(index: number, term = 1, sizeBytes = 0): raftpb.Entry {
   const text = `value ${index} `;
   const data = Uint8Array.from({ length: Math.max(text.length, sizeBytes) }, (_, i) =>
