@@ -31,7 +31,7 @@ module.exports = function launch(name, { isShortLived = false } = {}) {
 /** Tunes garbage collection for a long-running server. docs/adr/0017-optimizations-must-earn-their-place.md has the measurements. */
 function tuneForServing() {
   // A server keeps each log entry in memory for a while, so its old generation has a high turnover. By default, V8 runs a full
-  // collection whenever that has grown by a third. Letting it grow fourfold costs about 50 MB.
+  // collection whenever it has grown by a third. Letting it grow fourfold costs about 50 MB.
   setFlagsFromString("--heap-growing-percent=300");
 }
 

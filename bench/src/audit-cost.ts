@@ -45,7 +45,7 @@ async function runRound(cluster: ProcessCluster): Promise<Round> {
 const folder = mkdtempSync(join(tmpdir(), "etcd-audit-cost-"));
 const clusters: ProcessCluster[] = [];
 try {
-  // The members append to one file, which only one of them could rotate.
+  // Rotation is disabled, because all members append to the same audit log.
   for (const flags of [[], ["--audit-log", join(folder, "audit.log"), "--audit-log-max-size", "0"]])
     clusters.push(await startCluster(binary, { members: numberOption(options, "members", 3), flags }));
   const rounds: [off: Round, on: Round][] = [];

@@ -16,7 +16,7 @@ const attemptMs = 250;
 /** Interval between polls of a starting member. Polling faster would take CPU time away from it. */
 const lookMs = 10;
 const giveUpMs = 60_000;
-/** The pause between the last writes and the kill. */
+/** The pause between the last writes and killing the members. */
 const settleMs = 1_000;
 const keysBefore = 100;
 

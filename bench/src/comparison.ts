@@ -1,6 +1,6 @@
-/** One figure of both servers, and its Markdown. */
+/** Compares figures of etcd-ts and Go etcd, and formats them as Markdown tables. */
 
-/** A figure for which less is better. */
+/** One figure, measured on both servers. Lower is better. */
 export interface Comparison {
   readonly name: string;
   readonly ours: number;

@@ -22,7 +22,7 @@ export type FailoverCounts = Readonly<Record<"kills" | "freezes" | "restarts", n
 export interface FailoverResult extends WriteCounts {
   /** The number and kind of the events, such as "20 leader kills". */
   readonly events: string;
-  /** The median over the events of their slowest write. */
+  /** The latency of the slowest write during each event, as the median over all events. */
   readonly medianSlowestMs: number;
 }
 

@@ -89,7 +89,7 @@ export const countsHead = [
   `| --- | --- | ${names.map(() => "---").join(" | ")} | --- |`,
 ].join("\n");
 
-/** A line for each member, the leader first, and one for all of them: counts for each operation. */
+/** Formats the counts per operation as table lines: one for each member, the leader first, and one for their sum. */
 export function countsLines(name: string, window: CountedWindow): string[] {
   const rows = rowsOf(window);
   return rows.map((row, i) => {
@@ -98,7 +98,7 @@ export function countsLines(name: string, window: CountedWindow): string[] {
   });
 }
 
-/** Counts for each operation of a window: a row for each member, and their sum, which is the only row with TCP segments. */
+/** Returns a window's counts per operation: a row for each member, and their sum, which is the only row with TCP segments. */
 function rowsOf({ before, after, operations }: CountedWindow): number[][] {
   const share = (count: number): number => count / Math.max(1, operations);
   const rows = after.members

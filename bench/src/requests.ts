@@ -36,7 +36,7 @@ export function keyOf(number: number): Uint8Array {
   return encoder.encode(`key-${String(number).padStart(12, "0")}`);
 }
 
-/** A value of that size; its content does not matter to a server that does not compress. */
+/** Returns a value of `sizeBytes`; its content does not matter to a server that does not compress. */
 export function valueOfSize(sizeBytes: number): Uint8Array {
   return new Uint8Array(sizeBytes).fill(0x76);
 }

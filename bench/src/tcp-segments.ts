@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 
 /** One end of an established connection, and the segments that it has sent. */
 export interface SentSegments {
-  /** NaN for a process of another user. */
+  /** The process that owns the socket; NaN if it belongs to another user. */
   readonly pid: number;
   readonly localPort: number;
   readonly remotePort: number;

@@ -36,7 +36,7 @@ export async function measureCosts<T>(cluster: ProcessCluster, work: () => Promi
   const pids = cluster.processes.map(({ pid }) => pid);
   const peerPorts = cluster.members.map(({ ports }) => ports[1]);
 
-  // Serving the metrics costs CPU time, so they are read first and last.
+  // Serving `/metrics` costs CPU time, so the disk counts are fetched outside the two readings of the kernel's counters.
   const diskBefore = await readDiskCounts(cluster);
   const segmentsBefore = sentSegments();
   const before = readKernelCounts(cluster);

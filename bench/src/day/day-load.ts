@@ -1,4 +1,4 @@
-/** The contract of a load of `npm run bench -- day`. */
+/** The interfaces that a load implements for `npm run bench -- day`. */
 import type { ProcessCluster } from "@etcd-ts/test";
 import type { PacedLatencies } from "./paced-calls.ts";
 

@@ -1,4 +1,4 @@
-/** One run of a day on a fresh cluster: the start, an idle period, then the load. */
+/** Runs the `day` benchmark. Each run starts a fresh cluster, and measures an idle period and then the load. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { processFigures } from "@etcd-ts/test";
 import { inTurn } from "../in-turn.ts";

@@ -1,4 +1,4 @@
-/** Turns the runs of a day into tables of medians. */
+/** Turns the runs of the `day` benchmark into tables of medians. */
 import { type Comparison, comparisonTable } from "../comparison.ts";
 import { median } from "../median.ts";
 import type { Side } from "../servers.ts";

@@ -6,7 +6,7 @@ import type { DayClients, DayLoad } from "./day-load.ts";
 import { runPaced } from "./paced-calls.ts";
 
 const nodeCount = 100;
-/** As a kubelet does by default. */
+/** The interval between renewals, which is a kubelet's default. */
 const renewalSeconds = 10;
 const namespacePath = "/api/v1/namespaces/kube-node-lease";
 const leasesPath = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";
@@ -51,7 +51,7 @@ function createLease(apiServer: ApiServer, name: string): Promise<NodeLease> {
 }
 
 function renewLease(apiServer: ApiServer, lease: NodeLease): Promise<NodeLease> {
-  // Kubernetes requires six digits after the seconds.
+  // Kubernetes requires timestamps with six fractional digits.
   const renewTime = new Date().toISOString().replace("Z", "000Z");
   const body = { ...lease, spec: { ...lease.spec, renewTime } };
   return send(apiServer, { method: "PUT", path: `${leasesPath}/${lease.metadata.name}`, body });

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { LatencyHistogram } from "../latency-histogram.ts";
 
-/** The start of a run, in which V8 compiles the request path and etcd-ts preallocates its second WAL segment. */
+/** The length of a run's warm-up, during which V8 compiles the request path and etcd-ts preallocates its second WAL segment. */
 export const warmUpSeconds = 20;
 
 /** The latencies of a series of calls. */

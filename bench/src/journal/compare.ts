@@ -12,7 +12,7 @@ interface Running {
   readonly seconds: number;
 }
 
-/** In this order, so that the store is still small for the loads of one client. */
+/** The loads run in this order, so that the store is still small during the single-client loads. */
 const loads = {
   "update-1": ({ pods, seconds }) => pods.run({ kind: "update", writers: 1, seconds: seconds / 2 }),
   "create-1": ({ pods, seconds }) => pods.run({ kind: "create", writers: 1, seconds: seconds / 2 }),

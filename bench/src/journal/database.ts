@@ -26,12 +26,12 @@ export function databaseCpuUs({ pid }: PostgresProcess): number {
   return [pid, ...children].reduce((sum, each) => sum + runTimeUs(each), exitedUs);
 }
 
-/** Ticks of 10 ms would be too coarse for thirty nearly idle sessions. */
+/** Returns a process's CPU time from `schedstat`. The 10 ms ticks of `stat` are too coarse for nearly idle sessions. */
 function runTimeUs(pid: number): number {
   try {
     return Number(readFileSync(`/proc/${pid}/schedstat`, "utf8").split(" ")[0]) / 1000;
   } catch {
-    // It has just exited.
+    // The process has just exited.
     return 0;
   }
 }

@@ -9,7 +9,7 @@ const parts = { servers: addServers, churn: churnTables, large: checkpointLargeS
 
 /** Runs the command and returns its exit code. `ours` is the default of `--exec`. */
 export async function main(args: readonly string[], ours: string): Promise<number> {
-  // Exiting ends the servers, which the default action of a signal would not.
+  // `process.exit` runs the handlers that kill the servers; a signal's default action would skip them.
   for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));
   try {
     const settings = settingsOf(args, ours);

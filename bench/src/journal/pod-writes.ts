@@ -18,7 +18,7 @@ const prefix = "/registry/pods/";
 /** Updates go to this many pods per writer. */
 const updatedPods = 50;
 const verifiedPods = 200;
-/** Pods of different deployments, which share no more than real ones do. */
+/** The values to write: pods of different Kubernetes Deployments, so that they are no more alike than real pods. */
 const values = Array.from({ length: 2000 }, (_, i) => Buffer.alloc(valueBytes, encodePod(20 * i)));
 
 interface Pod {
@@ -45,7 +45,7 @@ export interface Written {
   readonly p99Ms: number;
 }
 
-/** The pods of one deployment. They persist from one run to the next. Every method rejects if a transaction fails. */
+/** Writes the pods of one benchmark deployment. They persist from one run to the next. Every method rejects if a transaction fails. */
 export class PodWrites {
   readonly #clients: readonly LoadClient[];
   readonly #random = new SeededRandom(1);

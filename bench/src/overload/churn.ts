@@ -1,6 +1,6 @@
 /**
  * The churn benchmark: three members with automatic compaction, and a client that overwrites its keys until it has written many
- * times the quota, and then deletes most of them. Nobody compacts, defragments or disarms.
+ * times the quota, and then deletes most of them. No client compacts, defragments or disarms an alarm.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { services } from "@etcd-ts/proto";

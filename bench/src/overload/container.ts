@@ -143,7 +143,7 @@ function watchGrpc(client: LoadClient, { startRevision, events }: Phase): Promis
   }).finally(() => client.close());
 }
 
-/** Like `watchGrpc`. It counts the members named `kv`, so that it need not parse a very long line. */
+/** Like `watchGrpc`. It counts the JSON properties named `kv`, so that it need not parse a very long line. */
 async function watchJson(endpoint: string, { startRevision, events }: Phase): Promise<number> {
   const keys = { key: watched.key.toString("base64"), range_end: watched.rangeEnd.toString("base64") };
   const body = JSON.stringify({ create_request: { ...keys, start_revision: startRevision, prev_kv: true } });

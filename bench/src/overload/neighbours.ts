@@ -31,7 +31,7 @@ function open(index: number): ClientHttp2Session {
   const endpoint = plan.endpoints[index % plan.endpoints.length];
   const session = connect(`http://${endpoint}`, { maxSessionMemory: 1024 });
   session.on("connect", () => session.setLocalWindowSize(4 * windowBytes));
-  // The streams report it.
+  // A session's error is also emitted on its streams, which report it.
   session.on("error", () => {});
   return session;
 }
@@ -86,6 +86,6 @@ for (let i = 0; i < plan.watchConnections; i++) {
   for (let n = 0; n < plan.watchesPerConnection; n++) call(session, services.Watch.Watch.path, watch).pause();
 }
 process.on("message", () => process.send!(report, () => process.exit(0)));
-// By then the requests are on their way, so the parent can lower this process's priority and start measuring.
+// After 500 ms the requests are in flight, so the parent can lower this process's priority and start measuring.
 setTimeout(() => process.send!("started"), 500);
 process.on("disconnect", () => process.exit(0));

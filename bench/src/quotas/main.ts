@@ -71,7 +71,7 @@ async function comparePuts(
   }
 }
 
-/** Every put of the load is below a quota and draws on a rate limit, and none reaches either. */
+/** Sets quotas and rate limits so that every put of the load counts against one of each, but never exceeds them. */
 async function setRules({ endpoint }: ServerProcess): Promise<void> {
   using client = new EtcdClient({ endpoints: endpoint });
   const calls = Array.from({ length: ruleCount }, (_, at) => [

@@ -17,7 +17,7 @@ import { runTool, type SimpleLoad } from "./simple-load.ts";
 const pages = { limit: 500, clients: 4, total: 800 } as const;
 const withoutClientCertificates = ["--trusted-ca-file=", "--client-cert-auth=false"];
 
-/** Prints the rate of pages with no thread and with one, and the p99 of one client's puts beside such pages. `put` fills the store. */
+/** Prints the page rate with 0 and 1 I/O threads, and the p99 of one client's puts during page reads. `put` fills the store. */
 export async function compareParallel(
   binary: string,
   { put, rounds }: { put: SimpleLoad & { kind: "put"; tool: string }; rounds: number },

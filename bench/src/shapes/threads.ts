@@ -25,7 +25,7 @@ const rows: Readonly<Record<string, { readonly members: number; readonly load: S
   "put-256k": { members: 1, load: { ...put, valueBytes: 256 * 1024, clients: 8, total: 400 } },
   "leader-put-64": { members: 3, load: { ...put, total: 8000 } },
 };
-/** Each thread compiles its own code, from its share of the load. */
+/** The warm-up lasts several rounds, because each thread JIT-compiles its own code and gets only a share of the load. */
 const warmUpRounds = 3;
 /** An extra measurement outside the table: whether one I/O thread helps on two cores. */
 const parallel = "parallel";
@@ -46,7 +46,7 @@ interface Side {
 
 /** Runs the command and returns its exit code. `ours` is the default of `--exec`. */
 export async function main(args: string[], ours: string): Promise<number> {
-  // Exiting ends the members and removes their files, which the default action of a signal would not.
+  // `process.exit` runs the handlers that kill the members and remove their files; a signal's default action would skip them.
   for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));
   const text = { type: "string" } as const;
   const options = {
@@ -78,7 +78,7 @@ export async function main(args: string[], ours: string): Promise<number> {
   return 0;
 }
 
-/** Starts a cluster for each side, of which the first is etcd, and prints the others' rows. The clusters take turns in each round. */
+/** Starts a cluster for each side and measures them in turn. The first side is etcd; every other is printed as a row compared with it. */
 async function printRows(
   sides: readonly Side[],
   { members, loads, rounds }: { members: number; loads: readonly (ToolLoad & { name: string })[]; rounds: number },
@@ -91,7 +91,7 @@ async function printRows(
       await runTool(clusters.at(-1)!, { ...put, total: put.keyCount, tool: loads[0]!.tool });
     }
     for (const load of loads) {
-      // etcd compiles nothing, so a short warm-up fills its caches.
+      // Go etcd, the first cluster, has no JIT compiler, so a short warm-up that fills its caches is enough.
       for (const [i, cluster] of clusters.entries())
         await runTool(cluster, { ...load, total: Math.ceil(load.total * (i === 0 ? 0.5 : warmUpRounds)) });
       const figures = clusters.map((): Figures[] => []);

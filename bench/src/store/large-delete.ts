@@ -99,7 +99,7 @@ async function observe(store: LargeStore, name: string, operation: () => Promise
   await operation();
   const left = Math.max(...(await Promise.all(store.cluster.processes.map(countAt))));
   const tookMs = Math.round(performance.now() - beganMs);
-  // A member with a large delete to commit accepts a write only after that.
+  // A member with a large delete to commit accepts writes only after that commit.
   await Promise.all(
     store.cluster.processes.map((member) => postUntilServed(member, "kv/put", { key: btoa("/small") })),
   );

@@ -80,7 +80,7 @@ export async function restartFollower(
   await waitForRevision(follower.process!, (await statusOf(client)).header!.revision);
 }
 
-/** Adds a learner and resolves when it has all data that existed before; the result removes it again. */
+/** Adds a learner and waits until it has all earlier data. Resolves with a function that removes the learner. */
 export async function addLearner({ cluster, client }: LargeStore): Promise<() => Promise<void>> {
   const learner = await cluster.plan("learner");
   const { revision } = (await statusOf(client)).header!;

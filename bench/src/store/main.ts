@@ -30,7 +30,7 @@ export async function main(args: readonly string[], ourBinary: string): Promise<
   const isLive = options["live"] !== undefined;
   if (isLive && members < 3 && wanted.includes("restart")) throw new Error("a restart with --live needs --members 3");
 
-  // Exiting ends the members and removes their files, which the default action of a signal would not.
+  // `process.exit` runs the handlers that kill the members and remove their files; a signal's default action would skip them.
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
   const data = { keys, batch: numberOption(options, "batch", 1), valueOf: valuesOf(kind) };
   console.log(`${binary}: ${members} member(s), ${keys} keys of ${kind === "pods" ? kind : `${kind} random bytes`}`);

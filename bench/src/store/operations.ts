@@ -112,7 +112,7 @@ export const operations: Readonly<Record<string, (run: Run) => Promise<void>>> =
     }),
   async delete(run) {
     const range = { key: keyOf(0), rangeEnd: keyOf(Math.floor(run.data.keys * shares.deleted)) };
-    // Either server may time out on the request, and still applies it.
+    // On either server the request may time out and still be applied, so its error is not fatal.
     const request = () =>
       call(run.store.client, "KV/DeleteRange", encoded(DeleteRangeRequest, range)).then(() => undefined, String);
     await observe(run.store, { name: "delete 60 %", hasPuts: true, run: request });

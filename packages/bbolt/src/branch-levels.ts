@@ -2,11 +2,11 @@
  * Builds the branch levels of a B+tree above leaves that arrive in order. A branch is written when it is full, so only
  * one per level is in memory. The caller encodes the pages, which is the only difference between bbolt and LMDB here.
  *
- * Both need at least two children in a branch to delete from it, so no branch is left with one.
+ * bbolt and LMDB can delete from a branch only if it has at least two children, so no branch is written with just one.
  */
 import type { Child } from "./page.ts";
 
-/** The minimum number of children of a branch. That many are kept for the next branch when one is written. */
+/** The minimum number of children of a branch. When a full branch is written, this many are carried over to the next one. */
 const childrenMin = 2;
 
 /** The sizes of branch pages, and the function that writes one. */

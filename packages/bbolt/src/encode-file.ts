@@ -39,7 +39,7 @@ export async function* encodeFile(
   yield* pieces;
 }
 
-/** Returns what `encodeFile` would write, without writing it. */
+/** Returns the layout of the file that `encodeFile` would write, without writing it. */
 export async function measureFile(
   content: FileContent,
   options: { readonly pageSizeBytes?: number } = {},

@@ -77,7 +77,7 @@ export class PageReader implements PageSource {
     while (end < ids.length && isNeighbour(ids[end]!, ids[end - 1]!)) end++;
 
     const bytes = this.read(first, ids[end - 1]! - first + 1);
-    // A reader that awaits it gets its failure, but there may be no further read.
+    // A prefetched run may never be awaited, so prevent an unhandled rejection. Awaiting it still throws.
     bytes.catch(() => {});
     return { first, start, end, bytes };
   }

@@ -4,7 +4,7 @@ import type { LocalClientOptions } from "./server-options.ts";
 
 /**
  * One member of an embedded server or cluster, for failover tests. `stop`, `restart`, `isolate` and `reconnect` resolve once the
- * connected members have a leader, or without waiting if they are no quorum. They reject if there is no leader after 30 s.
+ * connected members have a leader, or without waiting if they lack a quorum. They reject if there is no leader after 30 s.
  */
 export interface ClusterMember {
   /** The name in the member list: by default `m1`, `m2` and so on. */

@@ -108,12 +108,12 @@ ${fields.map((field) => `  ${fieldInfo(message, field)},\n`).join("")}], { creat
 `;
 }
 
-/** Begins the statement with the object literal of a message. */
+/** Returns the code before a message's object literal: `return`, or `const result =` if `closing` must still set added fields. */
 function opening({ name, fields }) {
   return fields.some((field) => field.isAdded) ? `const result: ${name} =` : "return";
 }
 
-/** Statements after that literal: an added field becomes a property only when it has a value. */
+/** Returns the code after a message's object literal. It sets each added field that has a value, and returns the result. */
 function closing({ fields }, sourceOf) {
   const added = fields.filter((field) => field.isAdded);
   if (added.length === 0) return "";
@@ -143,7 +143,7 @@ function fieldInfo(message, field) {
   return `{ ${parts.join(", ")} }`;
 }
 
-/** The name of a function or type of another message, seen from this one. */
+/** Returns the name of a function or type of the field's message type, qualified if that is in another package. */
 function qualified(message, field, prefix) {
   const home = field.target.pkg === message.pkg ? "" : `${field.target.pkg.name}.`;
   return `${home}${prefix}${field.target.name}`;
@@ -360,7 +360,7 @@ function readField(message, field) {
   return `${local} = ${readValue(message, field)};${clearOthers(message, field)}`;
 }
 
-/** A member of a oneof displaces the others. */
+/** Returns the code that clears the other members of a field's oneof. */
 function clearOthers(message, field) {
   const others = message.fields.filter((other) => other !== field && field.oneof && other.oneof === field.oneof);
   return others.length > 0 ? ` ${others.map((other) => other.localName).join(" = ")} = undefined;` : "";
@@ -431,7 +431,7 @@ ${lines.join("")}];
 `;
 }
 
-/** All packages as namespaces, and without one the names that everybody needs; a name they shared would not compile. */
+/** Returns the index file. It exports every package as a namespace, and the most used ones also directly, so their names must differ. */
 function indexFile(packages) {
   const namespaces = packages.map((pkg) => `export * as ${pkg.name} from "./${pkg.name}.ts";\n`);
   const flat = packages

@@ -1,5 +1,5 @@
 // `node packages/proto/scripts/measure.mjs [protobufjs]`: nanoseconds per decode and encode of the three messages the codec was
-// chosen by, best of seven rounds each; with `protobufjs`, that library (a dependency of a development tool) beside ours.
+// chosen by, best of seven rounds each; with `protobufjs`, that library (a dependency of a development tool) is measured too.
 import { randomBytes } from "node:crypto";
 import * as proto from "../dist/index.js";
 

@@ -15,7 +15,7 @@ export interface MethodRules {
   readonly permission: "open" | "user" | "root" | "handler";
   /** The class of the method for admission and the audit log. */
   readonly kind: RequestKind;
-  /** Whether no request changes anything, apart from creating a token. */
+  /** Whether the method never changes state, apart from creating a token. */
   readonly isReadOnly: boolean;
   /** After a member fails, a client may `repeat` the call or `resume` the stream at another. */
   readonly retry: "never" | "repeat" | "resume";

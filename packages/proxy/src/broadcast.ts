@@ -9,7 +9,7 @@ import { bytesName } from "./bytes-name.ts";
 /** A client's watch, as a broadcast sees it. */
 export interface Listener {
   readonly request: WatchCreateRequest;
-  /** The first revision that it has not been sent. */
+  /** The first revision that has not been sent to this watch. */
   nextRevision: number;
   tell(events: readonly Event[], revision: number): void;
   progress(revision: number): void;

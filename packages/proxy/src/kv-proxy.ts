@@ -64,7 +64,7 @@ export class KvProxy {
     }
   }
 
-  /** Serves a write and clears the cache, which saves the next read a validation that would fail. */
+  /** Serves a write and clears the cache, so that the next read does not validate an entry that is known to be stale. */
   #serveWrite<Request, Response extends { readonly header: ResponseHeader | undefined }>(
     method: MethodInfo<Request, Response>,
     { outward, inward }: Required<Omit<Translation<Request, Response>, "method">>,
@@ -110,7 +110,7 @@ export class KvProxy {
     }
   }
 
-  /** A transaction or a stream cannot be repeated if its response is too old, so ordering makes its reads linearizable. */
+  /** Translates a range of a transaction or stream. With `order` it becomes linearizable, because a stale response cannot be retried. */
   #unrepeatableRange(request: RangeRequest): RangeRequest {
     const { namespace, order } = this.#parts;
     return namespace.rangeOf(order === undefined ? request : { ...request, serializable: false });

@@ -7,7 +7,7 @@ import { bytesName } from "./bytes-name.ts";
 
 const entryCountMax = 2_048;
 const totalBytesMax = 64 * 1024 * 1024;
-/** Longer requests are rare, and slow as keys of a `Map`. */
+/** Longer requests are not cached: they are rare, and slow as keys of a `Map`. */
 const requestBytesMax = 4_096;
 
 /** Encoded responses by their encoded request, with LRU eviction. */

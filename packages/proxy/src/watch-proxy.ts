@@ -83,7 +83,7 @@ class ProxiedStream {
     this.#listeners.clear();
   }
 
-  /** A read of the range checks the client's permission, and returns the current revision. */
+  /** Creates a client's watch. It first reads the range, to check the client's permission and to learn the current revision. */
   async #create(wanted: WatchCreateRequest): Promise<void> {
     if (this.#isClosed) return;
     const { speaker, namespace, broadcasts } = this.#parts;

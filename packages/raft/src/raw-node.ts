@@ -61,7 +61,7 @@ export interface BootstrapPeer {
 export class RawNode {
   readonly #raft: Raft;
   readonly #config: CheckedConfig;
-  /** Without asynchronous writes an entry is stored before the same Ready's committed entries are applied. */
+  /** Whether unstable entries may be applied. True with synchronous writes, where a Ready is stored before it is applied. */
   readonly #appliesUnstable: boolean;
   #leader: bigint;
   #role: Role;
@@ -230,7 +230,7 @@ export class RawNode {
     setWitness(this.#raft, epoch);
   }
 
-  /** Takes the stored payload after the step of a Ready's `witnessRequest` (the same object), or undefined after a failure or timeout. */
+  /** Reports the payload stored after a Ready's `witnessRequest` (pass the same object), or undefined after a failure or timeout. */
   reportWitness(request: WitnessRequest, payload: Uint8Array | undefined): void {
     takeWitnessResponse(this.#raft, request, payload && decodeWitnessRecord(payload));
   }

@@ -39,7 +39,7 @@ export class ReadOnlyQueue {
   heartbeatContext(): Uint8Array {
     if (this.#waiting.length === 0) return noBytes;
     const context = new Uint8Array(8);
-    // A DataView would make V8 give these few bytes memory of their own.
+    // Written byte by byte, because a DataView would make V8 allocate a separate backing store for these few bytes.
     for (let i = 0, rest = this.#confirmed + this.#waiting.length; rest > 0; i++, rest = Math.floor(rest / 256))
       context[i] = rest % 256;
     return context;

@@ -19,7 +19,7 @@ export interface Ready {
   entries: Entry[];
   /** To be stored and applied before anything else. */
   snapshot: Snapshot | undefined;
-  /** To be applied, in order; each is or is being stored. */
+  /** Entries to apply, in order. Each is already stored, or is being stored. */
   committedEntries: Entry[];
   /** To be sent. Without asynchronous storage writes: after everything above is durable. */
   messages: Message[];

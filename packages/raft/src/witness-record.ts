@@ -33,7 +33,7 @@ export interface WitnessRequest {
 
 const version = 1;
 const recordBytes = 34;
-/** No log reaches this index, so every release refuses all requests to a record of this epoch. */
+/** The epoch of a fenced record. No log reaches this index, so every version of etcd-ts refuses all requests to such a record. */
 const fencedEpoch = Number.MAX_SAFE_INTEGER;
 
 /** Returns the record in a payload, or undefined if the payload is corrupt or has an unknown version. */
@@ -63,7 +63,7 @@ export function isFenced(record: WitnessRecord): boolean {
   return record.epoch === fencedEpoch;
 }
 
-/** Returns whether the record allows for commits that a majority of the survivor's voters lack, and the survivor too. */
+/** Returns whether, by the record, a half may have committed entries that both the survivor and a majority of its voters lack. */
 export function mayLackCommits(record: WitnessRecord, { from, epoch }: Survivor): boolean {
   if (isFenced(record)) return record.writer !== from || record.isHeld;
   if (record.epoch !== epoch) return record.epoch > epoch;

@@ -30,7 +30,7 @@ export class Warnings {
     this.#wantsNotices = wantsNotices;
   }
 
-  /** Reports something that needs no action, or that an error will explain. Only a program's own listener gets it. */
+  /** Reports something that needs no action, or that an error will explain. It is dropped unless the user has set `onWarning`. */
   notice(message: string): void {
     if (this.#wantsNotices) this.warn(message);
   }

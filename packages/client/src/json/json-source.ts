@@ -33,7 +33,7 @@ export function isContained(part: Source, whole: Source | undefined): boolean {
   return Object.entries(part).every(([name, child]) => isContained(child, children.get(name)));
 }
 
-/** Whether `after` has every field name and long number of `before`, wherever they are. */
+/** Whether `after` contains, anywhere, every field name of `before` and every number long enough for JavaScript to round. */
 export function keepsNamesAndDigits(before: string, after: string): boolean {
   const kept = new Set(after.match(scalarOrName));
   const tokens = before.match(scalarOrName) ?? [];

@@ -61,7 +61,7 @@ export class JsonUpdate {
     return isSame(await this.#read(this.#shownJson), this.#shown);
   }
 
-  /** Types cannot tell seconds from milliseconds, so nothing else reveals a number that was returned in the output's unit. */
+  /** Warns if the schema converts a changed number on reading, as from seconds to milliseconds. Types cannot catch a wrong unit. */
   #warnOfConversion({ changed }: Merge, merged: Snapshot | undefined): void {
     const converted = changed.find(({ path, returned }) => {
       const read = partAt(merged, path)?.value;

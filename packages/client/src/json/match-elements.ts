@@ -44,7 +44,7 @@ function findUncopied(before: readonly Snapshot[], after: readonly Snapshot[]): 
     taken.add(element);
   }
 
-  // A copy among other edited copies may equal a neighbour by chance, as after adding 1 to each of a row of counters.
+  // Match moved elements by content. An edited copy can equal another old element by chance, as when every counter is incremented.
   const moved = new Map<string, Snapshot[]>();
   for (const element of before.filter((one) => !taken.has(one)).reverse()) {
     const equals = moved.get(element.fingerprint) ?? [];

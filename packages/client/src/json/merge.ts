@@ -1,5 +1,5 @@
 /**
- * A three-way merge for `update`. Its function is shown the schema's output, which differs from the stored JSON by defaults,
+ * A three-way merge for `update`. The user's function is shown the schema's output, which differs from the stored JSON by defaults,
  * transformations and unknown fields. Only the differences between what it was shown and what it returned are applied to the stored JSON.
  */
 import { stringifyValue } from "./json-entry.ts";

@@ -48,14 +48,14 @@ const operators: ReadonlyMap<string, CompareResult> = new Map([
   ["below", CompareResult.LESS],
 ]);
 
-/** A symbol, so that it is copied by spreading but stays out of JSON. */
+/** The property that holds a condition's full key. As a symbol, it is copied by spreading but stays out of JSON. */
 const pin = Symbol.for("etcd-ts.pinnedKey");
 
 interface Pinned {
   readonly [pin]?: { readonly key: string; readonly fullKey: Uint8Array };
 }
 
-/** Returns a condition that refers to its key in `keys`, in whichever namespace it is used. */
+/** Pins a condition to the namespace `keys`, so that it refers to the same key when it is used in another namespace. */
 export function pinned(condition: Condition & { readonly key: string }, keys: KeySpace): Condition {
   const { key } = condition;
   const origin: Pinned = { [pin]: { key, fullKey: keys.keyOf(key) } };

@@ -89,7 +89,7 @@ export function checkRange(value: unknown, name: string): KeyRange {
   return { from: copyBytes(from, "from"), to: end };
 }
 
-/** Returns a warning for each property of a range that selects nothing, such as an option in the wrong argument. */
+/** Returns a warning for each unknown property of a range object, such as an option in the wrong argument. */
 export function unusedInRange(target: unknown): string[] {
   return unusedOptions(target, { call: "a range", uses: ["prefix", "from", "to"] });
 }

@@ -42,9 +42,9 @@ type RenewalStream = StreamCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
 
 interface Held {
   readonly lease: Lease;
-  /** Earliest time at which the cluster may expire it, on the local clock. */
+  /** Earliest time at which the cluster may expire the lease, on the local clock. */
   expiresMs: number;
-  /** Time of the next renewal; `Infinity` once it is released. */
+  /** Time of the next renewal; `Infinity` once the lease is released. */
   dueMs: number;
   /** When the unacknowledged renewal was sent; undefined without one. */
   sentMs: number | undefined;
@@ -96,7 +96,7 @@ export class LeaseKeeper implements LeaseKeeping {
     this.#caller.warnings.checkUnused(options, callUsage("lease", checkLeaseOptions.names));
 
     const { clock } = this.#caller.ports;
-    // The member cannot have granted it before the attempt that succeeded; earlier attempts may have taken long.
+    // The TTL counts from the start of the attempt that succeeded, because earlier, failed attempts may have taken long.
     let grantedMs = clock.nowMs();
     const request = { ttl: checkCount(ttlSeconds, "ttlSeconds"), id: checkLeaseOptions(options).id ?? 0n };
     const { id, ttl } = await this.#caller.call(LeaseGrant, request, options, () => {
@@ -228,7 +228,7 @@ export class LeaseKeeper implements LeaseKeeping {
       const left = await this.#caller.call(LeaseTimeToLive, { id: held.lease.id }).catch(() => undefined);
       if (left !== undefined && left.ttl < 0) return this.#lose(held.lease);
 
-      // Both are lower bounds. The member's is in whole seconds, but covers renewals that were in flight.
+      // Our estimate and the member's TTL are both lower bounds. The TTL is in whole seconds, but includes in-flight renewals.
       held.expiresMs = Math.max(estimateMs, left === undefined ? estimateMs : askedMs + 1000 * left.ttl);
       if (held.dueMs !== Number.POSITIVE_INFINITY) held.dueMs = Math.min(held.dueMs, (askedMs + held.expiresMs) / 2);
       this.checkExpiry(held.lease);

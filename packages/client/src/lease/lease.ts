@@ -12,7 +12,7 @@ export interface LeaseKeeping {
   dispose(lease: Lease): Promise<void>;
   /** Stops renewing the lease without revoking it. */
   forget(lease: Lease): void;
-  /** Marks it as lost if its TTL has passed. */
+  /** Marks the lease as lost if its TTL has passed. */
   checkExpiry(lease: Lease): void;
   /** Keeps the process alive until the lease is lost, even after it is released. */
   observe(lease: Lease): void;
@@ -71,7 +71,7 @@ export class Lease {
     return { id: String(this.id), ttlSeconds: this.ttlSeconds };
   }
 
-  /** Revokes the lease. A failure goes only to `onWarning`, so that it cannot replace the outcome of the block. */
+  /** Revokes the lease. A failure goes only to `onWarning`, so that it cannot replace the outcome of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.isHeld ? this.#keeping.dispose(this) : Promise.resolve();
   }

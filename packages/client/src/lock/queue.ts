@@ -178,7 +178,7 @@ function checkHolder(
   else warnings.warn(deadline.obstacle);
 }
 
-/** Resolves when no earlier key is left, in a revision in which our own key still exists. */
+/** Resolves when one read shows that no earlier key is left in the queue and that this waiter's key still exists. */
 async function waitForEarlier(
   parts: QueueParts,
   { name, turn, deadline }: { name: string; turn: Turn; deadline: Deadline },

@@ -27,7 +27,7 @@ import {
 import type { WatchEvent, Watcher } from "../watch/index.ts";
 import { checkErrorCallback, lifetimeOf, notify, type RecipeParts } from "./recipe-parts.ts";
 
-/** Attempts of the first load, each of which a compaction can interrupt. */
+/** Maximum number of attempts at the first load, which a compaction can interrupt. */
 const loadAttemptsMax = 5;
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 const checkOptions = optionsCheck({
@@ -222,7 +222,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     const page = await values.getAll(this.#request.range, { ...newest, ...deadline.callOptions });
     const lastPut = page.entries[0]?.modRevision ?? 0;
 
-    // The read is linearizable, so a lower revision is not that of a lagging member.
+    // The read is linearizable, so a lower revision means a restore, not a lagging member.
     const isRestored = page.revision < revisionBefore || isOtherCluster(loaded, caller.lastSeen);
     if (isRestored && this.#loaded === loaded) this.#watcher?.cancel();
 
@@ -335,7 +335,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
   #withLastValid(slot: Slot<Item>, before: Slot<Item> | undefined): Slot<Item> {
     if (slot.item !== undefined || this.#request.options.keepsLastValid !== true) return slot;
 
-    // A reload does not see the deletion of a key that has been created again.
+    // Keep the last valid item only if the create revision is unchanged: a reload does not see that a key was deleted and re-created.
     return before?.stored.createRevision === slot.stored.createRevision ? { ...slot, item: before.item } : slot;
   }
 
@@ -359,7 +359,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
   }
 }
 
-/** Compares the contents as well, because a restored cluster uses the same revisions for other writes. */
+/** Compares two entries by value as well as by revision, because a restored cluster uses the same revisions for other writes. */
 function isSameEntry(entry: Entry, known: Entry | undefined): boolean {
   if (entry.modRevision !== known?.modRevision || entry.createRevision !== known.createRevision) return false;
   if (entry.version !== known.version || entry.lease !== known.lease) return false;

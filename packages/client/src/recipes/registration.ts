@@ -99,7 +99,7 @@ export class Registration<Value = Bytes> extends Inspectable {
     return this.#placed?.lease.isHeld === true && !this.#isDeleted;
   }
 
-  /** Stores a new value, which later registrations use too. If it rejects, they use the earlier value. */
+  /** Stores a new value, which is also used whenever the key is put again. If this call rejects, the earlier value stays in use. */
   async update(value: Value): Promise<void> {
     const encoded = Promise.resolve(this.#encode(value, this.#key));
     // Avoid an unhandled rejection: the error is reported when the queued put runs.
@@ -175,7 +175,7 @@ export class Registration<Value = Bytes> extends Inspectable {
       await watcher.next();
     } catch (error) {
       if (needsReload(error)) return;
-      // The user may not read the key, so only the renewals can detect a loss.
+      // The user lacks permission to watch the key, so only the renewals can detect a loss.
       if (!signal.aborted) await new Promise((resolve) => signal.addEventListener("abort", resolve));
     } finally {
       watcher.cancel();

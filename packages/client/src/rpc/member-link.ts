@@ -134,7 +134,7 @@ export class MemberLink extends GrpcClient {
     });
   }
 
-  /** Runs after pending input was read: if this process was the one that stalled, the response is already there. */
+  /** Calls `run` after a delay, once pending input is read, so that a stall of this process is not mistaken for a silent member. */
   #after(delayMs: number, run: () => void): void {
     this.#timer = this.#clock.setTimer(delayMs, () =>
       this.#clock.endOfTurn(() => {

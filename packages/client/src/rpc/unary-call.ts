@@ -156,7 +156,7 @@ export class UnaryCall<Response> {
     if (only !== undefined || pool.size === 1) return;
     client.expectResponse();
 
-    // Move at most once: a request that is expensive enough to stall a member must not stall every member in turn.
+    // Fail over at most once: a request that is expensive enough to stall a member must not stall every member in turn.
     if (this.#hasMoved || !isMovable(method.path)) return;
 
     this.#onMove = () => {
@@ -235,8 +235,8 @@ export class UnaryCall<Response> {
   }
 
   /**
-   * Waits as long as the member asked, and fails at once if the call does not have that long. A random extra that grows with each
-   * attempt keeps calls that were rejected together from returning together.
+   * Retries after the delay that the member requested, or fails at once if that would pass the deadline. Jitter, which grows with each
+   * attempt, keeps calls that were rejected together from retrying together.
    */
   #retryAfter(delayMs: number, error: EtcdError): void {
     const { clock, random, retryTimeoutMs } = this.#context;

@@ -121,7 +121,7 @@ export class WatchHub {
     const { signal } = reading;
     this.#confirming.set(subscription, reading);
 
-    // The user may read the first key of the watch. In a watch, the empty key stands for the lowest one.
+    // Read the watch's first key, which the user has permission for. In a watch, the empty key stands for the lowest key.
     const key = subscription.request.key.length > 0 ? subscription.request.key : Uint8Array.of(0);
     const result = await this.#caller
       .call(services.KV.Range, { key, countOnly: true }, { signal, requireLeader: true })

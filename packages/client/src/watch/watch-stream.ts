@@ -10,7 +10,7 @@ import type { Subscription } from "./subscription.ts";
 /** The watch id of responses that apply to all watches of a stream. */
 const everyWatch = -1;
 
-/** Callbacks of a stream. The watches that they name are no longer on it. */
+/** Callbacks of a stream. A watch that is passed to one has already been removed from the stream. */
 export interface WatchStreamListener {
   /** The member refused or cancelled one watch. */
   onCancelled(subscription: Subscription, error: EtcdError): void;
@@ -157,7 +157,7 @@ export class WatchStream {
   }
 }
 
-/** A fragmented response may span a thousand revisions: only its last one, which may be incomplete, is held back. */
+/** Delivers a response's events. A fragment may span many revisions, and only the last, possibly incomplete one is held back. */
 function deliver(subscription: Subscription, { events, header, fragment }: WatchResponse): void {
   const { listener, partial: whole } = subscription;
   for (const event of events) whole.push(event);

@@ -6,7 +6,7 @@ import type { TLSSocket } from "node:tls";
 import type { PageRequest, PageResponse } from "../ports/index.ts";
 import { openDialer } from "./open-dialer.ts";
 
-/** Node runs a timer with a longer delay at once. */
+/** The maximum timer delay. Node fires a timer with a longer delay immediately. */
 export const timerMaxMs = 2 ** 31 - 1;
 
 /** Requests an HTTP page, and rejects if there is no response. */

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { InputFile } from "../ports/index.ts";
 
-/** A shorter read takes less time than passing it to the thread pool. */
+/** Shorter reads are synchronous, which is faster than passing them to the thread pool. */
 const asyncReadBytesMin = 16 * 1024;
 
 /** Opens a path, or `stdin` for `-`. A read rejects if the file has been modified since. */

@@ -66,7 +66,7 @@ export class Input {
 
   /**
    * Reads a line without echo from a terminal, or a plain line from a pipe. `ask` is called once echo is off, so that
-   * input sent right after the prompt is not consumed early. Lines that arrive together are returned one at a time.
+   * input sent right after the prompt is not echoed. Lines that arrive together are returned one at a time.
    */
   async readSecret(ask: () => void): Promise<string> {
     const stdin = this.#open();

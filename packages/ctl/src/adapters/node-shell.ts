@@ -75,7 +75,7 @@ export class NodeShell implements Shell {
   besides(program: string): string {
     const folder = dirname(process.argv[1] ?? "");
 
-    // The commands in `bin/` need Node on the PATH. The launchers of a release archive use the archive's.
+    // The commands in `bin/` need Node on the PATH. The launchers of a release archive use its bundled Node.
     const isArchive = existsSync(join(folder, "../runtime/node"));
     return join(folder, isArchive ? ".." : ".", program);
   }

@@ -29,7 +29,7 @@ export interface Command<Context> {
   readonly short: string;
   readonly long?: string;
   readonly example?: string;
-  /** The title in its parent's `groups` under which it is listed. */
+  /** The title, from the parent's `groups`, under which help lists this command. */
   readonly group?: string;
   readonly flags?: readonly Flag[];
   /** Flags that all subcommands inherit. */
@@ -43,7 +43,7 @@ export interface Command<Context> {
   /** The exit code for an unknown flag or wrong arguments. Default: 1. */
   readonly usageExitCode?: number;
   readonly isHidden?: boolean;
-  /** Its name cannot be abbreviated, so that existing abbreviations of other commands stay unambiguous. */
+  /** Whether the name must be typed in full, so that existing abbreviations of other commands stay unambiguous. */
   readonly isWhole?: boolean;
   /** Runs the command. If absent, the command only prints its help. */
   readonly run?: (context: Context) => Promise<void> | void;

@@ -67,17 +67,17 @@ export class FlagValues {
     return this.#value(name, "string") as string;
   }
 
-  /** Returns whether a boolean flag is set. */
+  /** Returns whether a boolean flag is true. */
   isOn(name: string): boolean {
     return this.#value(name, "bool") as boolean;
   }
 
-  /** Returns the whole number of a flag. */
+  /** Returns the value of an integer flag. */
   integer(name: string): bigint {
     return this.#value(name, "int", "int64", "uint") as bigint;
   }
 
-  /** Returns the whole number of a flag, clamped to the integers that a `number` holds exactly. */
+  /** Returns the value of an integer flag, clamped to the integers that a `number` holds exactly. */
   number(name: string): number {
     return clampInteger(this.integer(name));
   }

@@ -86,7 +86,7 @@ export function formatFlags(flags: readonly Flag[]): string {
   return lines.map(({ names, about }) => `${names.padEnd(width)}   ${about}\n`).join("");
 }
 
-/** A word in back quotes within the usage names the value. */
+/** Returns a flag's value placeholder and its description. As in pflag, a word in backquotes becomes the placeholder. */
 function unquoteUsage({ usage, kind }: Flag): { word: string; usage: string } {
   const named = /`([^`]*)`/.exec(usage);
   return named === null

@@ -38,7 +38,7 @@ export interface ListedTimeline {
   readonly timeline: string;
   readonly parent: { readonly timeline: string; readonly revision: number } | undefined;
   readonly standing: "default" | "undecided" | "side branch" | "superseded";
-  /** The time up to which it is known to hold every change. */
+  /** The time up to which the timeline is known to hold every change. */
   readonly completeAtMs: number;
   readonly reason: string | undefined;
   readonly keyId: string | undefined;

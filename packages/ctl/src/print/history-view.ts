@@ -55,7 +55,7 @@ function changeCells(event: mvccpb.Event): string[] {
   return [String(modRevision), eventName(event), String(version), lease === 0n ? "" : leaseName(lease), goQuote(value)];
 }
 
-/** Names are escaped, because clients choose them. */
+/** Returns the cells that identify a change's author. They are escaped, because clients choose the names. */
 function authorCells(author: inspectpb.AuditedChange | undefined): string[] {
   const cells = [author?.time, author?.user, author?.certificate, author?.address];
   return cells.map((cell) => goQuote(cell || "-").slice(1, -1));

@@ -44,7 +44,7 @@ export function usageView(response: quotapb.UsageResponse): View {
   };
 }
 
-/** Shows quotas with their use. */
+/** Shows quotas with their current usage. */
 export function quotaListView(response: quotapb.QuotaListResponse): View {
   const { quotas } = response;
   const table = (): Rows => ({

@@ -17,7 +17,7 @@ function switchCommand(name: "enable" | "disable", done: string): V2Command {
   };
 }
 
-/** Returns the client and the only argument. */
+/** Returns a client and the user or role name. Exits with an error unless that name is the only argument. */
 async function named(session: V2Session, what: string): Promise<{ client: V2Client; name: string }> {
   const [name] = session.args;
   if (name === undefined || session.args.length !== 1) return session.refuse(`Please provide a ${what}`);

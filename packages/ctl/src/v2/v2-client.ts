@@ -125,7 +125,7 @@ export class V2Client {
   }
 }
 
-/** Returns the bytes of a text as characters, for `btoa`. */
+/** Returns a string with one character for each byte of a text, as `btoa` requires. */
 function binaryOf(text: string): string {
   return Array.from(bytesOf(text), (byte) => String.fromCharCode(byte)).join("");
 }

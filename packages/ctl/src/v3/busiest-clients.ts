@@ -4,7 +4,7 @@ import type { quotapb } from "@etcd-ts/proto";
 import { formatBinaryBytes, formatTable, printable } from "../print/index.ts";
 import type { Session } from "./session.ts";
 
-/** A member that is down must not stall the screen. */
+/** A short timeout, so that a member that is down does not stall the display. */
 const timeoutMs = 2_000;
 const rateFields = ["writes", "reads", "writeBytes", "readBytes", "rejected"] as const;
 const types: Readonly<Record<string, string>> = { user: "user", cn: "certificate", addr: "address" };
@@ -21,7 +21,7 @@ export async function readClientReports(session: Session): Promise<ClientReports
   const { endpoints } = await session.cluster();
   const listed = client.call(services.Cluster.MemberList, {}, { timeoutMs }).catch(() => ({ members: [] }));
 
-  // The endpoints come first: from here, they may be reachable where the advertised URLs are not.
+  // Query the given endpoints first: they may be reachable from this machine even if the advertised URLs are not.
   const direct = await Promise.all(endpoints.map((endpoint) => ask(client, [endpoint])));
   const reports = new Map(direct.flatMap((one) => (one === undefined ? [] : [[one.header?.memberId, one] as const])));
   if (reports.size === 0) return { reports: [], missing: [] };
@@ -70,7 +70,7 @@ export function clientTable({ reports, missing }: ClientReports, rowsMax: number
 
 const idle = { writes: 0, reads: 0, writeBytes: 0, readBytes: 0, rejected: 0, watches: 0 };
 
-/** Every 4 KiB count as a further request, as in the members' own ranking. */
+/** Returns a client's load in requests, counting each 4 KiB of data as one more, as the server's own ranking does. */
 function loadOf({ writes, reads, rejected, watches, writeBytes, readBytes }: quotapb.ClientActivity): number {
   return writes + reads + rejected + watches + (writeBytes + readBytes) / 4096;
 }

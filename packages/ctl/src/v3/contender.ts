@@ -63,7 +63,7 @@ export class Contender {
   }
 
   /**
-   * Waits for the turn and resolves to the revision at which it was confirmed, or to undefined if the place is lost or `interrupt` aborts
+   * Waits to be first in the queue and resolves to the revision that confirmed it, or to undefined if `lost` or `interrupt` aborts
    * first. Rejects if the cluster refuses.
    */
   async win(interrupt: AbortSignal): Promise<number | undefined> {
@@ -98,7 +98,7 @@ export class Contender {
     if (!this.lost.aborted) await this.#session.call(services.Lease.LeaseRevoke, { id: this.#lease.id });
   }
 
-  /** Puts the key, or reads it if an earlier attempt has put it. */
+  /** Returns the transaction that puts the contender's key, or reads it if an earlier attempt has put it. */
   #entry(): Partial<TxnRequest> {
     const { key } = this;
     const requestPut = PutRequest.create({ key, value: bytesOf(this.#options.value), lease: this.#lease.id });
@@ -109,7 +109,7 @@ export class Contender {
     };
   }
 
-  /** Reads the key just ahead in the queue, provided that the contender's own still exists. */
+  /** Returns the transaction that reads the preceding key in the queue, provided that the contender's own key still exists. */
   #predecessorQuery(createRevision: number): Partial<TxnRequest> {
     const prefix = bytesOf(`${this.#options.name}/`);
     const requestRange = RangeRequest.create({

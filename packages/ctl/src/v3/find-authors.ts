@@ -4,9 +4,9 @@ import { type inspectpb, mvccpb } from "@etcd-ts/proto";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import type { Session } from "./session.ts";
 
-/** The newest changes that are looked up; their revisions fit in one request. */
+/** Only this many of the newest changes are looked up, so that their revisions fit in one request. */
 const revisionsMax = 100_000;
-/** A search may read a gigabyte of files. */
+/** A long timeout, because a search may read a gigabyte of audit logs. */
 const searchTimeoutMs = 60_000;
 
 /** Returns the audit record of each change that has one, by revision. Warns about members whose log could not be searched. */

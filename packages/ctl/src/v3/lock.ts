@@ -1,4 +1,4 @@
-/** `etcdctl lock` and `etcdctl elect`: one holder at a time. A holder that loses its turn stops its job and fails. */
+/** `etcdctl lock` and `etcdctl elect`: one holder at a time. A holder that loses its lock or leadership stops its job and fails. */
 import { services } from "@etcd-ts/client";
 import { RangeResponse } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";

@@ -48,7 +48,7 @@ as in a restore, and watchers and Kubernetes' caches resync.`,
     refuseArguments(session, "promote");
     const timeoutMs = session.flags.isSet("command-timeout") ? session.timeoutMs : promoteTimeoutMs;
 
-    // A replica without data, or one that cannot be reached, would otherwise be retried until that timeout.
+    // Check the status first, so that an unreachable replica or one without data fails before the long promotion timeout.
     const { state, problem, lagMs } = await session.call(services.Replica.Status, {});
     if (state === "loading")
       throw new ExitError(exitCodes.error, `the replica has no data yet: ${problem || "it is still loading"}`);

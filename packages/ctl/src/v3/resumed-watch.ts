@@ -86,7 +86,7 @@ export class ResumedWatch implements AsyncIterable<WatchResponse> {
     return this.#stream;
   }
 
-  /** A revision is delivered completely, so the watch resumes at the next one. */
+  /** Records the revision to resume at. A response holds complete revisions, so that is the one after the last it reports. */
   #note({ header, events, created }: WatchResponse): void {
     const last = events.at(-1)?.kv?.modRevision;
     const isCaughtUp = events.length === 0 && (!created || this.#nextRevision === 0);

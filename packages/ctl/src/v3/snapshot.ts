@@ -98,7 +98,7 @@ const restoreFlags: readonly Flag[] = [
   { name: "mark-compacted", kind: "bool", preset: "false", usage: "See etcdutl snapshot restore --help" },
 ];
 
-/** Runs a subcommand through `etcdutl`. An unknown one would print the help and exit with 0, which a script takes for success. */
+/** Defines a subcommand that runs `etcdutl`. If it were missing, etcdctl would print its help and exit with 0, misleading scripts. */
 function forwarded(name: string, own: readonly Flag[]): Command<Session> {
   return {
     use: `${name} <filename>`,

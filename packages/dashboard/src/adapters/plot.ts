@@ -140,7 +140,7 @@ function axesOf({ element, format, isBinary }: PlotOptions, colorOf: ColorReader
   ];
 }
 
-/** uPlot has no time axis for an empty graph, and stretches that of a single sample over years. */
+/** Returns the range of the time axis. uPlot's default is empty without samples, and spans years for a single sample. */
 function timeRange(plot: UPlot): UPlot.Range.MinMax {
   const times = plot.data[0] ?? [];
   const end = times[times.length - 1] ?? Date.now() / 1000;

@@ -6,7 +6,7 @@ import { counted, listed } from "../lib/format.ts";
 import { Command, Notice, useApp, useRequest } from "../ui/index.ts";
 
 const everyMs = 10_000;
-/** The member waits several seconds for an unresponsive peer. */
+/** A long timeout, because the member waits several seconds for an unresponsive peer. */
 const timeoutMs = 10_000;
 const stateOf = { ok: "good", warning: "warn", critical: "bad", unknown: "none" } as const;
 

@@ -76,7 +76,7 @@ export class ChildList {
     if (row < sliceLength) return { gap, after, offset: undefined, rowsBefore: 0 };
     const before = this.#parts.slice(0, at).reduce((sum, part) => sum + keysIn(part), 0);
     const isAtEnd = this.#parts[at + 1] !== undefined && gap.rows - row <= sliceLength - leadRows;
-    // The request overlaps the loaded names by one, which proves that nothing is missing between them.
+    // Near the end of a gap, the page extends one name into the next slice, so that `add` can tell that no gap remains between the two.
     const rowsBefore = isAtEnd ? gap.rows - sliceLength + 1 : row - leadRows;
     const offset = before + Math.floor(rowsBefore * (gap.keys / gap.rows));
     return { gap, after, offset, rowsBefore };

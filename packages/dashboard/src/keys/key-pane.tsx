@@ -90,7 +90,7 @@ interface HistoryOptions {
   readonly onRestored: () => void;
 }
 
-/** The list restarts with each new revision, while an open dialog keeps the revision that the user saw. */
+/** Shows a key's history, which reloads when the key changes. An open restore dialog keeps the revision that the user saw. */
 function History({ space, entry, isDeleted, onRestored }: HistoryOptions) {
   const [restoration, setRestoration] = useState<Restoration>();
   const restore = (version: Entry) => setRestoration({ version, seen: isDeleted ? undefined : entry });

@@ -94,7 +94,7 @@ function entryOf(key: ByteString, { value = "", ttl, modifiedIndex = 0, createdI
   };
 }
 
-/** A write without a TTL removes the key's TTL, so the current one is sent again. */
+/** Returns the `ttl` of a write. To keep a key's TTL, the remaining time is sent, because a v2 write without one removes it. */
 function lifeOf(lifetime: Lifetime, seen: Entry | undefined): { readonly ttl?: number } {
   if (typeof lifetime === "number") return { ttl: lifetime };
   if (lifetime === "always" || seen?.expiresMs === undefined) return {};

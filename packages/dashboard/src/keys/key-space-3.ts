@@ -56,7 +56,7 @@ export function keySpace3(connection: Connection, separator: string): KeySpace {
       const lease = await leaseFor(lifetime === "keep" && seen?.lease === undefined ? "always" : lifetime);
       const result = await keyValues.put({ key, value, seenRevision: seen?.revision ?? 0, lease });
       if (result.isDone) return "done";
-      // No key is attached to the lease that was granted for this write.
+      // The write failed, so revoke the lease that was granted for it.
       if (typeof lifetime === "number" && lease !== undefined) await leases.revoke(lease).catch(() => undefined);
       return presentOf(result.present);
     },

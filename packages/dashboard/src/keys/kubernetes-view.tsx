@@ -34,7 +34,7 @@ export function KubernetesSummary({ value }: { readonly value: ByteString }) {
 /** The content to guard, and the values that it reveals. */
 export interface SecretGuardOptions {
   readonly values: readonly ByteString[];
-  /** Adds a Cancel button, for content whose own button is hidden with it. */
+  /** If set, the guard shows a Cancel button, because it hides the content together with the content's own button. */
   readonly onCancel?: (() => void) | undefined;
   readonly children: ComponentChildren;
 }

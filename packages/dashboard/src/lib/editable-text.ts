@@ -1,6 +1,6 @@
 /**
  * Converts values to text that can be edited in a browser and converted back unchanged. Text fields normalize line endings, so a
- * value's own kind is restored afterwards. A value with mixed line endings or binary data is edited as hexadecimal digits.
+ * value's own line ending is restored afterwards. A value with mixed line endings or binary data is edited as hexadecimal digits.
  */
 import { type ByteString, utf8Bytes, utf8Text } from "./byte-string.ts";
 import { bytesOfHex, hexText } from "./hex-lines.ts";

@@ -6,7 +6,7 @@ import { counted, formatCount, formatSpan } from "../lib/format.ts";
 import { Awaited, type Column, Dialog, KeyText, type Place, Table, useApp, useNow, useRequest } from "../ui/index.ts";
 
 const everyMs = 5_000;
-/** Limited, because each lease needs its own request. */
+/** The maximum number of leases shown, because each needs its own request. */
 const leasesShown = 50;
 const keysShown = 8;
 

@@ -9,7 +9,7 @@ import { Notice } from "./state-mark.tsx";
 import { useRequest } from "./use-request.ts";
 
 const everyMs = 2_000;
-/** A member that hangs must not stall the view. */
+/** A short timeout, so that a member that hangs does not stall the view. */
 const timeoutMs = 3_000;
 
 /** One member's report, with the member's name. */

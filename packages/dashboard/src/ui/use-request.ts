@@ -16,7 +16,7 @@ export interface RequestState<T> {
   readonly again: () => void;
 }
 
-/** The request; a change of `about` starts a new one. */
+/** The options of a request. A change of `about` starts a new request. */
 export interface RequestOptions {
   /** The polling interval. Without it, the request is sent once. */
   readonly everyMs?: number;

@@ -87,7 +87,7 @@ function parseLine(text: string, line: number): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    // The slower parser names the cause, without quoting a value that may be secret.
+    // Parse again with `parseJson`, whose error names the cause without quoting a value that may be secret.
     parseJson(text, line);
     throw new KeyFileError(line, "invalid JSON: expected one object, without a trailing comma or leading zeros");
   }

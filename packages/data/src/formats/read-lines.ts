@@ -46,7 +46,7 @@ export async function* readLines(chunks: Chunks): AsyncGenerator<string[]> {
   yield [rest];
 }
 
-/** The first byte of a UTF-16 byte order mark never occurs in UTF-8. */
+/** Detects a file's encoding from its first two bytes. The first byte of a UTF-16 byte order mark never occurs in UTF-8. */
 function encodingOf([first, second]: Uint8Array): string {
   if (first === 0x1f && second === 0x8b) throw new KeyFileError(1, "the file is compressed; unpack it with gunzip");
   if (first === 0xff || (first !== 0 && second === 0)) return "utf-16le";

@@ -5,7 +5,7 @@ import { type WireFields, type WireValue, wireFields } from "./wire-fields.ts";
 
 const empty = new Uint8Array(0);
 
-/** The highest field number of each of these messages. */
+/** The highest field number of each message type that is printed as one value. */
 const fieldCounts = { time: 2, microTime: 2, json: 1, quantity: 1, intOrString: 3, strings: 1 } as const;
 
 /** Returns the JSON text of a value, or undefined if the value is not of that type. */
@@ -27,7 +27,7 @@ export function leafJson(type: LeafType, value: WireValue): string | undefined {
   return wrapperJson(type, fields);
 }
 
-/** Returns a JSON array of the elements, or undefined if one of them is. */
+/** Returns a JSON array of the elements, or undefined if any element is undefined. */
 export function arrayJson(elements: readonly (string | undefined)[]): string | undefined {
   return elements.includes(undefined) ? undefined : `[${elements.join(",")}]`;
 }

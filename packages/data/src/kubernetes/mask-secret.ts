@@ -4,7 +4,7 @@
 const mask = "<masked>";
 const visibleFields = new Set(["apiVersion", "kind", "metadata", "type", "immutable"]);
 
-/** Other annotations are masked, because `kubectl apply` and other tools keep a copy of the data in them. */
+/** The annotations that stay visible. Others are masked, because `kubectl apply` and other tools keep a copy of the data in them. */
 const visibleAnnotation = /^kubernetes\.io\/service-account\.(name|uid)$/;
 
 /** Returns whether kube-apiserver stores Secrets at this key, under its default prefix or under OpenShift's. */

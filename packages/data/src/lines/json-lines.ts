@@ -5,7 +5,7 @@
 
 const spaces = /\s/;
 const indent = "  ";
-/** Indentation makes the output grow with the square of the depth. */
+/** The maximum nesting depth, because indentation makes the output grow with the square of the depth. */
 const depthMax = 200;
 
 /** Returns JSON with a line for each member and element; undefined for a text that is no object or array in JSON, or nested too deeply. */

@@ -272,7 +272,7 @@ function skipScalar(r: Reader, wireType: number, end: number): void {
   } else throw illegalWireType(wireType);
 }
 
-/** Appends a skipped field, from `start` to the reader's position, to the unknown fields seen so far: pairs of start and end. */
+/** Records a skipped unknown field: appends its `start` and its end, which is the reader's position, to `ranges`. */
 export function noteUnknown(r: Reader, start: number, ranges: number[] | undefined): number[] {
   if (ranges === undefined) return [start, r.pos];
   if (ranges.at(-1) === start) ranges[ranges.length - 1] = r.pos;

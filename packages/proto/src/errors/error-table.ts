@@ -148,8 +148,8 @@ export const wireErrors = {
   watcherDuplicateId: row(grpcCodes.unknown, "mvcc: duplicate watch ID provided on the WatchStream"),
   watcherNotExist: row(grpcCodes.unknown, "mvcc: watcher does not exist"),
 
-  // Errors of the auth store. Clients see the first, and before 3.6 the others from maintenance calls. All appear in
-  // logs.
+  // Errors of the auth store. Clients see the first; the others reach them only from maintenance calls before 3.6.
+  // All appear in logs.
   noPasswordUser: row(grpcCodes.unknown, "auth: authentication failed, password was given for no password user"),
   passwordTooLong: row(grpcCodes.unknown, "bcrypt: password length exceeds 72 bytes"),
   authStoreUserEmpty: row(grpcCodes.unknown, "auth: user name is empty"),

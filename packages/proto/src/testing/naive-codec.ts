@@ -1,5 +1,5 @@
-// A second encoder, as plain as the protobuf specification reads: forwards, concatenating arrays, driven by field descriptions. It
-// shares no code with the generated ones and is what they are compared to; for tests only.
+// A reference encoder that follows the protobuf specification literally: it writes forwards, driven by field descriptions. It
+// shares no code with the generated encoders, which tests compare with it.
 import type { FieldInfo, MessageType } from "../codec/index.ts";
 
 type AnyMessage = Record<string, unknown>;

@@ -37,7 +37,7 @@ function admitSize(raft: Raft, sizeBytes: number): boolean {
   return true;
 }
 
-/** Subtracts applied entries from the uncommitted size. That is an underestimate, so it stops at zero. */
+/** Subtracts applied entries from the uncommitted size. That size is an underestimate, so the result is clamped at zero. */
 export function releaseSize(raft: Raft, sizeBytes: number): void {
   raft.uncommittedSize = Math.max(0, raft.uncommittedSize - sizeBytes);
 }

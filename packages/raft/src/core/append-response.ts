@@ -1,4 +1,4 @@
-// Append responses, on the leader (Raft paper, 5.3): move on and commit what a quorum has, or step back to where the logs
+// Append responses, on the leader (Raft paper, 5.3): advance and commit what a quorum has, or back up to where the logs
 // agree. The leader acknowledges its own entries here too, once they are durable; on a single member that is the only acknowledgement.
 
 import { type Message, MessageType, newMessage } from "../message.ts";

@@ -81,7 +81,7 @@ function takeAppend(raft: Raft, message: Message): void {
   else acknowledge(raft, message.from, last);
 }
 
-/** A leader has every committed entry, unless a voter has lost its log. Acknowledging its append would then hide the loss. */
+/** Throws if an append contradicts committed entries. That means a voter lost its log, which an acknowledgement would hide. */
 function requireCommittedEntries({ log }: Raft, { index, logTerm, entries }: Message): void {
   if (index > log.committed) return;
 

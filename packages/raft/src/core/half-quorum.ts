@@ -9,7 +9,7 @@ import { type Entry, EntryType } from "../types.ts";
 import type { Raft } from "./raft.ts";
 import type { WitnessState } from "./witness-state.ts";
 
-/** Returns the number that one node has acknowledged; 1 or 0 for yes or no. */
+/** Returns the number, such as an index, that one node has acknowledged. For a yes-or-no question it returns 1 or 0. */
 export type Acknowledged = (progress: Progress) => number;
 
 /** Returns the highest number that a half has acknowledged. The caller must have the witness's grant before it relies on that. */

@@ -51,7 +51,7 @@ function handleHeartbeatResponse(raft: Raft, from: Progress, message: Message): 
   from.recentActive = true;
   from.silentTicks = 0;
   from.appendsPaused = false;
-  // Even with nothing to send: a follower being probed must respond to an append to leave that state.
+  // Send even an empty append to a follower in the probe state, which it leaves only by responding to an append.
   if (from.match < raft.log.lastIndex() || from.state === ProgressState.probe) sendAppend(raft, from);
   if (message.context.length === 0) return;
   raft.readOnly.acknowledge(from.id, message.context);

@@ -76,7 +76,7 @@ function isProvenByRequest(raft: Raft, { from, logTerm }: Message): boolean {
   return quorumAgreedOn(raft, new Map<bigint, number>().set(raft.id, 1).set(from, 1)) === 1;
 }
 
-/** A removed leader may see a single voter that is not itself. */
+/** Whether this node is the only voter. A single voter is not enough: on a removed leader, that voter is another node. */
 function isOnlyVoter({ tracker, id }: Raft): boolean {
   return tracker.isSingleton && tracker.isVoter(id);
 }

@@ -1,5 +1,5 @@
-// Changes of role (Raft paper, figure 4). A new role starts a period of its own: timers, votes and the view of the other
-// nodes start over.
+// Changes of role (Raft paper, figure 4). A new role resets the timers, the votes and the tracked progress of the other
+// nodes.
 
 import { fail } from "../invariant.ts";
 import { noNode, Role } from "../types.ts";
@@ -41,7 +41,7 @@ export function becomePreCandidate(raft: Raft): void {
   raft.config.logger?.info(`${raft.id} became pre-candidate at term ${raft.term}`);
 }
 
-/** Leads the term, and appends an empty entry of it: only with it can earlier entries be committed (Raft paper, 5.4.2). */
+/** Becomes the leader and appends an empty entry, which is needed to commit the entries of earlier terms (Raft paper, 5.4.2). */
 export function becomeLeader(raft: Raft): void {
   const self = raft.tracker.progress(raft.id);
   if (raft.role === Role.follower || self === undefined) fail(`follower ${raft.id} cannot lead term ${raft.term}`);

@@ -80,7 +80,7 @@ function takeSecondLeader({ leader, term }: Raft, { from }: Message): void {
   );
 }
 
-/** Follows the higher term, unless it is that of a pre-vote, which no node has entered yet. */
+/** Becomes a follower in a message's higher term, unless that is the requested term of a pre-vote, which no node has entered yet. */
 function takeHigherTerm(raft: Raft, message: Message): void {
   switch (message.type) {
     case MessageType.preVote:
@@ -103,8 +103,8 @@ function takeLowerTerm(raft: Raft, message: Message): void {
   const { type, from } = message;
   const { checkQuorum, preVote } = raft.config;
   if ((checkQuorum || preVote) && (type === MessageType.heartbeat || type === MessageType.app)) {
-    // This node raised its term while it was cut off, and its votes are being ignored. Sending its term to the leader is
-    // the only way back; the leader will step down for it.
+    // This node raised its term while it was cut off, and its vote requests are being ignored. Its only way to rejoin is to send its
+    // term to the leader, which then steps down.
     send(raft, newMessage(MessageType.appResp, from));
   } else if (type === MessageType.preVote) {
     // Ignoring the pre-vote could deadlock the election if a candidate has a higher term but a shorter log.

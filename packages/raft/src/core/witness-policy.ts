@@ -72,7 +72,7 @@ function isMajority({ tracker }: Raft, says: Acknowledged): boolean {
   return committedIndex(tracker.voters().map(says)) === 1;
 }
 
-/** A departing voter counts as silent already. */
+/** Returns a test of whether a voter has responded within half an election timeout. A departing voter counts as silent. */
 function heardRecently({ config, witness }: Raft): Acknowledged {
   const isHeard = heardWithin(Math.ceil(config.electionTick / 2));
   return (progress) => (witness?.departing.has(progress.id) ? 0 : isHeard(progress));

@@ -109,7 +109,7 @@ function tickLeader(raft: Raft, witness: WitnessState): void {
   const { log, tracker, config } = raft;
   observeFollowers(raft, witness);
   if (witness.role === "holding" && witness.healthyTicks >= config.electionTick) witness.role = "recovering";
-  // Others' votes can elect a node whose own term and log are not durable yet.
+  // Wait until an entry of this term is durable: others' votes can elect a node whose own term and log are not durable yet.
   if (witness.waitTicks > 0 || !log.matchesTerm(tracker.progress(raft.id)?.match ?? 0, raft.term)) return;
   if (witness.stalledTicks > 0 || needsHoldForDeparture(raft, witness)) {
     if (witness.awaited?.type === "hold" || !isHalfHealthy(raft, witness)) return;

@@ -78,7 +78,7 @@ export class RaftLog {
     return their.term > ourTerm || (their.term === ourTerm && their.index >= this.lastIndex());
   }
 
-  /** Appends a leader's entries where they follow what is here; returns the last index they reach, or undefined on a mismatch. */
+  /** Appends a leader's entries if the preceding entry matches; returns the last index they reach, or undefined on a mismatch. */
   maybeAppend(request: AppendRequest): number | undefined {
     const { prevIndex, prevTerm, entries } = request;
     if (!this.matchesTerm(prevIndex, prevTerm)) return undefined;
@@ -98,7 +98,7 @@ export class RaftLog {
     return last;
   }
 
-  /** Throws `LogMismatchError` if the current leader's log has this position, and it contradicts what this node has committed. */
+  /** Takes a position in the current leader's log, and throws `LogMismatchError` if it contradicts what this node has committed. */
   requireAgreement({ index, term }: LogPosition): void {
     if (index > this.committed) return;
 

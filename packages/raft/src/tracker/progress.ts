@@ -64,7 +64,7 @@ export class Progress {
     this.#enter(ProgressState.probe);
   }
 
-  /** Probes from the match, or from beyond the snapshot that was in flight. */
+  /** Enters the probe state, starting after the match index, or after the snapshot that was in flight. */
   becomeProbe(): void {
     const next = Math.max(this.match, this.pendingSnapshot) + 1;
     this.#enter(ProgressState.probe);
@@ -72,7 +72,7 @@ export class Progress {
     this.sentCommit = Math.min(this.sentCommit, next - 1);
   }
 
-  /** Replicates from the match on. */
+  /** Enters the replicate state, starting after the match index. */
   becomeReplicate(): void {
     this.#enter(ProgressState.replicate);
     this.next = this.match + 1;

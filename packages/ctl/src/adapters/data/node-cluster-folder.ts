@@ -113,7 +113,7 @@ class NodeClusterFolder implements ClusterFolder {
   }
 }
 
-/** Moves the entries of one folder into another, merging subfolders, and removes it. It can be repeated after a crash. */
+/** Moves the entries of `from` into `to`, merging subfolders, and removes `from`. It is safe to repeat after a crash. */
 function moveInto(from: string, to: string): void {
   for (const entry of readdirSync(from, { withFileTypes: true })) {
     const source = join(from, entry.name);

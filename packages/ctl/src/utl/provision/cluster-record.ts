@@ -26,7 +26,7 @@ export interface MemberAddress {
   readonly metricsPort: number;
 }
 
-/** A member, whose folder has its name. */
+/** A member of the cluster. Its folder is named after it. */
 export interface Member extends MemberAddress {
   readonly kind: "member";
   readonly folder: string;
@@ -80,7 +80,7 @@ export type RotationStep = (typeof rotationSteps)[number];
 export interface ClusterRecord {
   readonly format: 1;
   readonly settings: ClusterSettings;
-  /** Numbers the pair of CAs. A rotation creates the next generation, and increments this when it ends. */
+  /** The generation of the current client and peer CAs. A rotation creates the next one, and increments this when it ends. */
   generation: number;
   rotation: RotationStep;
   holders: Holder[];

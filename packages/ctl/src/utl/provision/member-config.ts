@@ -81,7 +81,7 @@ function operationLines({ settings }: ClusterRecord): string[] {
   ];
 }
 
-/** A JSON string is also a YAML string. */
+/** Quotes a text for YAML, in which every JSON string is valid. */
 function quoted(text: string): string {
   return JSON.stringify(text);
 }

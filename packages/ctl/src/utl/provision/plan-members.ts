@@ -5,7 +5,7 @@ import type { MemberAddress } from "./cluster-record.ts";
 import { isLoopback, parseHost } from "./hosts.ts";
 import { refusal } from "./refusal.ts";
 
-/** A name is also a folder, and part of a common name, which has at most 64 characters. */
+/** A member name is also a folder name, and part of a certificate's common name, which is limited to 64 characters. */
 const memberName = /^[a-z\d][\w.-]{0,56}$/i;
 const reservedNames = ["admin", "ca", "users"];
 const portFlags = ["client-port", "peer-port", "metrics-port"] as const;

@@ -136,7 +136,7 @@ If a member is gone for good, remove it from the cluster, and run: etcdutl cert 
 interface Step {
   readonly done: string;
   readonly copied: readonly Holder[];
-  /** The words before the next command, and the flag that it needs. */
+  /** The text printed before the next `cert rotate` command line, to which `flag` is appended. */
   readonly next?: string;
   readonly flag?: string;
 }

@@ -84,7 +84,7 @@ async function probeCredentials(draft: ClusterDraft, ca: Credentials): Promise<C
   return { key, cert: await draft.pki.issue(request, ca) };
 }
 
-/** A member that the record lacks would get no new files, and the rotation would cut it off. */
+/** Reports cluster members that the record lacks. They would get no new files, so the rotation would lock them out. */
 function checkMemberList(draft: ClusterDraft, { port, text }: { port: string; text: string }): string[] {
   let names: string[];
   try {

@@ -87,7 +87,7 @@ function withSides(
   });
 }
 
-/** Pairs the keys that both sides can be expected to have. */
+/** Pairs the keys of both sides. Without `prefix`, if just one side is a file, only its export prefix or its own keys are compared. */
 function pairsOf({ before, after }: Sides<Source>, prefix: Uint8Array | undefined): AsyncIterable<KeyChange> {
   const onlyFile = before.file && after.file ? undefined : (before.file ?? after.file);
   const scope = prefix ?? (onlyFile === undefined ? emptyPrefix : onlyFile.header?.prefix);

@@ -46,7 +46,7 @@ ${sourceHelp}`,
   },
 });
 
-/** Returns undefined for standard output. */
+/** Returns the path in `--output`, or undefined for standard output. */
 function outputPath({ flags }: Session): string | undefined {
   const path = flags.text("output");
   return !flags.isSet("output") || path === "-" || path === "/dev/stdout" ? undefined : path;
@@ -124,7 +124,7 @@ async function exportSource(
   }
 }
 
-/** Returns the prefix of which the export has every key. It never claims more than a file that it is made from. */
+/** Returns the prefix that the export covers completely, if any. If the source is a file, that is at most the file's own prefix. */
 function coveredPrefix({ file }: Source, prefix: Uint8Array): Uint8Array | undefined {
   if (file === undefined) return prefix;
 

@@ -44,7 +44,7 @@ export class GuardedWriter {
     this.#beforeUnguardedPut = beforeUnguardedPut;
   }
 
-  /** Writes a batch, or else its halves, until the keys that cannot be written are found. Rejects at any other error. */
+  /** Writes a batch. After a conflict, an expired lease or a size error, bisects it to find the keys at fault. Rejects on other errors. */
   async write(batch: readonly KeyChange[]): Promise<void> {
     const outcome = batch.length > this.#batchKeysMax ? undefined : await this.writeAtomically(batch);
     if (outcome === "written") return;
@@ -72,7 +72,7 @@ export class GuardedWriter {
     }
   }
 
-  /** Returns true if a put of this key is certain to be too large. It sends a transaction whose guard never holds. */
+  /** Returns true if a put of this key is certain to be too large. It probes with a transaction whose guard always fails. */
   async isOversized(record: KeyRecord): Promise<boolean> {
     const { key } = record;
     const target = { ...record, lease: 0n, value: record.value.subarray(key.length + txnOverheadBytes) };

@@ -206,7 +206,7 @@ function conflictError(problem: string): ExitError {
   return new ExitError(exitCodes.error, `${problem}; check the difference with --dry-run, and run the import again`);
 }
 
-/** Drops the references to the response that the current key came in, which a waiting batch would keep in memory. */
+/** Returns a change with no views into its range response, so that a queued batch does not keep that page in memory. */
 function withoutPage(change: KeyChange): KeyChange {
   if (change.current === undefined) return change;
 

@@ -1,4 +1,4 @@
-/** Finds the flags with which a pasted command connects as `etcdctl doctor` did. */
+/** Finds the flags that make the commands which `etcdctl doctor` suggests connect the same way as it did. */
 import { type DoctorAccess, shellWord } from "@etcd-ts/server";
 import { overrideEndpointsFlag, variableOf } from "../global-flags.ts";
 import type { Session } from "../session.ts";
@@ -13,7 +13,7 @@ export async function accessOf(session: Session): Promise<DoctorAccess> {
 
   const flags = repeatedFlags.filter(isTyped).map((name) => shellWord(`--${name}=${session.flags.describe(name)}`));
 
-  // Both prompt for the secret.
+  // Both flags below prompt for the password or token, so that the printed command contains no secret.
   const usesPassword = auth !== undefined && "password" in auth;
   if (usesPassword && isTyped("user")) flags.push(shellWord(`--user=${auth.username}`));
   if (isTyped("auth-jwt-token")) flags.push(`--auth-jwt-token="$(printf 'Token: ' >&2; head -n 1)"`);

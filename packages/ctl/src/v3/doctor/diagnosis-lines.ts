@@ -18,7 +18,7 @@ export function diagnosisLines({ status, summary, findings, members, unchecked, 
   return lines.map(printable);
 }
 
-/** Prints each command once, because some fail when they are repeated. */
+/** Yields the lines of the findings. Each suggested command appears once, because some fail when they are repeated. */
 function* findingLines(findings: Diagnosis["findings"]): Iterable<string> {
   const printed = new Set<string>();
 
@@ -45,7 +45,7 @@ function memberLine({ name, id, role, version, ownVersion, generation }: Diagnos
   return `member ${name} (${id}): ${facts.filter(Boolean).join(", ")}`;
 }
 
-/** Names and errors come from the members, and must not move the cursor or forge a line. */
+/** Replaces control characters with spaces, so that names and errors from the members cannot move the cursor or forge a line. */
 function printable(line: string): string {
   return `${line.replace(/\p{Cc}/gu, " ")}\n`;
 }

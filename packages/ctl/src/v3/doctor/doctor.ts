@@ -69,7 +69,7 @@ async function diagnoseCluster(session: Session, skipped: readonly string[]): Pr
 
   try {
     const first = await examineEndpoints(session);
-    // A leader change during the examination also shows two leaders, but only once.
+    // Confirm an apparent split with a second examination, because a leader change during the first also shows two leaders.
     const results = findSplit(first) === undefined ? first : await examineEndpoints(session);
     return diagnoseEndpoints(results, { skipped, certificateWarningMs, requiresSecurity, access });
   } catch (error) {

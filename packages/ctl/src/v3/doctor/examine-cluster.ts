@@ -64,7 +64,7 @@ async function checkLogin(session: Session, given: readonly Contact[]): Promise<
   );
 }
 
-/** A server that waits for an operator does not serve gRPC, and reports why in the body of a failed health check. */
+/** Returns why a server waits for an operator, if it does. It serves no gRPC then, so the reason is read from `/readyz`. */
 async function waitingAt(session: Session, endpoint: string): Promise<doctorpb.Problem | undefined> {
   const page = await timedPage(session, { endpoint, path: "/readyz" });
   if (page?.status !== 503) return undefined;
@@ -166,7 +166,7 @@ class Examiner {
     const find = (list: readonly Contact[]) =>
       sameCluster(contact, list).find(({ status }) => status.header?.memberId === member.id);
     const given = find([contact, ...this.#given]);
-    // A given endpoint has a result of its own. This one must still show that the peer port did not respond.
+    // A member at another given endpoint is examined separately. Here, keep the error that shows its peer port did not respond.
     if (given !== undefined && given !== contact && member.error !== "") return member;
 
     const advertised = given === undefined ? await this.#contacts.of(member.clientUrls) : [];
@@ -188,7 +188,7 @@ function sameCluster({ status }: Reached, contacts: readonly Contact[]): Reached
   return contacts.filter(isReached).filter((other) => other.status.header?.clusterId === status.header?.clusterId);
 }
 
-/** Listing the alarms goes through the log. Resolves with undefined if this member or user cannot make the call. */
+/** Tests a commit by listing the alarms, which goes through Raft. Resolves with undefined if this member or user cannot do that. */
 async function probeCommit(contact: Reached): Promise<doctorpb.CommitProbe | undefined> {
   if (contact.status.isLearner) return undefined;
 

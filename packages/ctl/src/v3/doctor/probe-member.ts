@@ -100,7 +100,7 @@ function listsMembers(contact: Reached): Promise<boolean> {
   );
 }
 
-/** Resolves with undefined if the status is unknown. Go etcd has no continuous backup. */
+/** Resolves with the backup status, or undefined if it is unknown. Go etcd has no continuous backup, so its status is empty. */
 function backupOf(contact: Reached) {
   const method = services.Backup.Status;
   return contact
@@ -150,7 +150,7 @@ function linksOf(samples: readonly Sample[]): doctorpb.PeerLink[] {
   });
 }
 
-/** Status lists an alarm as `memberID:123 alarm:NOSPACE`. The Alarm call would need a quorum, and writes to the log. */
+/** Parses an alarm as Status lists it: `memberID:123 alarm:NOSPACE`. The Alarm call would need a quorum, and write to the log. */
 function alarmOf(text: string): doctorpb.ActiveAlarm[] {
   const name = /\balarm:\s*([A-Z]+)/.exec(text)?.[1];
   return name === undefined ? [] : [{ name, memberId: BigInt(/memberID:\s*(\d+)/.exec(text)?.[1] ?? 0) }];

@@ -8,7 +8,7 @@ export interface RollbackPlan {
   readonly expired: KeyChange[];
   /** Left out because the key is or was attached to a live lease. Its owner relies on it, as the holder of a lock does. */
   readonly leased: KeyChange[];
-  /** A key that has not changed since the target revision, and yet differs from it: the two states have different histories. */
+  /** A key that differs although it has not changed since the target revision, which proves that the histories differ. */
   contradiction: Uint8Array | undefined;
 }
 

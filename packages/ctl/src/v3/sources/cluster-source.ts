@@ -70,7 +70,7 @@ export function isDenied(error: unknown): error is EtcdError {
 }
 
 async function clientOf(session: Session, endpoint: string | undefined): Promise<EtcdClient> {
-  // Standard output carries data, and is often redirected.
+  // Prompt on stderr, because standard output carries data and is often redirected.
   session.promptsOnStderr = true;
   if (endpoint === undefined) return session.client();
   return session.connect({ ...(await session.cluster()), endpoints: [endpoint] });

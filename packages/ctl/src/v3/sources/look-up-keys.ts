@@ -5,7 +5,7 @@ import { groupsOf } from "./record-groups.ts";
 import { prefixRange, type Source, successorOf } from "./source.ts";
 
 const groupKeysMax = 1_024;
-/** A span is read whole if it has at most this many keys for each one that is wanted. */
+/** A key range is read whole if it has at most this many keys for each wanted key in it. */
 const readRatioMax = 4;
 
 /** Yields each of the sorted `targets`, with the key that the source has in its place as `current`. */
@@ -20,7 +20,7 @@ export async function* lookUpKeys(source: Source, targets: AsyncIterable<KeyReco
   }
 }
 
-/** Reads the span of a group, or else the spans of its halves. */
+/** Reads the range from a group's first key to its last. Bisects the group if that range has too many other keys, or is denied. */
 async function* readAround(source: Source, group: readonly KeyRecord[]): AsyncGenerator<KeyRecord> {
   const { key } = group[0]!;
   if (group.length === 1) return yield* source.read({ key, rangeEnd: new Uint8Array() });

@@ -14,7 +14,7 @@ const checksumBytes = 32;
 const blockBytes = 512;
 /** The size of a revision key in the backend. A tombstone has one more byte. */
 const revisionBytes = 17;
-/** Follows the header of the first page. */
+/** bbolt's magic number, which follows the header of the first page. */
 const boltMagic = { position: 16, bytes: Uint8Array.of(0xed, 0xda, 0x0c, 0xed) };
 
 interface Extent {

@@ -16,7 +16,7 @@ export interface Source {
   readonly file?: KeyFile;
   /** Yields the keys of a range in key order. With `keysOnly`, it may omit the values. */
   read(range: KeyRange, options?: { readonly keysOnly: boolean }): AsyncIterable<KeyRecord>;
-  /** Counts the keys of a range. Only a source with an index has it, and can start a read anywhere at little cost. */
+  /** Counts the keys of a range. Present only on a source with an index, which can start a read at any key cheaply. */
   count?(range: KeyRange): Promise<number>;
   /** Returns the `ttl` of a record with this lease. A source without it sets `ttl` in its records. */
   ttlOf?(lease: bigint): Promise<number | undefined>;

@@ -81,7 +81,7 @@ export class SimulatedDisk {
     this.#durable = { hardState: this.#hardState, snapshot: this.#snapshot, entries };
   }
 
-  /** Keeps the state machine at an applied index, and drops the log before another; both are durable at once. */
+  /** Takes a snapshot at an applied index, compacts the log up to that index, and syncs both. */
   takeSnapshot(index: number, confState: ConfState): void {
     const snapshot = this.storage.createSnapshot(index, { confState, data: noBytes });
     if (snapshot === "out-of-date") return;

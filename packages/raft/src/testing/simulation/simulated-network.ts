@@ -3,7 +3,7 @@
 import type { Message } from "../../message.ts";
 import type { SeededRandom } from "../seeded-random.ts";
 
-/** More than this many messages are not kept: the oldest are lost. */
+/** The maximum number of queued messages. Beyond it, the oldest are dropped. */
 const maxQueued = 150;
 
 /** The messages in flight in one simulated group. */

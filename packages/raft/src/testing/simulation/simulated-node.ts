@@ -1,5 +1,5 @@
 // One node of a simulation: a RawNode, a disk and a state machine, driven as the README of this package describes, with
-// the right to crash at any point in between.
+// a possible crash between any two steps.
 
 import { decodeConfChange, decodeConfChangeV2 } from "../../conf-change/index.ts";
 import type { RaftConfig } from "../../config.ts";

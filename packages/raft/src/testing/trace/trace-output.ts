@@ -3,7 +3,7 @@
 /** The log levels, most verbose first. Traces contain no log lines, so only the last level has an effect. */
 export const levelNames = ["DEBUG", "INFO", "WARN", "ERROR", "FATAL", "NONE"];
 
-/** Collects the text of one command after the other. */
+/** Collects the output of the current command. */
 export class TraceOutput {
   #text = "";
   level = 0;

@@ -4,7 +4,7 @@ import { Semaphore } from "../../lib/semaphore.ts";
 import { createFolderCalls, type FolderCalls, type FolderRequest } from "./folder-calls.ts";
 import { FolderProcess } from "./folder-process.ts";
 
-/** Some hung mounts keep even a killed process from exiting. */
+/** The maximum number of child processes. A limit is needed, because a hung mount can keep even a killed one from exiting. */
 const processesMax = 16;
 const localCalls = createFolderCalls(fs);
 /** Fallback if no child process can be started, as in a sandbox. It leaves two of libuv's four threads free for the WAL. */

@@ -91,7 +91,7 @@ export function serveFolderCalls(fs: typeof NodeFs, calls: FolderCalls): void {
   // systemd signals all processes of a service, and the parent's graceful shutdown still needs this one.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2"]) process.on(signal, () => {});
 
-  // LMDB's file is inherited, and would keep its disk space after a defragmentation.
+  // Close inherited files: holding LMDB's file open would keep its disk space in use after a defragmentation.
   for (const descriptor of fs.existsSync("/dev/fd") ? fs.readdirSync("/dev/fd").map(Number) : []) {
     try {
       if (fs.fstatSync(descriptor).isFile()) fs.closeSync(descriptor);

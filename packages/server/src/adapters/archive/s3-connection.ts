@@ -7,7 +7,7 @@ import { loadSharedConfigFiles } from "@smithy/core/config";
 import type { S3Location } from "../../features/backup/archive/index.ts";
 import { s3ConfigOf } from "./s3-client.ts";
 
-/** How often the files are read without a denial, and credentials are refreshed although the files are unchanged. */
+/** Minimum interval between routine reads of the files, and between credential refreshes after denials with unchanged files. */
 const reloadIntervalMs = 10_000;
 /** Names of access-denied errors that have neither HTTP status 401 nor 403. */
 const denialNames = ["CredentialsProviderError", "ExpiredToken", "InvalidToken", "TokenRefreshRequired"];

@@ -108,7 +108,7 @@ export class S3Store implements ObjectStore {
     this.#connection.close();
   }
 
-  /** Returns whether the server lists nothing after a marker that follows all names of a folder which is not empty. */
+  /** Tests whether the server honours `StartAfter`: listing a non-empty folder from beyond its last name must return nothing. */
   async #honoursStartAfter(folder: string): Promise<boolean> {
     const { value } = await this.#pages(folder, { MaxKeys: 1, StartAfter: `${this.#object(folder).Key}~` }).next();
     return this.#objectsOf(value).length === 0;

@@ -29,7 +29,7 @@ const nonce = Buffer.alloc(12);
 /** The keys of an archive. The first encrypts, and all decrypt. */
 export interface ArchiveKeys {
   readonly keys: readonly Uint8Array[];
-  /** Reads the keys again. It never returns none if there were any. */
+  /** Reads the keys again. If there were keys before, the result is never empty. */
   reload?(): Promise<readonly Uint8Array[]>;
 }
 

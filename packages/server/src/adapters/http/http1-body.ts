@@ -24,7 +24,7 @@ export function readBody(
     let reservation: UploadReservation | undefined;
     const end = (body: Uint8Array | "too large" | undefined) => {
       reservation?.release();
-      // The listeners keep this array alive until the response is sent.
+      // Free the chunks now, because the listeners keep this array alive until the response is sent.
       chunks.length = 0;
       resolve(body);
     };
