@@ -4,7 +4,7 @@ import type { Parsed } from "../state/membership/index.ts";
 import type { ServerConfig } from "./server-config.ts";
 import type { Settings } from "./settings.ts";
 
-/** Shorter periods would act on an ordinary restart or a burst of writes. */
+/** With a shorter timeout, an ordinary restart or a burst of writes would trigger an automatic action. */
 const timeoutMsMin = 10_000;
 
 /** Returns this member's priority and the settings that all members must share. */

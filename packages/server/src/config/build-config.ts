@@ -259,7 +259,7 @@ function readAutoCompaction(settings: Settings, warn: BuildOptions["warn"]): Par
     return refuse(`error parsing CompactionRetention: time: invalid duration ${quote(text)}`);
 
   if (isRevision) {
-    // etcd keeps one revision for each nanosecond, so in practice it never compacts either.
+    // etcd takes the duration's nanoseconds as the number of revisions to keep, so in practice it never compacts either.
     warn(`auto compaction is off: --auto-compaction-mode revision takes a number, not ${quote(text)}`);
     return { ok: true, value: { mode: "off" } };
   }

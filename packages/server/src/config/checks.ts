@@ -151,7 +151,7 @@ function checkKeyPair(settings: Settings, [key, cert]: readonly [string, string]
   return `KeyFile and CertFile must both be present[key: ${keyFile}, cert: ${certFile}]`;
 }
 
-/** Without client certificates these flags would have no effect, which etcd silently accepts. */
+/** Rejects certificate allowlists when client certificates are not required: they would have no effect. etcd silently accepts that. */
 function checkClientIdentity(
   settings: Settings,
   { prefix, side }: { prefix: "" | "peer-"; side: "client" | "peer" },
@@ -162,7 +162,7 @@ function checkClientIdentity(
   if (settings.text(`${side}-crl-file`) !== "") return `--${side}-crl-file ${needs}`;
   if (settings.list(`${side}-cert-allowed-hostname`).length > 0) return `--${side}-cert-allowed-hostname ${needs}`;
   if (settings.list(`${side}-cert-allowed-uri`).length > 0) return `--${side}-cert-allowed-uri ${needs}`;
-  // The names of members count where this one connects as well.
+  // The peer allowlist of common names is exempt, because it also applies to this member's outgoing connections.
   if (side === "client" && settings.list("client-cert-allowed-cn").length > 0)
     return `--client-cert-allowed-cn ${needs}`;
   return undefined;

@@ -94,7 +94,7 @@ function readWays(settings: Settings) {
   };
 }
 
-/** Names the discovery flags of a release. Older ones have no v3 discovery, and 3.7 has no v2 discovery, but requesting it is still reported. */
+/** Lists a release's bootstrap flags for an error message. 3.7 has no v2 discovery, so it lists "discovery" only if that is set. */
 function waysOf({ compat }: Settings, url: string): string {
   if (compat !== "3.7") return '"initial-cluster", "discovery" or "discovery-srv"';
   if (url === "") return '"initial-cluster", "discovery-endpoints" or "discovery-srv"';

@@ -47,8 +47,8 @@ export function readEnvironment(env: Environment, { typed, compat, warn }: Readi
 }
 
 /**
- * Of the flags that later releases dropped, only experimental ones count. The others have been ignored since 3.5, and their variables may belong to
- * another program.
+ * Returns whether a release reads this flag's environment variable. Of the removed flags, 3.7 reads only the experimental ones: the
+ * others have been ignored since 3.5, and their variables may belong to another program.
  */
 function isFlagOf(compat: Compat, { name, isOld, only04 }: FlagRow): boolean {
   const isForgotten = isOld === true && compat === "3.7" && !name.startsWith("experimental-");

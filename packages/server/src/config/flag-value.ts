@@ -1,7 +1,7 @@
 /**
  * Reads one flag's value from text, by the rules of Go's `flag` and `strconv` packages: `0x10` is sixteen, `T` is true,
  * `1h30m` is a duration. Error messages match Go's, because that is what an operator searches for.
- * Integers beyond what a `number` holds exactly stop at its bound, as everywhere in this server.
+ * Integers are clamped to the range that a `number` holds exactly, as everywhere in this server.
  */
 
 import { parseGoDuration } from "../lib/go-duration.ts";
@@ -62,7 +62,7 @@ export function parseFlagValue(row: FlagRow, text: string, compat: Compat): Pars
   }
 }
 
-/** Each thread takes file descriptors from the reserve of `connection-limit.ts`. */
+/** The limit of `--io-threads`. Each thread takes file descriptors from the reserve of `connection-limit.ts`. */
 const threadsMax = 16;
 
 function parseThreadCount(text: string): Parsed<number | "auto"> {

@@ -6,7 +6,7 @@ const samplesMax = 1_000_000;
 
 /** The collector, the service name and the sampling rate for traces. */
 export interface TracingConfig {
-  /** Where the collector listens, `host:port`. */
+  /** The address of the collector, as `host:port`. */
   readonly address: string;
   readonly serviceName: string;
   /** Distinguishes members in traces; empty by default. */

@@ -33,7 +33,7 @@ export function describeUnknown(setting: UnknownSetting): string {
 export function asksForProtection(setting: UnknownSetting, flags: readonly TypedFlag[]): boolean {
   const { prefix, key, value } = setting;
   const meanings = [...knownKeys].filter((known) => isSimilar(key, known));
-  // Other keys at the top level belong to another program that reads the same file.
+  // A top-level key that is no flag may belong to another program that reads the same file, so only its similar keys count.
   if (prefix !== "" || flagRows.has(key)) meanings.push(key);
 
   if (typeof value === "string" && off.test(value)) return meanings.some((name) => exposing.test(name));

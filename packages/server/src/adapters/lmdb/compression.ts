@@ -1,7 +1,7 @@
 /**
  * Compression of record payloads: the uncompressed size in 4 bytes little endian, then one LZ4 block
  * (https://github.com/lz4/lz4/blob/dev/doc/lz4_Block_format.md). lz4-napi compresses. Its decompressor allocates a buffer for each call,
- * which takes half as long again as decoding into the reader's buffer here.
+ * so it takes 1.5 times as long as `decompress`, which decodes into the reader's buffer.
  */
 import { nativeLibrary } from "../os/native-libraries.ts";
 
@@ -12,7 +12,7 @@ import { nativeLibrary } from "../os/native-libraries.ts";
 export const compressionFromBytes = 256 * 1024 * 1024;
 /** The largest payload that is compressed; a larger one would block the event loop on every read. */
 export const compressedBytesMax = 64 * 1024;
-/** `decompress` reads and writes up to this many bytes beyond the ends. */
+/** `decompress` reads and writes up to this many bytes beyond the end of its input and of its output. */
 export const slackBytes = 8;
 
 const compressedBytesMin = 512;
@@ -45,7 +45,7 @@ export function compress(payload: Uint8Array): Uint8Array | undefined {
   }
 }
 
-/** Recognizes encrypted and already compressed data in a fiftieth of the time that an attempt takes. */
+/** Recognizes encrypted and already compressed data in a fiftieth of the time that trying to compress it takes. */
 function looksRandom(payload: Uint8Array): boolean {
   const step = Math.floor(payload.length / sample.bytes);
   let distinct = 0;

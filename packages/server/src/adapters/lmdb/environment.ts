@@ -43,7 +43,7 @@ interface FileStats extends TreeStats {
   readonly free: TreeStats;
 }
 
-/** Loaded with the first store on disk, so that in-memory members do without it. */
+/** The lmdb library. It is loaded when the first store on disk is opened, so in-memory members never load it. */
 let lmdb: typeof import("lmdb") | undefined;
 const encodings = { keyEncoding: "binary", encoding: "binary" } as const;
 /** LMDB opens its lock file once and its data file twice. */
@@ -55,7 +55,7 @@ const maxReaders = 1024;
  * put took 300 µs instead of 18 µs after a large compaction.
  */
 const freeListLimits = { maxFreeSpaceToLoad: 8000, maxFreeSpaceToRetain: 12_000 } as const;
-/** Kept free in addition to what is written, for branch pages and for other writers. */
+/** Disk space that must stay free in addition to the bytes of a write, for branch pages and for other writers. */
 const spareBytes = 16 * 1024 * 1024;
 
 /** Returns the path of the data file in an environment's directory. */

@@ -47,7 +47,7 @@ import { type StoreFileOptions, writeStoreFile } from "./write-store-file.ts";
 const everything: SliceRange = { start: new Uint8Array(0), limit: Number.POSITIVE_INFINITY };
 const scanSliceEntries = 1000;
 const checkRetryMs = 1000;
-/** A received store compresses early: if it were much larger than the leader's, it could exceed the quota. */
+/** A received store is compressed from this lower size on. If it were much larger than the leader's, it could exceed the quota. */
 const receivedCompressionFromBytes = 32 * 1024 * 1024;
 
 /** The file sizes at which a store changes its behaviour; tests lower them. */
@@ -64,7 +64,7 @@ export class LmdbBackend implements Backend {
   readonly replacements: Replacements;
   readonly sharing = {
     staged: (bucket: Bucket, key: Uint8Array) => this.#overlay.get(bucket, key) ?? undefined,
-    // A read transaction protects the pages of all later commits too.
+    // While the view is open, LMDB reuses no page of the current commit or of any later one.
     open: () => ({ file: this.#environment.file, close: this.view().close }),
   };
   readonly #path: string;

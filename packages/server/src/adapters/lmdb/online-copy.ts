@@ -23,7 +23,7 @@ const workMsMax = 3;
 const batchBytes = 1024 * 1024;
 /** Commits wait during the last round, which starts when this few keys are left, or after this many rounds. */
 const lastRound = { keys: 1000, after: 8 } as const;
-/** Disk space that the copy leaves free, beyond the reserve of every write. It grows with the copy; a commit without room stops the member. */
+/** Extra disk space that the copy leaves free, because a commit that finds the disk full stops the member. It grows with the copy. */
 const headroom = { bytesMin: 8 * 1024 * 1024, bytesMax: 80 * 1024 * 1024 } as const;
 
 /** The store that an online copy reads from. */

@@ -15,7 +15,7 @@ import { bodyDatabases, pageBytes } from "./record-format.ts";
 
 /** A read slower than this is assumed to have waited for the disk. */
 const slowMs = 0.1;
-/** Loading pages that are cached costs several times as much as the read, so it stops after so many fast reads. */
+/** Loading pages that are cached costs several times as much as the read, so it stops after this many fast reads. */
 const fastReadsMax = 32;
 const readsPerSizeCheck = 1024;
 /** With fewer body pages per head page, readahead wastes less than reading single pages costs. */

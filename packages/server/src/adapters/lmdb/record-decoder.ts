@@ -17,7 +17,7 @@ import {
   uint32At,
 } from "./record-format.ts";
 
-/** Larger values get a buffer of their own. Pages of these buffers take no memory until they are used. */
+/** The shared buffer in which values are assembled; a larger value gets its own. Its pages take no memory until they are used. */
 const assembled = workspaceOf(2 * 1024 * 1024);
 const compressed = workspaceOf(compressedBytesMax + slackBytes);
 /** A copy of the head, because looking up the body overwrites lmdb's buffer. */

@@ -6,9 +6,9 @@ import { nodeBytesMax, nodeHeadBytes, pageHeadBytes } from "./file/index.ts";
 import { checksumOf, headerBytes, layouts, outlinedHead, pageBytes, type StoredRecord } from "./record-format.ts";
 
 const slabBytes = 64 * 1024;
-/** Most bytes of key and value that share a leaf page with other entries. */
+/** The maximum size of a key plus its value that LMDB stores in a leaf page, and not in overflow pages. */
 const inlineBytesMax = nodeBytesMax(pageBytes) - nodeHeadBytes;
-/** A record with a longer outline, which takes a key of this length, is split instead. */
+/** A record with a longer outline is not stored in an outlined layout. Only a key of about this length makes an outline so long. */
 const outlineBytesMax = 1024;
 /** Protobuf tags of mvccpb.KeyValue: the key, the value, and the revisions and version between them. */
 const tags = { key: 0x0a, value: 0x2a, numbers: [0x10, 0x18, 0x20] } as const;
@@ -29,7 +29,7 @@ export class RecordEncoder {
     const bodyBytes = fitsLeaf
       ? 0
       : bodyBytesOf(value.length, { inlineBytes, tailBytesMax: inlineBytes - headerBytes });
-    // A head in pages of its own takes the same space as a body, and saves a lookup.
+    // If the body would hold the entire value, store the value in the head: that takes the same space, and saves a lookup.
     const isWhole = fitsLeaf || bodyBytes === value.length;
     const tail = isWhole ? value : value.subarray(bodyBytes);
     const head = this.#allocate(headerBytes + tail.length);

@@ -103,7 +103,7 @@ export class RecordReader {
     });
   }
 
-  /** Visits verified records as they are stored; the visitor may keep the key. Returns what `scan` does. */
+  /** Visits verified records as they are stored; the visitor may keep the key. The return value is as for `scan`. */
   scanStored(
     bucket: Bucket,
     range: SliceRange,
@@ -118,7 +118,7 @@ export class RecordReader {
     });
   }
 
-  /** `read` returns the key, still valid, and the bytes that count toward the range's limit. */
+  /** Calls `read` for each head in a range. It must return a key that it has not overwritten, and the bytes to count toward `bytesMax`. */
   #scanHeads(
     bucket: Bucket,
     { start, end: wantedEnd, limit, bytesMax }: SliceRange,
@@ -137,7 +137,7 @@ export class RecordReader {
     return undefined;
   }
 
-  /** An undefined key is the end of the bucket. */
+  /** Returns whether a key belongs to an unfinished commit. An undefined key stands for the end of the bucket. */
   #isHidden(bucket: Bucket, key: Uint8Array | undefined): boolean {
     const from = this.#uncommittedFrom;
     return from !== undefined && bucket === buckets.key && (key === undefined || compareBytes(key, from) >= 0);
@@ -164,7 +164,7 @@ export class RecordReader {
   };
 }
 
-/** Returns a copy. Small ones share slabs, one allocation for a dozen. */
+/** Returns a copy. Small copies share a slab, so that about a dozen need only one allocation. */
 function copied(bytes: Uint8Array): Uint8Array {
   if (bytes.length > slabValueBytesMax) return bytes.slice();
   if (slabUsed + bytes.length > slabBytes) {

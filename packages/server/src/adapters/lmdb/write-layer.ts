@@ -17,7 +17,7 @@ const firstKey: Uint8Array = new Uint8Array(0);
 const encoder = new RecordEncoder();
 const append = { append: true };
 const appendBytesMin = 512;
-/** Appended records of one transaction: about 30 ms of the event loop. */
+/** The limit on appended records in one transaction. Queueing that many blocks the event loop for about 30 ms. */
 const appendedMax = { entries: 16_384, bytes: 8 * 1024 * 1024 } as const;
 /**
  * The entry limit of each further transaction. They run back to back for seconds, and a lease renewal needs several

@@ -26,9 +26,9 @@ import { WrittenTail } from "./written-tail.ts";
 const standardOutput = 1;
 const newline = 0x0a;
 const syncDelayMs = 1_000;
-/** logrotate's `create` follows its rename at once, and moves a file that is already there out of the way. */
+/** The wait before a missing file is recreated. logrotate creates its own right after the rename, and would move ours aside. */
 const creationDelayMs = 50;
-/** The time in which a compressor that has read a whole file deletes it. */
+/** The time allowed for a compressor such as gzip to delete a rotated file, after it has read all of it. */
 const deletionDelayMs = 2_000;
 
 /** The path (or `stdout`), the rotation limits, and a callback for failures of rotation and fsync. */
@@ -182,7 +182,7 @@ export class AuditFile implements AuditSink {
     if (found?.ino === this.#inode && safeBytes > 0 && found.size === lines.length) return this.#recoverTruncated();
     tail.add(lines);
     if (found?.ino === this.#inode) return;
-    // This also keeps the descriptor open: it is closed in the background, after the wait.
+    // The descriptor stays open during this delay, because closing it is queued behind this task.
     this.#inBackground(async () => {
       await delay(deletionDelayMs);
       if (fstatSync(descriptor).nlink === 0) await this.#recover(tail, safeBytes);

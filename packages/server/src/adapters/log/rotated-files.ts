@@ -6,9 +6,9 @@ import { constants, createGunzip } from "node:zlib";
 
 const gzipSuffix = ".gz";
 const readBytes = 256 * 1024;
-/** Follows the whole name: `audit.log.1`, or `audit.log-20260131` with logrotate's `dateext`. */
+/** Matches a rotation suffix after the whole file name: `audit.log.1`, or `audit.log-20260131` with logrotate's `dateext`. */
 const afterName = /^[._-]\d[\d._T-]*(\.backup)?$/;
-/** Precedes the extension: the member's own timestamp, or what logrotate's `extension` puts there. */
+/** Matches a rotation suffix before the extension: the member's own timestamp, or what logrotate's `extension` puts there. */
 const beforeExtension = /^(\.\d+|-\d{4}[\d.T-]{4,})$/;
 
 /** Returns the paths of the rotated files in the log's directory, newest first. */

@@ -7,16 +7,16 @@ import { piecesOf, rotatedFilesOf } from "./rotated-files.ts";
 
 const newline = 0x0a;
 const keptBytes = 2 * 1024 * 1024;
-/** Includes the time and the member of the first line, which identifies a copy. */
+/** A copy of the file is recognized by this many leading bytes, which include the time and the member of the first line. */
 const headBytes = 64;
-/** The copy is the newest rotated file, unless further rotations have followed. */
+/** The number of rotated files that are searched for the copy. It is the newest one, unless further rotations have followed. */
 const candidatesMax = 4;
 
 /** Describes the lines that a rotation has destroyed. */
 export interface Loss {
   /** The lines that can be written again. */
   readonly lines: Buffer;
-  /** The estimated number of lines that cannot. Without a copy to compare, it counts all that may be lost. */
+  /** The estimated number of lines that cannot be written again. If no copy is found, it counts all lines that may be lost. */
   readonly lostCount: number;
 }
 
@@ -27,7 +27,7 @@ export class WrittenTail {
   readonly #buffer = Buffer.allocUnsafeSlow(2 * keptBytes);
   #length = 0;
 
-  /** `descriptor` is readable, unless the file is empty. */
+  /** `descriptor` must be open for reading, unless the file is empty. */
   constructor(descriptor: number, sizeBytes: number) {
     this.#sizeBytes = sizeBytes;
     const head = Buffer.alloc(headBytes);
@@ -61,7 +61,7 @@ export class WrittenTail {
     return { lines: missing, lostCount: Math.ceil((forgottenBytes * (count || 1)) / (missing.length || headBytes)) };
   }
 
-  /** Returns the bytes of whole lines in the copy, or undefined if there is none. */
+  /** Returns the size in bytes of the whole lines in the rotated copy, or undefined if no copy is found. */
   async #sizeOfCopy(path: string): Promise<number | undefined> {
     for (const file of (await rotatedFilesOf(path)).slice(0, candidatesMax)) {
       let sizeBytes = 0;

@@ -42,7 +42,7 @@ const figures: readonly [name: string, help: string, read: () => number][] = [
   ["go_threads", "Number of OS threads created.", threadCount],
 ];
 
-/** These replace prom-client's gauges of the same names, which leave out the I/O threads. */
+/** These heap gauges replace prom-client's gauges of the same names, which leave out the I/O threads. */
 const nodeHeapFigures: typeof figures = [
   [
     "nodejs_heap_size_total_bytes",

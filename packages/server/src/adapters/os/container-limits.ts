@@ -20,7 +20,7 @@ export function containerMemoryBytes(read: Read = readOrEmpty): number {
   return Math.min(...limits.filter((bytes) => Number.isSafeInteger(bytes) && bytes > 0));
 }
 
-/** Returns the lowest CPU quota of those groups, in cores; infinity if there is none. */
+/** Returns the lowest CPU quota of this process's cgroup and its ancestors, in cores; infinity if there is none. */
 export function containerCores(read: Read = readOrEmpty): number {
   const quotas = groupsOf("cpu", read).map(({ directory, isV2 }) => {
     const [quotaUs, periodUs] = isV2
@@ -41,7 +41,7 @@ function groupsOf(controller: string, read: Read): { directory: string; isV2: bo
     const isV2 = controllers === "";
     if (!isV2 && !controllers.split(",").includes(controller)) continue;
     const names = group.split("/").filter((name) => name !== "");
-    // A container may see its own group at the mount point, under none of these names.
+    // Start at depth 0, because a container may see its own group directly at the mount point.
     for (let depth = 0; depth <= names.length; depth++)
       groups.push({ isV2, directory: [isV2 ? root : `${root}/${controller}`, ...names.slice(0, depth)].join("/") });
   }

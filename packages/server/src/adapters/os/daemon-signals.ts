@@ -12,7 +12,7 @@ const quitExitCode = 2;
  * fields for the diagnostics, which must hold no secrets.
  */
 export function handleDaemonSignals(describe: () => object = () => ({})): void {
-  // Node resets inherited ignored signals, which defeats `nohup`. Its redirected stdio is the only way to detect it.
+  // Node resets inherited ignored signals, which defeats `nohup`. Redirected stdio is the only remaining sign of `nohup`.
   if (![0, 1, 2].some(isatty)) process.on("SIGHUP", () => {});
 
   process.on("SIGQUIT", () => {

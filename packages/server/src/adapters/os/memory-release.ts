@@ -10,7 +10,7 @@ const mebibyte = 1024 * 1024;
 const intervalMs = 1_000;
 /** Minimum growth since the last release that justifies a garbage collection. */
 const growthBytesMin = 8 * mebibyte;
-/** Share of an interval that the event loop may be active in an idle process, which collects without a pause. */
+/** A process is idle if its event loop is active for at most this share of an interval. It then needs no pause between collections. */
 const idleShareMax = 0.05;
 /**
  * The CPU usage, as a share of one core, above which a process counts as busy. A busy process would reuse the memory

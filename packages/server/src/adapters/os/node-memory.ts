@@ -53,7 +53,7 @@ export function collectGarbage(generation: "young" | "all" = "all"): void {
   // Any argument, even false, selects a young-generation collection.
   if (generation === "young") gc(true);
   else gc();
-  // Buffers are freed on another thread, which the next collection waits for.
+  // Dead buffers are freed on another thread. A second collection waits until that has finished.
   gc(true);
 }
 

@@ -17,7 +17,7 @@ export async function readStatefulSetSize(pod: { scaleUrl: string; serviceAccoun
   const [response] = (await once(request, "response")) as [IncomingMessage];
   const body = (await json(response)) as { message?: string; spec?: { replicas?: number } };
   if (response.statusCode !== 200) throw new Error(body.message ?? `HTTP ${response.statusCode}`);
-  // The API omits a zero.
+  // The Kubernetes API omits `replicas` if it is 0.
   return body.spec?.replicas ?? 0;
 }
 

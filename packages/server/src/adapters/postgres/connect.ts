@@ -68,7 +68,7 @@ export async function connectToPrimary(
     }
 
     mayRecover ||= isTransient(errors.at(-1));
-    // Of two attempts, the one that reached the server's authentication names the cause.
+    // Of the attempts with and without TLS, prefer the error of the one that got as far as authentication.
     const cause = errors.find((error) => sqlStateOf(error) !== undefined || error instanceof JournalError);
     failures.push(
       `${formatHost(host)}: ${messageOf(isTransient(errors.at(-1)) ? errors.at(-1) : (cause ?? errors.at(-1)))}`,
@@ -145,7 +145,7 @@ async function connectOnce(
     // A connection pooler reports a made-up process ID.
     const hasSession = Number(rows[0]!.pid) === (client as Client & { processID?: number }).processID;
 
-    // Another engine may not have these settings.
+    // SQL errors are ignored, because a PostgreSQL-compatible engine may lack these settings.
     if (hasSession) await client.query(dropDeadPeers).catch((error) => sqlStateOf(error) ?? Promise.reject(error));
     return { client, socket, host, hasSession };
   } finally {

@@ -122,7 +122,7 @@ export class PostgresJournal implements JournalDatabase {
   async create({ clusterId, hash, stopReason }: Parameters<JournalDatabase["create"]>[0]): Promise<void> {
     try {
       for (const statement of createTables) {
-        // IF NOT EXISTS does not cover a table that another server is creating. That one has committed when this fails.
+        // IF NOT EXISTS fails if another server creates the table concurrently. That server has committed by then, so retry once.
         await this.#control.query(statement).catch(() => this.#control.query(statement));
       }
       for (const statement of optional.tuning) await this.#tryOptional(statement);

@@ -16,7 +16,7 @@ function requestedSchema(options: string): string | undefined {
   return name === "$user" ? undefined : name;
 }
 
-/** Throws a `JournalError` unless the session uses the schema that the connection's `options` request, and no later one. */
+/** Throws a `JournalError` if the session's first schema is not the one that `options` request, or if the journal is in a later one. */
 export function checkSchemas(
   { first, found }: Schemas,
   { location, options = "" }: { readonly location: string; readonly options: string | undefined },

@@ -27,14 +27,14 @@ export const createTables = [
     last_index bigint NOT NULL DEFAULT 0, appended_bytes bigint NOT NULL DEFAULT 0, hash bytea NOT NULL)`,
 ].map((text): Statement => ({ text }));
 
-/** The channel of the hints. Their payload is `cluster:writer:index`. */
+/** The NOTIFY channel for hints that a batch was appended. Their payload is `cluster:writer:index`. */
 export const hintChannel = "etcd_journal";
 /** A statement gives up waiting for a row lock after this long, so that waiting sessions cannot pile up. */
 export const lockTimeoutMs = 2_000;
 
 const readBatchesMax = 1_000;
 const readBytesMax = 4 * 1024 * 1024;
-/** The number of log indexes that one statement deletes, which also bounds the rows. */
+/** The number of log indexes that one statement deletes, which also bounds the number of deleted rows. */
 export const trimStep = 20_000;
 
 const withLockTimeout = `set_config('lock_timeout', '${lockTimeoutMs}', true) <> ''`;
@@ -140,7 +140,7 @@ function checkpointStatements(bounded: string) {
 
 /** Statements whose failure is ignored. */
 export const optional = {
-  /** Succeeds on an engine that has the functions that `isPostgres` stands for. */
+  /** Decides `isPostgres`: succeeds only on an engine that has the PostgreSQL-specific functions that the statements use. */
   probe: {
     text: `SELECT ${withoutWaiting}, 'pg_notify(text, text)'::regprocedure, pg_relation_filepath(0), pg_postmaster_start_time()`,
   },
@@ -165,7 +165,7 @@ export const optional = {
     text: `SELECT name, privilege FROM unnest($1::text[]) name, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) privilege
       WHERE NOT has_table_privilege(name, privilege)`,
   },
-  /** The data is compressed already, and a second attempt would take place while the head is locked. Vacuum must not truncate, which needs an exclusive lock. */
+  /** Turns off TOAST compression, which would recompress data while the head is locked, and vacuum's truncation, which locks the table. */
   tuning: [
     "ALTER TABLE etcd_batches ALTER data SET STORAGE EXTERNAL, SET (toast_tuple_target = 8160, vacuum_truncate = false, toast.vacuum_truncate = false)",
     "ALTER TABLE etcd_checkpoints ALTER data SET STORAGE EXTERNAL",

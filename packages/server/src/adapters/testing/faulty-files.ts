@@ -1,7 +1,7 @@
 /**
  * Injects faults below `NodeDisk`, by replacing functions of `node:fs`. Files are real; syncs are modelled, so that a test can see what a
  * power cut would leave. As on Linux, a failed sync drops its sectors: they stay readable, and no later sync stores them unless they are
- * written again. Names count as durable at once; `FakeDisk` covers the loss of names.
+ * written again. Directory entries count as durable at once; `FakeDisk` covers their loss.
  */
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
@@ -174,7 +174,7 @@ export class FaultyFiles {
     if (code !== undefined) throw Object.assign(new Error(`${code}: injected`), { code });
   }
 
-  /** A file that was not created through `node:fs/promises` counts as durable as it is first seen. */
+  /** A file that was not created through `node:fs/promises` counts as durable with the contents that it has when first seen. */
   #stateOf(descriptor: number): FileState {
     const { ino } = fs.fstatSync(descriptor);
     const state = this.#states.get(ino) ?? { durable: contentsOf(descriptor), dropped: new Set<number>() };
@@ -188,7 +188,7 @@ function contentsOf(descriptor: number): Buffer {
   return bytes.subarray(0, fs.readSync(descriptor, bytes, 0, bytes.length, 0));
 }
 
-/** Returns the durable contents with those current sectors that survive. */
+/** Returns the durable contents, overlaid with each current sector that was not dropped and for which `survives` returns true. */
 function merged(
   state: FileState,
   { current, sizeBytes, survives }: { current: Buffer; sizeBytes: number; survives: () => boolean },

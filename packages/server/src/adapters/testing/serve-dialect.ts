@@ -1,5 +1,5 @@
 /**
- * Serves one generation's API on loopback over an in-process member, for the recordings to be replayed against:
+ * Serves the API of one etcd release on loopback from an in-process member, so that recordings can be replayed against it:
  *
  *     node packages/server/dist/adapters/testing/serve-dialect.js --dialect 2.3 --port P --peer Q --name golden0 [--cors ORIGINS]
  */

@@ -23,7 +23,7 @@ export interface Opening {
   /** Whether the client connected in plaintext to an address that also accepts TLS. */
   readonly isPlain: boolean;
   readonly peer: PeerInfo;
-  /** The wall time at which the first of its two certificates expires; undefined without TLS, and for HTTP/1.1. */
+  /** The earlier expiry of the server's and the client's certificate, as wall time; undefined without TLS, and for HTTP/1.1. */
   readonly expiresMs?: number | undefined;
 }
 
@@ -41,7 +41,7 @@ const toMain = {
   /** The bytes of an HTTP/1.1 connection, which the main thread parses. */
   http1: {
     data: bytes(),
-    /** The client has no more bytes. */
+    /** The client has half-closed the connection, and sends no more bytes. */
     end: signal,
     /** Requests a `confirmed` once the HTTP server has room for more. */
     confirm: signal,

@@ -6,7 +6,7 @@
 const refusesUploadsWord = 0;
 const isUnderPressureWord = 1;
 const threadCountWord = 2;
-/** Slots count KiB, so that 32 bits are enough. */
+/** The index of the first thread's slot. Slots count KiB, so that 32 bits are enough. */
 const firstSlotWord = 3;
 
 /** One thread's view of the shared numbers. */
@@ -55,7 +55,7 @@ export class SharedState {
     Atomics.store(this.#words, firstSlotWord + slot, Math.ceil(sizeBytes / 1024));
   }
 
-  /** Returns the bytes that the streams of all threads but one buffer. */
+  /** Returns the bytes buffered by the streams of all threads except the one in `ownSlot`. */
   heldBytesExcept(ownSlot: number): number {
     let sizeBytes = 0;
     for (let slot = 0; slot < this.slotCount; slot++) {

@@ -12,7 +12,7 @@ function casIn(file: string): readonly X509Certificate[] {
   try {
     return file === "" ? [] : readCertificates(file);
   } catch {
-    // The check of the certificates reports this file.
+    // The separate certificate check reports an unreadable file.
     return [];
   }
 }

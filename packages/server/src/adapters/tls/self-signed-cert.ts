@@ -44,7 +44,7 @@ export async function selfSignedCertificate(options: SelfSignedOptions): Promise
   const { dir, hosts, validityYears, clock, log } = options;
   const files = { certFile: join(dir, "cert.pem"), keyFile: join(dir, "key.pem") };
 
-  // Load it even for a usable certificate: an upgrade may remove the installation before the renewal is due.
+  // Load the generator even for a usable certificate: an upgrade may remove the installation before the renewal is due.
   await loadGenerator();
   if (isUsable(files, options)) return files;
 

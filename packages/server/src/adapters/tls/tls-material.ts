@@ -154,7 +154,7 @@ export class TlsMaterial {
   #createContext(options: SecureContextOptions): TlsContext {
     const { config, clock } = this.#options;
     const snapshot = {
-      // All threads accept a context's session tickets. The next does not, so that no session outlives a change of the CRL.
+      // All threads share a context's ticket keys. Each new context gets new keys, so that no session outlives a change of the CRL.
       options: { ...options, ticketKeys: randomBytes(48) },
       requiresClientCertificate: this.requiresClientCertificate,
       authorities: this.#authorities?.value ?? [],

@@ -24,7 +24,7 @@ const writeIntervalMs = 1_000;
 /** Maximum number of attempts. With their backoff, they fit in the default timeout. */
 const attemptsMax = 4;
 
-/** The response HTTP 429, in a form that the SDK does not retry: its backoff is shorter than the limit. */
+/** An HTTP 429 response, as an error that the SDK does not retry: the SDK's backoff is too short for one write per second. */
 class ThrottledError extends Error {
   override readonly name = "ThrottledError";
 }

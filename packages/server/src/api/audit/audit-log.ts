@@ -61,7 +61,7 @@ export class AuditLog {
 
   #check(request: ClientRequest): Refusal | undefined {
     if (!this.#isAudited(request)) return undefined;
-    // Identify the client before the request can end its token, as a change of its own password does.
+    // Identify the client before the request can invalidate its token, as a change of its own password does.
     void request.client;
     return request.isNested ? undefined : this.#parts.writer.refusal;
   }

@@ -5,7 +5,7 @@ import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import type { AuditEvent, AuditKey } from "./audit-event.ts";
 import { keyText } from "./key-text.ts";
 
-/** The fields that are read from a response come before any value. */
+/** Only this much of a response body is searched, because the fields that are logged come before any value. */
 const bodyStartMax = 8_192;
 const insufficientCredentials = "110";
 const encoder = new TextEncoder();

@@ -9,7 +9,7 @@ export function bytesToBase64(bytes: Uint8Array): string {
 
 /** Decodes base64 in either alphabet, with or without padding; undefined for any other text. */
 export function bytesFromBase64(text: string): Uint8Array | undefined {
-  // A plus sign in an address arrives as a space.
+  // An unescaped plus sign in a URL's query arrives as a space.
   const standard = text.replaceAll("-", "+").replaceAll("_", "/").replaceAll(" ", "+");
   if (!/^[A-Za-z0-9+/]*={0,2}$/.test(standard)) return undefined;
   try {

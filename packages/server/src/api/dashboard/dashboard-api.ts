@@ -1,4 +1,4 @@
-/** The routes below `api/` that the page requests, but for those of v3 and v2. With `member=ID`, some are forwarded to another member. */
+/** The routes below `api/` that the page requests, except those of v3 and v2. With `member=ID`, some are forwarded to another member. */
 import { grpcCodes, KeyValue } from "@etcd-ts/proto";
 import { diagnose } from "../../features/doctor/index.ts";
 import { joined } from "../../lib/bytes.ts";
@@ -35,7 +35,7 @@ export interface DashboardApiParts extends ActivitySources {
 }
 
 const childrenMax = 1_000;
-/** The length of a holder's or candidate's value that is sent. */
+/** The value of a lock holder or an election candidate is truncated to this many bytes. */
 const lockValueBytesMax = 256;
 const slash = Uint8Array.of(0x2f);
 const noBytes = new Uint8Array(0);
@@ -131,13 +131,13 @@ export class DashboardApi {
         const message = `${other.name} runs another etcd implementation or version, which does not report this`;
         return errorResponse(501, message, grpcCodes.unimplemented);
       } catch {
-        // It may respond at its next address.
+        // The member may still respond at its next address.
       }
     }
     return errorResponse(503, `${other.name || wanted} is unreachable`, grpcCodes.unavailable);
   }
 
-  /** Responds with a report of the member that the query names, as `filter` leaves it. */
+  /** Responds with a report of the member that the query names, after passing it through `filter`. */
   async #activity<Topic extends ActivityTopic>(
     topic: Topic,
     query: URLSearchParams,

@@ -155,7 +155,7 @@ class SeriesGroup {
   readonly #name: string;
   readonly #isWanted: (labels: Labels) => boolean;
   readonly #wanted: ReadableSeries[] = [];
-  /** How many series of the name were checked so far. */
+  /** The number of the metric's series whose labels have been checked so far. */
   #judged = 0;
 
   constructor(metrics: MetricsReader, name: string, isWanted: (labels: Labels) => boolean = () => true) {

@@ -55,7 +55,7 @@ export function reportOf(member: FullMember, auditFailure?: string): MemberRepor
   };
 }
 
-/** Leaves out the largest prefixes, because every user may see this. */
+/** Returns a member's disk and memory use. It omits the largest key prefixes, because every user may see the report. */
 function resourcesOf({ space, overload }: FullMember): MemberResources {
   const { usedBytes, isNearQuota, isDefragmenting, defragObstacle } = space.state;
   const memory = overload.memory.state;

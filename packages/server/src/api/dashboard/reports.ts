@@ -10,7 +10,7 @@ export interface ClusterReport {
   /** Id of the member that responds. */
   readonly self: string;
   readonly clusterId: string;
-  /** `null` until the members have agreed on one. */
+  /** `null` until the members have agreed on a cluster version. */
   readonly clusterVersion: string | null;
   readonly term: number;
   /** The ID of the leader; `null` if there is none. */
@@ -32,7 +32,7 @@ export interface ClusterReport {
     readonly lagMs: number;
     readonly problem: string;
   };
-  /** All members by name, then by id. */
+  /** All members, sorted by name and then by ID. */
   readonly members: readonly MemberSummary[];
   readonly alarms: readonly AlarmReport[];
   /** Changes since this member started, the latest first. */

@@ -124,7 +124,7 @@ function oneKey({ key }: { readonly key: Uint8Array }): NamedKeys {
   return { key, rangeEnd: new Uint8Array(0) };
 }
 
-/** Returns truncated copies of the keys, because messages are views of network buffers and long keys are unreadable in a list. */
+/** Returns copies of the keys, because messages are views of network buffers; undefined if the keys are too long to show in a list. */
 function copied(keys: NamedKeys | undefined): NamedKeys | undefined {
   if (keys === undefined || keys.key.length + keys.rangeEnd.length > keyBytesMax) return undefined;
   return { key: keys.key.slice(), rangeEnd: keys.rangeEnd.slice() };

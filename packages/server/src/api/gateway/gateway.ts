@@ -163,7 +163,7 @@ async function* lines(
         if (isLast) transcoder = undefined;
         if (json.length > 0) yield isLast ? joined([json, lineEnd]) : json;
       } else {
-        // In one piece, which HTTP/1.1 sends as one chunk: as with etcd, and there are clients that take a chunk for a message.
+        // Yield the line in one piece, so that HTTP/1.1 sends one chunk, as etcd does. Some clients treat each chunk as a message.
         yield joined([lineStart, ...jsonPieces(method.response, next.value, form), lineEnd]);
       }
     }

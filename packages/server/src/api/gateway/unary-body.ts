@@ -1,6 +1,6 @@
 /**
  * Makes a unary call for the gateway. A response that the handler writes in pieces is converted and sent piece by piece, with
- * backpressure, so a large range neither blocks the event loop nor stands in memory. The conversion runs inside the handler's
+ * backpressure, so a large range neither blocks the event loop nor is buffered whole. The conversion runs inside the handler's
  * slice, which the scheduler accounts for.
  */
 import type { MethodInfo } from "@etcd-ts/proto";

@@ -14,8 +14,8 @@ const spiffeId = /^spiffe:\/\/[a-z0-9._-]+(?:\/(?!\.\.?(?:\/|$))[A-Za-z0-9._-]+)
 
 /**
  * Returns a certificate's name, or an empty string if it identifies nobody. That is its common name (CN) or, with `usesSpiffe`, its
- * SPIFFE ID. Neither can stand in for the other, because a workload may be able to choose its CN, and another CA client a CN that looks
- * like an ID.
+ * SPIFFE ID. Neither can stand in for the other, because a workload, or any other client of the CA, may be able to choose a CN that looks
+ * like another user's name or like a SPIFFE ID.
  */
 export function certificateName({ commonName, uris = [] }: CertifiedNames, usesSpiffe = false): string {
   if (!usesSpiffe) return commonName;

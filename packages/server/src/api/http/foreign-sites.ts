@@ -54,7 +54,7 @@ function needsListedOrigin(request: HttpRequest, cors: readonly string[]): boole
   if (request.webSocket === undefined) return request.method === "POST" && isForeign(request);
   if (cors.length === 0) return isForeign(request);
 
-  // With a list, CORS lets no other origin read a response, not even one of this machine.
+  // If `--cors` lists origins, no unlisted origin may read a response, not even a page on this machine.
   const { origin = "", host } = request.headers;
   return !URL.canParse(origin) || new URL(origin).host !== host;
 }

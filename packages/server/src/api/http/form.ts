@@ -105,7 +105,7 @@ function subtypeProblem(rest: string): string | undefined {
   return rest.length > subtype.length + 1 ? "unexpected content after media subtype" : undefined;
 }
 
-/** Go allows a trailing semicolon. */
+/** Returns whether the text consists of valid media type parameters. Go allows a trailing semicolon. */
 function areParameters(text: string): boolean {
   let rest = text;
   for (let found = parameterPattern.exec(rest); found !== null; found = parameterPattern.exec(rest))

@@ -1,4 +1,4 @@
-/** Numbers in the parameters of the APIs before v3: of 64 bits there, and mostly counted exactly here. */
+/** Parses and clamps the 64-bit numbers in the request parameters of the APIs before v3. */
 import { nanosOf } from "../../state/v2/index.ts";
 
 const unsignedMax = 18_446_744_073_709_551_615n;

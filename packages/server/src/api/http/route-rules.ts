@@ -50,7 +50,7 @@ export const clientRouteRules: readonly RouteRule[] = [
   ...rows(["/v2/members", "/v2/auth/enable"], { read: "cluster", write: "v2" }),
   ...rows(["/v2/auth"], ofV2),
   ...rows([...clusterPages, "/mod/dashboard/"], { read: "cluster", write: "cluster", effect: "reads" }),
-  // Only the redirect to the row above.
+  // Without the trailing slash, this path only redirects to `/mod/dashboard/`, so it is public.
   ...rows(["/mod/dashboard"], open),
   ...rows(["/debug/vars", "/debug/pprof", "/config/local/log"], { read: "root", write: "root", effect: "local" }),
 ];

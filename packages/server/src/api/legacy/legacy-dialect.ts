@@ -12,7 +12,7 @@ export interface LegacyTraits {
   readonly version: string;
   /** HEAD is served like GET, but without body and mostly without headers. */
   readonly servesHead: boolean;
-  /** The content type of events, and below that of errors. Early releases did not set it, so Go detected it. */
+  /** The content type of events; `errorType` is that of errors. Early releases did not set it, so Go detected it. */
   readonly eventType: string | undefined;
   readonly errorType: string;
   /** Uses the error texts and statuses from before the final 0.2 release. */

@@ -76,7 +76,7 @@ function clientKey({ key }: NodeView): string {
   return key.length > namespaces.keys.length ? key.slice(namespaces.keys.length) : "/";
 }
 
-/** Returns an event of v1: flat, with an index that is the tree's from 0.3 on, and the words of test-and-set. A directory is a list. */
+/** Formats an event for v1: a flat object, or an array for a directory. Conditional writes get the action `testAndSet`. */
 export function v1Event(
   event: V2Event,
   { traits, index }: { traits: LegacyTraits; index: number | undefined },

@@ -1,4 +1,4 @@
-/** The pages about cluster and member of releases before 2.0: version, leader, machines, statistics. */
+/** The pages in which releases before 2.0 describe the cluster and the member: version, leader, machines, statistics. */
 
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import { quote } from "../../lib/go-json.ts";

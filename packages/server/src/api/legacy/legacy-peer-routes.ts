@@ -92,7 +92,7 @@ interface AdminCall extends LegacyParts {
   readonly path: string;
 }
 
-/** Reads need no permission, like the member lists of the other APIs. */
+/** Serves the admin API. Changes need the v2 role `root`; the v2 guard lets reads through, as it does for the member lists. */
 function guardedAdmin(request: HttpRequest, call: AdminCall): HttpResponse | Promise<HttpResponse> | undefined {
   if (request.method === "GET" || !call.path.startsWith("/v2/admin/")) return serveAdmin(request, call);
   const serve = (): HttpResponse | Promise<HttpResponse> => serveAdmin(request, call) ?? pageNotFound();

@@ -168,7 +168,7 @@ export class LockModule {
     return found === undefined ? moduleError(100, cause) : { path: found.key, value };
   }
 
-  /** Returns the key of an index, which is a number: anything else could lead out of the directory that access was checked for. */
+  /** Returns the key path for an index. Only digits are accepted, because other text could escape the authorized directory. */
   #placeAt(directory: string, index: string): { path: string } | HttpResponse {
     const path = `${directory}/${index}`;
     if (/^\d{1,20}$/.test(index)) return { path };

@@ -62,7 +62,7 @@ export function dismiss(member: V2Member, machine: ClusterMember): Promise<HttpR
   return response.then((one) => (isThere ? one : undefined));
 }
 
-/** The name of a machine: one that has joined but not started has only sent it in its request. */
+/** Returns a machine's name. For one that has joined but not started, it is looked up in the record of its join request. */
 export function machineName(member: V2Member, { name, peerUrls }: Pick<ClusterMember, "name" | "peerUrls">): string {
   if (name !== "") return name;
   // 0.2 wrote the fields as they are, later releases encoded them.

@@ -16,7 +16,7 @@ export interface ModulesOptions {
   readonly member: V2Member;
   readonly clock: Clock;
   readonly guard: V2AuthGuard;
-  /** 0.2 had the dashboard alone, without the redirect to it but with two pages by name. */
+  /** The release whose modules to serve. 0.2 had only the dashboard, with two named pages and no redirect to it. */
   readonly generation: "0.2" | "0.3";
   /** Registers a callback for when clients that were admitted anonymously must log in. */
   readonly onLoginRequired?: (run: () => void) => void;

@@ -1,6 +1,6 @@
 /**
- * Parameters as Go's `Request.FormValue` finds them when nobody parsed the form before: those of a multipart body too.
- * Only few handlers before 2.0 read that form.
+ * Reads request parameters as Go's `Request.FormValue` does on a form that is not yet parsed, which includes a multipart body.
+ * Only a few handlers before 2.0 read their parameters this way.
  */
 import type { HttpRequest } from "../../ports/index.ts";
 import { parseForm, parseMediaType } from "../http/index.ts";
@@ -10,7 +10,7 @@ const partsMax = 1000;
 const headCharsMax = 4096;
 const headLinesMax = 32;
 
-/** Returns the parameters of query, form body and multipart body; a name that is there keeps its value. */
+/** Returns the parameters of query, form body and multipart body; a multipart field never overrides the others. */
 export function anyFormValues(request: HttpRequest): ReadonlyMap<string, string> {
   const { values } = parseForm(request);
   const declared = request.headers["content-type"] ?? "";
@@ -22,7 +22,7 @@ export function anyFormValues(request: HttpRequest): ReadonlyMap<string, string>
   return all;
 }
 
-/** Returns the fields of a multipart body, files aside. */
+/** Returns the fields of a multipart body, except files. */
 function partsOf(body: Uint8Array, boundary: string): { name: string; value: string }[] {
   const found: { name: string; value: string }[] = [];
   const pieces = `\r\n${new TextDecoder().decode(body)}`.split(`\r\n--${boundary}`, partsMax);

@@ -45,7 +45,7 @@ function guarded(
   return whenAllowed(allowed, { serve, refuse: () => accessError(call) });
 }
 
-/** Serves `/v1/watch`: the next change, or with POST the first from an index on. */
+/** Serves `/v1/watch`: responds with the next change or, for a POST, with the first change from a given index on. */
 export function serveV1Watch(
   request: HttpRequest,
   parts: LegacyParts & { key: string },

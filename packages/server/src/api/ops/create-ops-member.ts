@@ -27,7 +27,7 @@ export function createOpsMember(member: Member, process: OpsProcess): OpsMember 
     read: async ({ serializable }) => {
       // The check must take the same path as a client's read. Its result does not matter.
       if (!serializable) {
-        // A probe would time out before the read does.
+        // Fail at once in these states, because the probe would time out before the read does.
         if (member.cluster.isolation.isActive) return etcdError("noLeader").text;
         if (member.applyMonitor.isStalled) return "this member cannot apply committed entries; check its disk";
         // A read needs no disk I/O here, whereas in etcd a stalled disk also makes it fail.

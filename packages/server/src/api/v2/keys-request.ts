@@ -18,7 +18,7 @@ export interface KeysInput {
   readonly path: string;
   readonly form: Form;
   readonly nowMs: number;
-  /** Whether the parameter is supported, which it was not in 2.3. */
+  /** Whether `noValueOnSuccess` is supported, which it was not in 2.3. */
   readonly knowsNoValue: boolean;
 }
 

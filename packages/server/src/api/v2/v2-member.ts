@@ -61,7 +61,7 @@ export interface V2Member {
   removeMember(id: bigint): Promise<MembershipOutcome>;
   updateMember(id: bigint, peerUrls: readonly string[]): Promise<MembershipOutcome>;
   storeStats(): V2Stats;
-  /** The keys in the form of 0.4's store. */
+  /** Streams all keys in the snapshot format of etcd 0.4's store. */
   keysSnapshot(): AsyncIterable<Uint8Array>;
   selfStats(): SelfStats;
   /** Returns undefined when this member does not lead. */

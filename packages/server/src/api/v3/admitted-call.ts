@@ -91,7 +91,7 @@ abstract class AdmittedCall<Call extends ServerCall> implements ServerCall, Clie
     this.call.onCancel(run);
   }
 
-  /** Reports the size of the response on its own, if the call was finished before that was known. */
+  /** Reports the response size separately, if the call was reported as finished before its size was known. */
   protected reportIfLate(responseBytes: number): void {
     if (this.#isFinished) this.#parts.admission.reportLateBytes(this, responseBytes);
   }

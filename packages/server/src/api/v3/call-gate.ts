@@ -69,7 +69,7 @@ export interface CallGateParts {
   readonly log: Logger;
 }
 
-/** Clients retry on `unavailable`, and resume their watches from the last revision that they have seen. */
+/** Ends open watches when authentication is enabled. Clients retry on `unavailable`, and resume from their last revision. */
 const loginNeeded = {
   code: grpcCodes.unavailable,
   message: "etcdserver: authentication was enabled, log in and watch again",

@@ -1,4 +1,4 @@
-/** Responds to a DeleteRange. Its keys are deleted, so a large response is never rejected for lack of memory or of room in a queue. */
+/** Responds to a DeleteRange. The keys are already deleted, so a large response is never rejected for lack of memory or queue space. */
 import { etcdError, raw, writeBytes } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
 import { failCall } from "./fail-call.ts";

@@ -106,7 +106,7 @@ export class KeyQueue {
       maxCreateRevision: createRevision - 1,
     });
 
-    // One read for both: the earlier keys and this one may be deleted together.
+    // Check this key and read its predecessor in one transaction, because both may be deleted together.
     const read = { compare: [createdAt(key, createRevision)], success: [RequestOp.create({ requestRange })] };
     for (let hasWaited = false; ; hasWaited = true) {
       const txn = await this.#txn(read);
@@ -165,7 +165,7 @@ export class KeyQueue {
     } else if (place.isNew) await this.remove(place, this.#uncancellable);
   }
 
-  /** The keys of an expired lease remain until its revocation is applied. */
+  /** Returns whether a lease has expired. Its keys do not show that, because they remain until its revocation is applied. */
   async #hasExpired(id: bigint): Promise<boolean> {
     const request = LeaseTimeToLiveRequest.create({ id });
     return (await this.#calls.call(services.Lease.LeaseTimeToLive, request, this.#caller)).ttl < 0;

@@ -55,7 +55,7 @@ export class KvsMemory {
 export class KvsBuffer {
   readonly #memory: KvsMemory;
   readonly #copy: Copy;
-  /** All are full, except for the last. */
+  /** The chunks that hold the content. All are full, except for the last. */
   readonly #chunks: Uint8Array[] = [];
   #last: Uint8Array = noBytes;
   #lastFilled = 0;

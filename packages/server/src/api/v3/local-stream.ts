@@ -100,7 +100,7 @@ function lengthOf(message: Uint8Array | ResponsePiece): number {
 class HandlerEnd implements StreamCall {
   readonly path: string;
   readonly deadlineMs = undefined;
-  /** Larger messages that are sent in pieces reach the caller in pieces. */
+  /** A message that the handler sends in pieces is reassembled up to this size. A larger one reaches the caller in pieces. */
   gatheredBytesMax = Number.POSITIVE_INFINITY;
   readonly #caller: Caller;
   readonly #onEnd: CallEnded;

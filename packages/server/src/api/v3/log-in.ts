@@ -86,7 +86,7 @@ export async function logInToDiagnose(parts: LogInParts, request: LogInRequest):
     throw error;
   });
 
-  // The change may be committed, and may revoke this very password.
+  // An auth change that this member has not applied may be committed already, and may revoke this password.
   if (member.cluster.isolation.hasAuthChange?.() === true) throw etcdError("noLeader");
   if (member.auth.store.revision !== revision) throw etcdError("authOldRevision");
   return { header: undefined, token: local.issue(request.name, "diagnostic") };

@@ -172,7 +172,7 @@ export class LongReads {
   }
 }
 
-/** A wait for memory fails because memory stayed short, or because the member is stopping. */
+/** Returns the error for a failed wait for memory: either memory stayed short, or the member is stopping. */
 function errorOf({ message }: Refusal): Error {
   return etcdError(errorCodeOfText(message) ?? "memoryLimit");
 }

@@ -83,7 +83,7 @@ function propose(
   checkQuotaChange(change);
   const isDeletion = change.deleteQuota !== undefined || change.deleteRateLimit !== undefined;
   const kind = entryKindOf(change);
-  // Deleting is how an operator adds a member that cannot apply these entries, so such a member must not prevent it.
+  // An operator must delete all quotas to add a member that does not support them, so such a member must not block a deletion.
   const refusal = isDeletion && !member.state.quotas.isEmpty ? undefined : member.refusalOfExtension(kind);
   if (refusal !== undefined) throw refusal;
   const raw = encodeExtension(kind, quotapb.QuotaChange.encode(change));

@@ -21,7 +21,7 @@ import { streaming } from "./stream.ts";
 import type { Handlers, V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** Clients resume after this code, and the new watch then reports the compacted revision. */
+/** Ends a stream whose revision is compacted during delivery. Clients resume on `unavailable`, and then learn of the compaction. */
 const compactedMeanwhile = { code: grpcCodes.unavailable, message: "mvcc: revision was compacted during its delivery" };
 
 /** Returns the handlers of the Watch service. */

@@ -57,7 +57,7 @@ export class HttpAccess {
     });
     this.#gate = new AccessGate({ clusterId: member.clusterId, v3, v2: v2Auth.guard, barrier, clock, log });
     this.#userOf = (request) => v2Auth.guard.knownUserOf(request) || v3.knownUserOf(request);
-    // Clients poll again when a watch ends, and are then authorized.
+    // End v2 watches when auth is enabled. Their clients poll again, and the new requests are checked for authorization.
     if (!parts.config.unsafeAuthV3Only) member.auth.store.onEnabled(() => member.v2.endWatches());
   }
 

@@ -6,7 +6,7 @@ import type { Http1Limits, ThreadMemory } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 import { type MemoryGuard, memoryPressures, takesUploads } from "../../features/limits/index.ts";
 
-/** One frame. A larger request takes one more round trip. */
+/** The smallest initial stream window: one HTTP/2 frame. A larger request takes one more round trip. */
 const streamWindowSizeMin = 16 * 1024;
 /** The number of initial stream windows that fit into the budget for proposals. */
 const streamsPerBudget = 1024;
@@ -28,7 +28,7 @@ export function grpcLimitsOf(
   { maxRequestBytes, maxConcurrentStreams, keepAlive }: LimitFlags,
   { proposalBytes } = { proposalBytes: Number.POSITIVE_INFINITY },
 ): Partial<WireLimits> {
-  // Flow control then slows a connection down before its writes would have to wait.
+  // With half of the proposal budget as the limit, flow control slows a connection down before its writes would have to wait.
   const assemblySizeMax = Math.max(proposalBytes / 2, 2 * (maxRequestBytes + requestOverheadBytes));
   // A stream may send its initial window before the upload pool limits it, so a small memory limit needs small windows.
   const streamWindowSize = Math.max(streamWindowSizeMin, Math.floor(proposalBytes / streamsPerBudget));

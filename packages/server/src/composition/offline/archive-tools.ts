@@ -40,7 +40,7 @@ import { type Backend, type ObjectStore, silentLogger } from "../../ports/index.
 import { databasePieces, storageVersionOf, writeDatabase } from "../../storage/bolt/index.ts";
 import { unreadMetrics } from "./data-directory.ts";
 
-/** Old revisions that a restore keeps until it deletes them, if it marks them compacted anyway: about 8 MB of index. */
+/** The most old revisions that a restore lets accumulate if it will mark them compacted anyway: about 8 MB of key index. */
 const restoredHistoryMax = 2 ** 17;
 
 /** An archive, the point to read from it, and the receivers of progress and warnings. */

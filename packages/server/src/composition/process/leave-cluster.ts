@@ -12,7 +12,7 @@ export async function leaveCluster(
   const { config, disk } = parts;
   if (config.journal !== undefined) throw new Error("a journal server has no membership to leave: stop it instead");
   const token = await new PeerAuth(disk, config.peerAuth).token();
-  // The running member is listening on the peer ports.
+  // Open no listeners, because the running member already has the peer ports.
   const peers = await PeerServer.open({ ...parts, config: { ...config, listenPeerUrls: [] } });
   const urls = [...(config.join?.urls ?? []), ...config.advertisePeerUrls];
   try {

@@ -1,6 +1,6 @@
 /**
  * `etcd statefulset`: runs a member as a pod of the Helm chart's StatefulSet. It derives `--join` and `--bootstrap-expect` from the
- * StatefulSet's current size, and makes the members beyond that size leave. Joining and leaving themselves are the server's.
+ * StatefulSet's current size, and makes the members beyond that size leave. The server itself implements joining and leaving.
  *
  * The size comes from the Kubernetes API, because `kubectl scale` changes no flag: with a stale list, a pod that has lost its volume
  * could bootstrap a second cluster. A pod with data starts without the API. A restart, or a size of 0, never changes the membership.
@@ -146,7 +146,7 @@ export class StatefulSetPod {
     return surveyPeers(peers.client, { urls, requester: {} }).finally(() => peers.close());
   }
 
-  /** An interrupted restore leaves no data: the next one discards it. */
+  /** Returns whether the volume has a WAL or a store. The files of an interrupted restore do not count: the next restore discards them. */
   async #hasData(): Promise<boolean> {
     const exists = async (path: string) => (await this.#ports.disk.stat(path)) !== undefined;
     const { wal, store } = memberPaths(this.#config);

@@ -122,7 +122,7 @@ export class Autopilot implements Service {
     if (!isLeader || lifetime.isOver) return;
     this.#survey = new HealthSurvey(this.#member, this.#cluster);
     this.#surveyTerm = term;
-    // At once: the previous leader knows whether an operator chose this one, and may be about to stop.
+    // Survey at once: only the previous leader knows whether an operator chose this leader, and it may be about to stop.
     this.#runAfter(0);
   }
 
@@ -155,7 +155,7 @@ export class Autopilot implements Service {
     if (action === undefined) return isIdle(health) ? pausesMs.idle : pausesMs.active;
     assert(this.#pause === undefined, "no other round is scheduled during an action");
     const { type, reason } = action;
-    // The outcome is recorded below, but this member may exit before then.
+    // Log the start too, because this member may exit before the outcome is recorded below.
     ports.log.info("starting an automatic action", { action: type, reason });
     const error = await this.#carryOut(action, survey);
     recordAction(this.#member, { action: type, memberId: "id" in action ? action.id : undefined, reason, error });

@@ -59,7 +59,7 @@ export type Action =
 const muchSlower = { factor: 4, fsyncMsMin: 20 };
 /** Priority does not return leadership to a disk that is this slow. The gap to `muchSlower` prevents flapping. */
 const stillSlower = { factor: 2, fsyncMsMin: 10 };
-/** Failed transfers to a member that do not lengthen its stable period: an operator may restart it a few times. */
+/** This many failed transfers to a member do not lengthen its required stable period, because an operator may restart it a few times. */
 const failedTransfersFree = 2;
 
 /** Returns the one action to take now, if any. Call it again only after that action has been applied or has failed. */
@@ -132,7 +132,7 @@ function leave(cluster: ClusterHealth): Action | undefined {
 }
 
 /**
- * Promotes a learner. At the target size, an unreachable voter goes first, or dead voters would pile up until they are half of all.
+ * Promotes a learner. At the target size, an unreachable voter is removed first, or dead voters would pile up until they are half of all.
  * The caller has checked for a healthy majority, which both steps keep.
  */
 function promote(cluster: ClusterHealth): Action | undefined {

@@ -144,7 +144,7 @@ export class HealthSurvey {
     const askedMs = clock.nowMs();
     tracked.isAsked = true;
     this.#accept(tracked, await requestHealthReport(this.#member, id));
-    // Otherwise the next round would wait for this member again, and no round would end in time.
+    // Discard a late report. Otherwise the next round would wait for this member again, and no round would end in time.
     if (clock.nowMs() - askedMs >= this.#timeoutMs) tracked.report = undefined;
     tracked.isAsked = false;
   }

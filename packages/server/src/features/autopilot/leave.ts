@@ -16,12 +16,12 @@ export const leavePath = "/cluster/leave";
 const statuses = { gone: 200, waiting: 202, malformed: 400, denied: 403, impossible: 409, notLeader: 503 } as const;
 const refusals: ReadonlySet<number> = new Set([statuses.malformed, statuses.denied, statuses.impossible]);
 const retryMs = 250;
-/** Shorter than the 120 s that the Helm chart gives a pod to stop. */
+/** The timeout of `requestLeave`. It is shorter than the 120 s that the Helm chart gives a pod to stop. */
 const leaveTimeoutMs = 100_000;
 /** Bounds the URLs that other members can make a requester try. */
 const urlsMax = 64;
 
-/** The member that responds to a request to leave, and its access to the rest. */
+/** The member that handles a request to leave, its peer authentication, and the callback that starts the removal. */
 export interface LeaveServer {
   readonly member: Member;
   readonly auth: PeerAuth;

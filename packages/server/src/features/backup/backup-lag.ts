@@ -2,7 +2,7 @@
 import type { Clock } from "../../ports/index.ts";
 
 const resolutionMs = 50;
-/** During a long outage, later changes count as old as the last mark, which overstates the lag. */
+/** The most marks that are kept. In a longer outage, later changes get the time of the last mark, which overstates the lag. */
 const marksMax = 4_096;
 
 /** The times at which the entries that are not yet restorable were applied. */

@@ -404,7 +404,7 @@ export class BackupMachine {
     const leaderId = member.leader.id;
 
     const uploader = new Uploader(this.#context, { target, keyId: this.#keys.ids[0] ?? "" });
-    // If entry 1 was applied to an empty store here, later entries that memory has dropped are in the log.
+    // If this member has applied every entry from 1 on, the timeline can start from the empty store: the log has what memory dropped.
     const obstacle = await uploader.begin(recent.hasSeenAll ? this.#emptyAtMs : undefined);
     if (!target.isCurrent()) this.#choose(undefined);
     else if (obstacle?.reason === "divergence") this.#leaveDiverged(target, obstacle.detail);

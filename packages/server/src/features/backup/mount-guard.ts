@@ -13,7 +13,7 @@ import { type BackupContext, proposeRecord } from "./backup-context.ts";
 /** The path of the record in the v2 tree. Its value is a JSON array of `<URL>/<cluster ID>`, newest last. */
 export const backupFoldersPath: string = `${namespaces.members}/backup-folders`;
 
-/** Members may mount one share at different paths. */
+/** The most URLs in the record. There can be several, because members may mount one share at different paths. */
 const foldersMax = 32;
 
 /** One member's check that its archive is still the one that the cluster has written to. */
@@ -63,7 +63,7 @@ export class MountGuard {
     return JSON.parse(this.#context.member.state.v2.peek(backupFoldersPath)?.value ?? "[]") as string[];
   }
 
-  /** Does not wait, because uploads need no quorum. A later check repeats a proposal that failed or was overwritten. */
+  /** Proposes a record of the URL without waiting, because uploads need no quorum. A later check repeats a failed or overwritten one. */
   #record(url: string): void {
     const recorded = this.#recorded();
     if (this.#isProposing || recorded.includes(url)) return;

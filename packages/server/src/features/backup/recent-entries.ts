@@ -21,7 +21,7 @@ interface Block extends EntryBuffer {
   usedBytes: number;
 }
 
-/** Blocks have this share of the size limit, unless an entry is larger. */
+/** The size limit is divided into this many blocks. A large entry gets a block of its own size. */
 const blocksMax = 64;
 
 /** A bounded queue of consecutive entries. */

@@ -218,7 +218,7 @@ export class Replay {
     return false;
   }
 
-  /** Returns whether an entry may increase the revision. Warns if the archive cannot tell, and a long time may be left out. */
+  /** Returns whether an entry may increase the revision. Warns if the archive lacks its revision: the replay may then stop early. */
   #mayEndRevision(entry: Entry, { isLate }: Stamp): boolean {
     const field = fieldOf(entry);
     if (!revisionFields.has(field)) return false;

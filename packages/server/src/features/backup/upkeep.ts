@@ -123,7 +123,7 @@ export class Upkeep {
 
   #noteCheckpoints(): void {
     const { clock } = this.#context.member.ports;
-    // The difference is negative if the clock of the checkpoint was ahead.
+    // Take the absolute age, because the clock that stamped the checkpoint may have been ahead.
     const observationOf = ({ name, timeMs }: CheckpointInfo) =>
       this.#observations.get(name) ?? { atMs: clock.nowMs(), ageMs: Math.abs(clock.wallMs() - timeMs) };
     const { checkpoints } = this.#target.progress;

@@ -54,7 +54,7 @@ export const missingKeyProblem =
 const lineageIntervals = 1_800;
 /** Backup intervals between comparisons of the timelines, while another timeline is the default one. */
 const doubtIntervals = 120;
-/** Bounds the size of a heartbeat. Side branches beyond it become undecided, until they are pruned. */
+/** The most outlived timelines that a heartbeat names. Further side branches become undecided, until they are pruned. */
 const outlivedMax = 1_000;
 
 /** Ends a round in which another member's heartbeat appeared. The next round checks that member's history. */
@@ -114,7 +114,7 @@ export class Uploader {
     if (typeof continuity === "object")
       return this.keyId === "" && continuity.reason === "key change" ? this.#missingKey() : continuity;
 
-    // A first heartbeat without a second may not have been announced.
+    // List the other timelines until this one has a second heartbeat: before that, it may not have been announced to them.
     const all = previous === undefined || previous.beat <= 1 ? await findTimelines(options.store) : [];
     const others = currentTimelines(all).filter(({ timeline }) => timeline.path !== record.timeline);
     const wouldExpose = this.keyId === "" && options.allowsPlaintext !== true && previous === undefined;
@@ -154,7 +154,7 @@ export class Uploader {
     const { ports, state } = member;
 
     const { progress, heartbeats, writer } = this.#target;
-    // A listing has found that objects were deleted, or added by a release that writes no heartbeats.
+    // Check again if a listing has found that objects were deleted, or added by a release that writes no heartbeats.
     const continuity = writer.isAtTail ? "continues" : await writer.check();
     if (typeof continuity === "object") return continuity;
 
@@ -216,7 +216,7 @@ export class Uploader {
     if (ports.clock.nowMs() - this.#wroteMs >= quietIntervals * options.intervalMs)
       await this.#beat({ activity: "writing" });
 
-    // Entries after a change of timeline may have to be encrypted.
+    // Upload nothing once the cluster has left this timeline, because later entries may have to be encrypted.
     if (!isCurrent()) return;
 
     await writer.upload();

@@ -65,7 +65,7 @@ export class LegacyDiscovery {
     this.keep();
   }
 
-  /** The entry is left to its TTL. */
+  /** Stops renewing the registration, which then expires with its TTL. */
   stop(): void {
     this.#isOver = true;
     this.#timer?.cancel();

@@ -91,7 +91,7 @@ export function shellWord(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
-/** Members choose their own names too, and an interactive zsh evaluates comments. */
+/** Makes text safe for a shell comment: members choose their own names, and an interactive zsh evaluates comments. */
 function commentText(text: string): string {
   return text.replace(/[^\p{L}\p{N} ,.:/@-]/gu, "_");
 }
@@ -143,7 +143,7 @@ function recoveryWords({ dataDir, walDir }: MemberFiles): string[] {
   return ["etcdutl", "recover-quorum", "--data-dir", dataDir, ...(walDir ? ["--wal-dir", walDir] : [])];
 }
 
-/** A large store takes longer than the default of five seconds. */
+/** Returns the flag for a longer timeout, because a command on a large store takes longer than the default of five seconds. */
 function longTimeout({ hasTimeout }: Access): string {
   return hasTimeout ? "" : " --command-timeout 10m";
 }

@@ -53,7 +53,7 @@ export function endpointsOf(view: ClusterView, member: Member): string[] {
   return given === undefined ? member.clientUrls.slice(0, 1) : [given];
 }
 
-/** A member that is cut off from the leader may have an outdated member list. */
+/** Sorts examinations that committed an entry first, because a member that is cut off from the leader may have an outdated member list. */
 function byKnowledge(left: Examined, right: Examined): number {
   const commits = ({ commit }: Examined) => Number(commit?.error === "");
   return commits(right) - commits(left) || reporting(right.members).length - reporting(left.members).length;

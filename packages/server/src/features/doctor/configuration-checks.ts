@@ -5,7 +5,7 @@ import type { ClusterView } from "./cluster-view.ts";
 import { type Fault, nameOf, namesOf, type Reporting, reporting } from "./finding.ts";
 
 const dayMs = 86_400_000;
-/** The drift at which etcd logs a warning. */
+/** The clock difference between members at which etcd logs a warning. */
 const skewMsMax = 1_000;
 
 /** Members cannot know where the operator keeps the CA keys, so this is the one command with a placeholder. */

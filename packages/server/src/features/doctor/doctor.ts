@@ -14,7 +14,7 @@ import { waitingProblem } from "./waiting-problem.ts";
 
 const doctorSection = { name: "doctor", olderPath: "/raft/doctor", codec: doctorpb.MemberReport };
 const pollMs = 20;
-/** Leaves time to send the report. */
+/** The timeout of a check. It leaves a second to send the report. */
 const checkMsMax = reportMsMax - 1_000;
 const waitingMsMax = 1_000;
 
@@ -55,7 +55,7 @@ export class Doctor {
     const { membership, ports } = this.#member;
     const startedMs = Math.floor(ports.clock.wallMs());
 
-    // First, so that each report shows whether the member has stored the entry.
+    // Commit the probe entry first, so that each report shows whether its member has stored that entry.
     const commit = await this.#probeCommit();
 
     const sorted = membership.members.toSorted((a, b) => (a.name < b.name ? -1 : Number(a.name > b.name)));

@@ -91,7 +91,7 @@ function saveSteps(view: ClusterView, { usesPassword }: Access): Step[] {
   return [{ action, host: nameOf(survivor), condition: "it is stopped" }];
 }
 
-/** Go etcd and earlier releases do not report their directories, so there is no command for them. */
+/** Returns the steps of a quorum recovery; none if the survivor does not report its directories (Go etcd, earlier releases). */
 function recoverySteps(view: ClusterView, lost: string): Step[] {
   const [survivor] = survivorsOf(view);
   if (!survivor?.report.dataDir) return [];
@@ -101,7 +101,7 @@ function recoverySteps(view: ClusterView, lost: string): Step[] {
   const host = nameOf(survivor);
   const plan: Step = { action: { kind: "planRecovery", ...files }, host, condition: "it is stopped" };
 
-  // The holder has committed writes on its own. The plan shows whether it is still alive.
+  // The member that holds the witness has committed writes on its own. Advise only the plan, which shows whether it is still alive.
   if (isWitnessHeld(view)) return [plan];
 
   const condition = `it is stopped, and ${lost} will never return`;

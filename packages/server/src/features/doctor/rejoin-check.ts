@@ -71,7 +71,7 @@ export class RejoinCheck implements Service {
 
   async #checkList({ urls, replicas }: JoinConfig, others: readonly ReadonlyMember[]): Promise<string[]> {
     const { clusterId, memberId, membership, ports } = this.#member;
-    // A pod recomputes its list at each start.
+    // A StatefulSet pod recomputes its `--join` list at each start.
     if (replicas !== undefined) return [];
 
     const unknown = urls.filter((url) => !membership.members.some(({ peerUrls }) => peerUrls.includes(url)));
@@ -107,7 +107,7 @@ export class RejoinCheck implements Service {
     return [`the cluster's name is ${name}, but --initial-cluster-token is ${own}`];
   }
 
-  /** Any voter may be the leader at the time of a join. */
+  /** Returns the voters' refusals of this member's join token. All are asked, because any may be the leader at the time of a join. */
   async #checkToken(auth: PeerAuth, others: readonly ReadonlyMember[]): Promise<string[]> {
     const { cluster, network, ports } = this.#member;
     const token = await auth.token().catch((error: Error) => error);

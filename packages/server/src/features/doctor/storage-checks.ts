@@ -7,7 +7,7 @@ import { type Fault, nameOf, namesOf, type Reporting, reporting } from "./findin
 
 const mebibyte = 1024 * 1024;
 const quotaShareMax = 0.8;
-/** A member preallocates WAL segments of 64 MB. */
+/** Room for two WAL segments, which a member preallocates with 64 MB each. */
 const freeDiskBytesMin = 128 * mebibyte;
 /** Half the default heartbeat interval. The latency includes waiting for a CPU, which reaches 30 ms on a busy machine. */
 const fsyncMsMax = 50;
@@ -115,7 +115,7 @@ export function* checkBackup({ members }: ClusterView): Iterable<Fault> {
     yield { ...warning, message: `The changes of the last ${formatGoDuration(best.lagMs)} cannot be restored yet.` };
 }
 
-/** Runs on the member's host, which has the archive's credentials, key and mount. */
+/** Returns the steps that inspect a backup. The archive is read on the member's host, which has its credentials, key and mount. */
 function backupSteps(member: Reporting, url: string): Step[] {
   const { backupKeyFile } = member.report;
   const key = backupKeyFile ? ["--backup-key-file", backupKeyFile] : [];

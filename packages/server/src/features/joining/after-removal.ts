@@ -49,7 +49,7 @@ export async function decideAfterRemoval(member: Member, parts: RemovalParts): P
   const reported = reportedCause(removers);
   if (reported !== undefined) return after(reported);
 
-  // Without a cause, a member follows a quorum recovery at once, and otherwise joins again only when it is started again.
+  // If no peer knows the cause, rejoin at once only after a quorum recovery, or if the member has had no leader since it started.
   const lineage = formatLineage(membership.generations);
   const isRecovery = removers.some(({ status }) => (status?.generation ?? lineage) !== lineage);
   if (isRecovery || (removers.length > 0 && !hasFollowed)) return after("automatic");

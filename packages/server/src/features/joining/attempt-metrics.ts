@@ -1,7 +1,7 @@
 /** Lets a server try several times to start its member, although a series can have only one function that reads it. */
 import type { MetricOptions, Metrics } from "../../ports/index.ts";
 
-/** Runs an attempt with metrics that declare such functions only once the attempt has succeeded. */
+/** Runs an attempt with metrics that defer its `gaugeOf` and `counterOf` declarations until the attempt has succeeded. */
 export async function withAttemptMetrics<Result>(
   metrics: Metrics,
   attempt: (metrics: Metrics) => Promise<Result>,

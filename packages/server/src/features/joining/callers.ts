@@ -9,7 +9,7 @@ export interface Caller {
   readonly peerUrls: readonly string[];
 }
 
-/** A member redials after at most 1 s, and TCP may take another second to repeat a lost SYN. */
+/** The time to wait for callers. A member redials after at most 1 s, and TCP may take another second to repeat a lost SYN. */
 const listenMs = 2_500;
 /** A caller counts for this long after its last call, so that it is not forgotten while it reboots. */
 const rememberMs = 60_000;
@@ -36,7 +36,7 @@ export class Callers {
     return this.#clock.nowMs() >= this.#openedMs + listenMs;
   }
 
-  /** Resolves once every such member has had time to call. */
+  /** Resolves once every running member that knows this address has had time to call. */
   listen(): Promise<void> {
     return waitMs(this.#clock, Math.max(0, this.#openedMs + listenMs - this.#clock.nowMs()));
   }

@@ -110,7 +110,7 @@ export class IdentityCheck implements PeerGuard {
 
     let dueMs = clock.nowMs();
     member.events.ticked.subscribe(() => {
-      // Without a leader it commits nothing, and may be the first of several members to be restored.
+      // Skip the checks without a leader: the member then commits nothing, and may be the first of several to be restored.
       if (clock.nowMs() < dueMs || member.leaderId === 0n || member.lifetime.isOver) return;
       this.#guard?.tick();
 
@@ -139,7 +139,7 @@ export class IdentityCheck implements PeerGuard {
     return checkMove({ ...this.#parts, clock: ports.clock }, { self, clusterId: formatId(clusterId), members, listed });
   }
 
-  /** A directory that was restored as a cluster of one would serve at once, before `watch` could stop it. */
+  /** Looks for a rival cluster before a directory restored as a cluster of one starts: it would serve before `watch` could stop it. */
   async #checkRestored({ membership }: OpenedMember): Promise<void> {
     const { options, listed, client, callers } = this.#parts;
     // Without `--join`, this is the first start of any restored single server, which must not be delayed.

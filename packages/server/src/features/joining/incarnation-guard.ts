@@ -48,7 +48,7 @@ const refusalTexts = {
 } as const;
 
 const refusedMax = 16;
-/** By then, the leader's heartbeats have stopped a member whose log is too short. */
+/** Ticks until a connected incarnation becomes the known one. By then, the leader's heartbeats have stopped one whose log is too short. */
 const probationTicks = 3;
 
 /** The peer guard of one running member. */

@@ -224,7 +224,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     this.#end({ restarts: true, quarantine });
   }
 
-  /** Must be the last guard, so that it sees only peers whose identity has been accepted. */
+  /** Adds the `LogGuard`. It must be the last guard, so that it sees only peers whose identity has been accepted. */
   #guardLog(member: Member): void {
     const { raftLog } = this.#generation;
     assert(raftLog !== undefined && member.cluster instanceof MemberCluster, "a member that was started runs Raft");

@@ -46,7 +46,7 @@ export interface LogGuardParts {
 
 /** The part of a peer's log that matters for elections. */
 interface PeerLog {
-  /** Its end when the peer first connected. This covers all that this member may have acknowledged to it before its start. */
+  /** The end of the peer's log when it first connected. It covers all that this member may have acknowledged to it before starting. */
   readonly firstEnd: Position;
   readonly commit: Position;
 }

@@ -63,7 +63,7 @@ function advertisedBy(statuses: readonly PeerStatus[]): string[] {
   return statuses.flatMap(({ self }) => self?.peerUrls ?? []);
 }
 
-/** Ignores the scheme, because enabling TLS does not change the address. */
+/** Returns whether two URL lists share an address. It ignores the scheme, because enabling TLS does not change the address. */
 function sharesAddress(left: readonly string[], right: readonly string[]): boolean {
   const addressOf = (url: string) => url.replace(/^\w+:/, "");
   return left.some((url) => right.map(addressOf).includes(addressOf(url)));

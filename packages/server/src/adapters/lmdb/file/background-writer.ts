@@ -17,7 +17,7 @@ export class BackgroundWriter {
   #synced = Promise.resolve();
   #unsyncedBytes = 0;
 
-  /** Writes from `position` on. `assertSpace` is called before the bytes of each sync are written, and rejects if they do not fit. */
+  /** Writes from `position` on. `assertSpace` is called before each run of `syncBytes`, and must reject if the disk lacks room. */
   constructor(file: DiskFile, at: { position: number; assertSpace: (sizeBytes: number) => Promise<void> }) {
     this.#file = file;
     this.#position = at.position;
@@ -28,7 +28,7 @@ export class BackgroundWriter {
   async write(chunks: readonly Uint8Array[], onWritten: (chunk: Uint8Array) => void): Promise<void> {
     await this.#written;
     this.#written = this.#writeAll(chunks, onWritten);
-    // The next caller that awaits it gets its failure.
+    // Avoids an unhandled rejection. The next `write` or `finish` reports the failure.
     this.#written.catch(() => {});
   }
 

@@ -8,7 +8,7 @@ import { PageFile } from "./page-file.ts";
 import { TreePage } from "./tree-page.ts";
 
 const encoder = new TextEncoder();
-/** Larger values are not read, because their size may be that of a damaged page. */
+/** Larger values are not read, because the size may have come from a damaged page. */
 const valueBytesMax = 16 * 1024 * 1024;
 const branchesMax = 256;
 /** The buffer for values from overflow pages, which grows as needed. */

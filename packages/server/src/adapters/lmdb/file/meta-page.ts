@@ -44,7 +44,7 @@ export function readMetaPages(
   if (!first.hasSignature || !pageSizes.includes(pageBytes)) throw file.corrupt("the first meta page is invalid");
   file.setPageBytes(pageBytes);
   const second = readMeta(file, pageBytes);
-  // That option keeps a copy of the last synced meta page in the second half of page 0.
+  // `overlappingSync` keeps a copy of the last synced meta page in the second half of page 0.
   const meta = overlappingSync
     ? newestSynced(newestSynced(first, second), readMeta(file, pageBytes / 2))
     : newest(first, second);

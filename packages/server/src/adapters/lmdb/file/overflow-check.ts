@@ -6,7 +6,7 @@ import { open } from "node:fs/promises";
 import { isPageHeader, pageHeadBytes, pageKinds } from "./format.ts";
 
 const readBytes = 1024 * 1024;
-/** Longer runs of pages do not fit into a byte. */
+/** The longest run of pages whose length is stored in one byte of `#runs`. Longer ones are in `#longRuns`. */
 const shortRunMax = 254;
 
 /** The file that is checked, as of the transaction that was opened. */

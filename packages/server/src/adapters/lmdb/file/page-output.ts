@@ -61,7 +61,7 @@ export class PageOutput {
     this.#free.push(chunk);
   }
 
-  /** Passes on the remaining buffered pages. */
+  /** Adds the last, partly filled chunk to `full`. */
   finish(): void {
     this.full.push(this.#chunk.subarray(0, this.#used));
   }

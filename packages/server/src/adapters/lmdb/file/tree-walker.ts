@@ -21,7 +21,7 @@ import type { PageFile } from "./page-file.ts";
 export interface TreeWalk {
   /** No page may have been written after this transaction. */
   readonly transaction: number;
-  /** Most bytes that are read of a value in overflow pages. */
+  /** The maximum number of bytes to read of a value in overflow pages. */
   readonly valueBytesMax: number;
   /** Flags of every leaf node, apart from the overflow flag. */
   readonly leafFlags: number;
@@ -55,7 +55,7 @@ class TreeWalker {
   readonly #tree: DatabaseRecord;
   readonly #walk: TreeWalk;
   readonly #compare: (a: Uint8Array, b: Uint8Array) => number;
-  /** One buffer for each level, the leaves' first. */
+  /** One page buffer for each level of the tree. Index 0 is the leaf level. */
   readonly #pages: Page[] = [];
   readonly #counts = { branchPages: 0, leafPages: 0, overflowPages: 0, entries: 0 };
   #overflow = new Uint8Array(0);

@@ -1,6 +1,6 @@
 /**
- * A program for `npm run suite -- faults`: `commit-workload.js DIR [check]`. It prints the content of the store that each step is about to make
- * ("begin") and whether the step worked, and stops at the first failed commit as a member does. With `check` it prints the content that it
+ * A program for `npm run suite -- faults`: `commit-workload.js DIR [check]`. For each commit it prints a hash of the store's new content
+ * before ("begin") and after ("durable"). Like a member, it stops at the first failed commit. With `check` it prints the hash that it
  * finds, and commits once.
  */
 import { writeSync } from "node:fs";

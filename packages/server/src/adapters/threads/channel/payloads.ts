@@ -3,7 +3,7 @@
  * small view of a large buffer, such as Node's pool of 64 KiB: the view would keep the whole buffer alive.
  */
 
-/** The requests of unary calls share buffers of this size, which is about what a call costs anyway. */
+/** The requests of unary calls share buffers of this size, which is about the memory that a call uses anyway. */
 const slabBytes = 2048;
 let slab = allocateExactly(slabBytes);
 let slabUsedBytes = 0;

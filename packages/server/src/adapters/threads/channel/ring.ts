@@ -41,7 +41,7 @@ export class Ring {
   readonly #words: Int32Array;
   readonly #bytes: Uint8Array;
 
-  /** Returns the memory of an empty ring, whose reader waits. `sizeBytes` must be a power of two. */
+  /** Returns the memory of an empty ring, whose reader is marked as waiting. `sizeBytes` must be a power of two. */
   static allocate(sizeBytes: number): SharedArrayBuffer {
     assert(sizeBytes >= 4 * headerBytes && (sizeBytes & (sizeBytes - 1)) === 0, "a ring's size must be a power of two");
 

@@ -15,7 +15,7 @@ import type { ThreadHandle } from "./thread-program.ts";
 
 const requestRingBytes = 1024 * 1024;
 const responseRingBytes = 4 * 1024 * 1024;
-/** The time after its timeout for which a drain waits for the thread's response. */
+/** The extra time that `drain` waits for the thread's response, beyond its timeout. */
 const drainSlackMs = 100;
 
 /** The handlers of a listener for everything but gRPC calls. */

@@ -13,7 +13,7 @@ import { keptRequest } from "../channel/payloads.ts";
 import { kvsFailed, type ToMain } from "../protocol.ts";
 import { type CallHead, RemoteCall, type RequestOwner, sentStatusOf } from "./remote-request.ts";
 
-/** A response in pieces may be as far ahead of its client as one that is sent whole. */
+/** The send window of a response in pieces. It may buffer as much for its client as a response that is sent whole. */
 const piecesWindowBytes = 1024 * 1024;
 
 /** A unary call whose connection is on an I/O thread. That thread can also collect the key-values of its response. */
@@ -67,7 +67,7 @@ export class RemoteUnaryCall extends RemoteCall implements UnaryCall, MaybeThrea
 
   fail(status: GrpcStatus): void {
     if (this.isOver) return;
-    // A status cannot follow a part of a message.
+    // An error status cannot follow a partly sent message, so abort the call.
     if (this.#isInPieces) return this.#abort();
 
     this.post({ scope: "unary", kind: "fail", id: this.id, status: sentStatusOf(status) });

@@ -59,7 +59,7 @@ export function loadThreadProgram(): StartThread {
   return (data) => new Worker(bootstrap, { ...workerOptions, eval: true, workerData: { data, program } });
 }
 
-/** Returns whether Node can transfer sockets to threads: it then objects only to the state of an unconnected one. */
+/** Returns whether Node can transfer sockets to threads: if so, an unconnected socket is rejected for its state, not its type. */
 export function canTransferSockets(): boolean {
   const socket = new Socket();
   const { port1 } = new MessageChannel();
@@ -74,7 +74,7 @@ export function canTransferSockets(): boolean {
   }
 }
 
-/** Shared memory is not copied again for each thread. */
+/** Copies the content into shared memory, so that it need not be copied again for each thread. */
 function sharedCopyOf(content: Buffer): SharedArrayBuffer {
   const memory = new SharedArrayBuffer(content.length);
   content.copy(new Uint8Array(memory));

@@ -26,9 +26,9 @@ export interface ThreadLoad {
 /** The number of consecutive samples that start threads, and that retire them. */
 export const samplesTo = { grow: 3, shrink: 60 } as const;
 
-/** One thread would only take over the main thread's bottleneck. */
+/** The number of threads to start first. A single thread would only become the bottleneck in place of the main thread. */
 const firstCount = 2;
-/** From this share on, a thread needs help. */
+/** A thread counts as overloaded if its event loop is active for at least this share of the time. */
 const busyShare = 0.7;
 /** Threads retire if those that remain would stay below this share. */
 const relaxedShare = 0.35;
@@ -61,7 +61,7 @@ function needsMore(sample: LoadSample, count: number): boolean {
   return hasHeavyTraffic(sample) && sample.threadsShare >= busyShare * count;
 }
 
-/** Without threads, their work returns to the main thread. */
+/** Returns whether `count` threads could easily handle the load. With a count of 0, the main thread would do their work too. */
 function fitsInto(sample: LoadSample, count: number): boolean {
   if (!hasHeavyTraffic(sample)) return true;
 

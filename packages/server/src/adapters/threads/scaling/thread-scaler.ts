@@ -102,7 +102,7 @@ export class ThreadScaler {
     };
   }
 
-  /** The thread has logged why it ended. The backoff keeps a lasting fault from ending a thread every few seconds. */
+  /** Starts the backoff if a thread has failed, so that a lasting fault does not crash one every few seconds. */
   #noticeFailures(): void {
     const count = this.#parts.threads.active.length;
     if (count === this.#count) return;

@@ -3,7 +3,7 @@ import type { ByteListener, ByteStream, Metadata, PeerInfo } from "@etcd-ts/wire
 import { SendWindow } from "../channel/send-window.ts";
 import type { ThreadChannel, ToMain } from "../protocol.ts";
 
-/** A connection is not read while this much of it waits for the main thread, so that it cannot delay the others for long. */
+/** A connection is not read while this many of its bytes wait for the main thread, so that it cannot delay the others for long. */
 const windowBytes = 512 * 1024;
 /** The weight of a request in that window, in addition to its size. */
 const requestBytes = 1024;

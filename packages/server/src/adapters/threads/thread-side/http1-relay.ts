@@ -5,7 +5,7 @@ import { kept } from "../channel/payloads.ts";
 import { SendWindow } from "../channel/send-window.ts";
 import type { ThreadChannel, ToMain, ToThread } from "../protocol.ts";
 
-/** The socket is not read while this much of it waits for the HTTP server. */
+/** The socket is not read while this many of its bytes wait for the HTTP server. */
 const windowBytes = 128 * 1024;
 
 /** The connection of a relay. `stream` reads from `socket`. */

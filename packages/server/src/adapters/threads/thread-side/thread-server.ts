@@ -60,7 +60,7 @@ export class ThreadServer {
     this.#settings = settings;
     this.#shared = shared;
 
-    // These two shares are fixed, so they must leave room for the threads that may start later.
+    // A thread's shares of the response and upload budgets never change, so they must leave room for threads that start later.
     this.#reads = new ThreadReads(channel, { clock, responseBytes: budgets.responseBytes / shared.slotCount });
     const bytesMax = budgets.uploadBytes / shared.slotCount;
     const hasRoom = () => !shared.refusesUploads;

@@ -46,7 +46,7 @@ export function parseArchiveUrl(text: string): ArchiveLocation {
 }
 
 function parseFolder(text: string): FolderLocation {
-  // Any other question mark is part of the path.
+  // Only a trailing `?mode=` is a query. Any other question mark is part of the path.
   const [, rest = text, mode = "600"] = /^(.*)\?mode=([^/]*)$/s.exec(text) ?? [];
   if (!/^0?6[046][04]$/.test(mode)) {
     throw new Error("the mode of a file URL must be 0600, 0640, 0644, 0660 or 0664, as in file:///backups?mode=0640");

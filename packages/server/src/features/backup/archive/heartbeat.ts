@@ -20,7 +20,7 @@ import type { Timeline } from "./timeline.ts";
  */
 export type TimelineReason = "bootstrap" | "restore" | "promotion" | "forced" | "key change" | "divergence" | "fork";
 
-/** The most that a timeline may have written, and still count as ended. */
+/** The last heartbeat and entry of a superseded timeline. If it has written beyond them, it no longer counts as ended. */
 export interface TimelineEnd {
   readonly timeline: string;
   readonly beat: number;
@@ -116,7 +116,7 @@ export async function pruneHeartbeats(timeline: Timeline, number: number): Promi
 export class HeartbeatWatcher {
   /** The newest heartbeat that was read or written. */
   newest: Heartbeat | undefined;
-  /** The timelines whose notice arrived between two polls in close succession. */
+  /** The timelines whose notice arrived while this watcher was polling without a pause. */
   readonly witnessed = new Set<string>();
   readonly #timeline: Timeline;
   readonly #clock: Clock;
@@ -144,7 +144,7 @@ export class HeartbeatWatcher {
     const nowMs = this.#clock.nowMs();
     const isContinuous = nowMs - this.#polledMs <= quietIntervals * this.#intervalMs + 1_000;
 
-    // The next number never appears if heartbeats were deleted.
+    // If heartbeats were deleted, the next number never appears, so list them when one is overdue.
     const mayBeLost = this.isOverdue && nowMs - this.#listedMs > heartbeatPeriodMs(this.#intervalMs);
 
     const found = isContinuous && !mayBeLost ? await this.#readNext() : await this.#readNewest();

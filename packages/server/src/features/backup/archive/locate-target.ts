@@ -28,9 +28,9 @@ export interface RestorePlan {
   readonly end: ArchivePoint;
   /** The time up to which the timeline is known to be complete. */
   readonly completeAtMs: number;
-  /** With a time: the entries up to this index precede it, whatever their timestamps say. */
+  /** Set if the target is a time: the entries up to this index precede that time, whatever their timestamps say. */
   readonly throughIndex: number | undefined;
-  /** Say why the point may differ from the target. */
+  /** The reasons why the restored point may differ from the target. */
   readonly warnings: readonly string[];
   /** The highest revision in this timeline and those that descend from it, except side branches. Clients may have seen it. */
   readonly highestRevision: number;

@@ -23,7 +23,7 @@ export interface TimeLocation {
   readonly warning: string | undefined;
 }
 
-/** A smaller step is the ordinary difference between the clocks of two members. */
+/** A smaller backward step in time is the ordinary difference between the clocks of two members. */
 const skewMsMax = 1_000;
 
 /** Locates a time. It lists the segments around that time, or all of them if the checkpoints show that a clock was wrong. */
@@ -106,7 +106,7 @@ function episodeAt(times: readonly number[], { at, timeMs }: { at: number; timeM
   const aheadMs = times[at]! - (times[first - 1] ?? Number.NEGATIVE_INFINITY);
   const behindMs = (times[last + 1] ?? Number.POSITIVE_INFINITY) - times[at - 1]!;
 
-  // Without a jump, the clock was wrong from the start or until the end. The right one is that on which the target lies.
+  // Without a jump, the clock was wrong from the start or until the end. Trust the side of the step that contains the target.
   const hasJump = first > 0 || last + 1 < times.length;
   const wasAhead = hasJump ? aheadMs <= behindMs : timeMs < times[0]! || timeMs >= times[at - 1]!;
   return wasAhead ? { first, last: at - 1, offsetMs: stepMs } : { first: at, last, offsetMs: -stepMs };

@@ -28,7 +28,7 @@ export interface Pruning {
 export async function pruneTimeline(timeline: Timeline, pruning: Pruning): Promise<number> {
   const { nowMs, failedCheckpoints } = pruning;
   const { store, path } = timeline;
-  // Listed first: an upload that completes between the two listings must not look abandoned.
+  // List the uploads before the checkpoints: an upload that completes between the two listings must not look abandoned.
   const uploads = await store.folders(`${path}/parts/`);
   const checkpoints = await timeline.checkpoints();
   const base = await newestComplete(timeline, beforeWindow(checkpoints, pruning));
@@ -102,7 +102,7 @@ export function obsoleteTimelines(
   }
 }
 
-/** Deletes a whole timeline, and returns the number of objects. The heartbeats go last, so an interruption leaves it related. */
+/** Deletes a whole timeline, and returns the number of objects. Heartbeats go last, so an interruption keeps its lineage. */
 export async function deleteTimeline({ store, path }: Timeline): Promise<number> {
   let count = 0;
   for (const kind of ["checkpoints", "parts", "segments", "heartbeats"])
