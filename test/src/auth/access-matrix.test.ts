@@ -55,7 +55,7 @@ async function clientsOf(member: SecuredMember): Promise<Record<string, Client>>
   };
 }
 
-/** The policy of docs/security.md. */
+/** Returns whether the policy in docs/security.md lets the client use a route with this audience. */
 function isAllowed(audience: Audience, { state, client }: { state: State; client: Client }): boolean {
   const isOpen = !state.v3 || state.v3Only === true;
   const byV3 = isOpen || client.v3Root === true;
@@ -75,7 +75,7 @@ function isServed(reply: Reply, audience: Audience): boolean {
   return !isRefusal(reply) && !(audience === "v3User" && reply.status === 400);
 }
 
-/** A probe at a listener that has its route. */
+/** A probe request, and a listener that serves its route. */
 interface Target {
   readonly listener: Listener;
   readonly probe: Probe;
@@ -158,7 +158,7 @@ test("--unsafe-auth-v3-only leaves the other APIs open, and warns at the start",
   await checkMatrix(targets, { v3: true, v2: false, v3Only: true }, { anonymous: {} });
 });
 
-test("without a login every row of the table is closed to every HTTP method, and so is a path without a row", async () => {
+test("with authentication on, non-public routes and unknown paths return 401 to an anonymous client for every HTTP method", async () => {
   const member = await SecuredMember.start(dir, ["--enable-dashboard=false"]);
   const targets = await targetsOf(member.listeners, plainDashboardProbes);
   await member.v3("auth/enable");

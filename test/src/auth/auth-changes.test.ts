@@ -19,7 +19,7 @@ const dir = freshDirectory({ after });
 const certificates = await makeCertificates(dir);
 const root = basic("root", "root-v3");
 
-/** Opens a response that streams; resolves when its headers are there. */
+/** Opens a response that streams; resolves when its headers arrive. */
 function open(address: string, path: string, { authorization }: Credential = {}): Promise<Response> {
   return fetch(`http://${address}${path}`, { headers: authorization === undefined ? {} : { authorization } });
 }
@@ -111,7 +111,7 @@ test("a v2 role that may only write cannot read through a v1 watch", async () =>
   assert.ok(isRefusal(await httpCall(member.listeners[2]!.plain, "POST /v1/watch/a", { body: "index=1" })));
 });
 
-test("a member that has not applied `auth enable` yet proposes no anonymous change", async (t) => {
+test("a follower that has not yet applied `auth enable` rejects anonymous writes once it catches up", async (t) => {
   const world = new EmbeddedWorld();
   const names = ["m1", "m2", "m3"];
   const flags = {
@@ -176,7 +176,7 @@ test("--client-cert-allowed-cn checks the last common name", async () => {
   assert.equal(headers[":status"], 200);
 });
 
-test("the gateway gives FailedPrecondition the HTTP status of the release that it reports", async () => {
+test("the gateway maps FailedPrecondition to HTTP 400 with --compat=3.7, and to 412 with --compat=3.4", async () => {
   for (const [compat, status] of [
     ["3.7", 400],
     ["3.4", 412],
@@ -191,7 +191,7 @@ test("the gateway gives FailedPrecondition the HTTP status of the release that i
   }
 });
 
-test("with peer mTLS a 0.4 machine may join by its certificate, and administration still needs root", async () => {
+test("a peer certificate authorizes a request to 0.4's /join, but not to /v2/admin/config", async () => {
   const files = { "cert-file": "server.pem", "key-file": "server-key.pem", "trusted-ca-file": "ca.pem" };
   const tls = Object.entries(files).map(([flag, file]) => `--peer-${flag}=${join(dir, file)}`);
   const member = await SecuredMember.start(dir, ["--compat=0.4", "--peer-client-cert-auth", ...tls]);

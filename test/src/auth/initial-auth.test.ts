@@ -48,7 +48,7 @@ async function startWhilePolling(cluster: ProcessCluster): Promise<void> {
   for (const ofMember of statuses) assert.deepEqual(ofMember, [401, 400]);
 }
 
-test("a cluster with --join and a witness rejects anonymous clients from the start, and a wiped member returns", async (t) => {
+test("a cluster with --join and a witness rejects anonymous clients from the start, and a wiped member rejoins", async (t) => {
   const { cluster, flags, passwordFile } = await plan(t, 2, { bootstrapExpect: 2 });
   const witness = join(cluster.dir, "witness");
   mkdirSync(witness);
@@ -72,7 +72,7 @@ test("a cluster with --join and a witness rejects anonymous clients from the sta
   });
 });
 
-test("the password reaches neither the log nor the disk, and its file is needed only at the first start", async (t) => {
+test("the root password appears in neither the log output nor the WAL, and its file is needed only at the first start", async (t) => {
   const { cluster, passwordFile } = await plan(t, 1);
   const member = cluster.member("m1");
   await startWhilePolling(cluster);
@@ -90,7 +90,7 @@ test("the password reaches neither the log nor the disk, and its file is needed 
   await assert.rejects(cluster.run(member), /cannot use --initial-root-password-file .*ENOENT/);
 });
 
-test("a restored cluster keeps its authentication off", async (t) => {
+test("a cluster restored from a snapshot without authentication keeps it off, despite --initial-root-password-file", async (t) => {
   const source = await ProcessCluster.start(1);
   t.after(() => source.stop());
   const snapshot = join(source.dir, "snapshot.db");

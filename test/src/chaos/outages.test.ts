@@ -11,7 +11,7 @@ test("failovers within two election timeouts are accepted", () => {
   assert.deepEqual(tooLong([]), []);
 });
 
-test("one failover may exceed the limit by a quarter, but not two, regardless of split votes", () => {
+test("one failover may exceed the time limit by up to 25 %, but a second may not, even after a split vote", () => {
   const others = [failover(1_200), failover(1_200)];
   assert.deepEqual(tooLong([failover(2_500), ...others]), []);
   assert.equal(tooLong([failover(2_501), ...others]).length, 1);
@@ -21,7 +21,7 @@ test("one failover may exceed the limit by a quarter, but not two, regardless of
   );
 });
 
-test("time without a measuring client is not counted", () => {
+test("time during which the measuring client was stalled does not count towards an outage", () => {
   assert.deepEqual(tooLong([failover(3_000, { stalledMs: 1_500 })]), []);
 });
 

@@ -12,7 +12,7 @@ const root = fileURLToPath(new URL("../../..", import.meta.url));
 const printed = /console\.log\(.*\); \/\/ (.*)$/gm;
 
 for (const path of ["docs/client.md", "README.md"])
-  test(`the examples of ${path} compile and do what they say`, () => runExamples(path));
+  test(`the examples of ${path} type-check, and print the output shown in their comments`, () => runExamples(path));
 
 async function runExamples(path: string): Promise<void> {
   const page = readFileSync(join(root, path), "utf8");

@@ -20,7 +20,7 @@ describe("a migration from etcd3", () => {
     await cluster.stop();
   });
 
-  it("has one holder of a lock at a time", async () => {
+  it("never lets this client and etcd3 hold the same lock at once", async () => {
     const old = await theirs.lock("a").acquire();
     assert.equal(await ours.tryLock("a", options), undefined);
     await assert.rejects(ours.lock("a", { ...options, timeoutMs: 200 }), { code: "deadlineExceeded" });
@@ -35,7 +35,7 @@ describe("a migration from etcd3", () => {
     await (await theirs.lock("a").acquire()).release();
   });
 
-  it("loses a lock whose etcd3 key is deleted", async () => {
+  it("aborts a lock's signal when its etcd3-compatible key is deleted", async () => {
     const lock = await ours.lock("b", options);
     await Promise.all([once(lock.signal, "abort"), ours.delete("b")]);
     assert.equal(lock.signal.reason.code, "mutexSessionExpired");

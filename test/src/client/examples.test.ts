@@ -34,7 +34,7 @@ function start(t: TestContext, file: string, ...args: string[]) {
   };
 }
 
-test("the configuration example follows its settings and survives an invalid value", async (t) => {
+test("the configuration example prints each new setting, and falls back to the default for an invalid value", async (t) => {
   await using client = new EtcdClient({ endpoints: server.endpoint });
   const program = start(t, "configuration.mjs");
   await program.prints("workers: 1");

@@ -1,4 +1,4 @@
-/** Checks when a program exits that never closes its client, and that fake timers do not hang it. Runs the built packages. */
+/** Checks when an unclosed client lets its process exit, and that fake timers do not hang the client. Runs the built packages. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -39,7 +39,7 @@ describe("a program with a client", { concurrency: 2 }, () => {
   });
 
   test("stays alive while it only watches, holds a lock, renews a lease or awaits an expiry", async () => {
-    // The timer has no ref: it fires only if the client keeps the process alive. Otherwise Node exits with code 13.
+    // The timer is unref'd: it fires only if the client keeps the process alive. Otherwise Node exits with code 13.
     const printed = await run(`
       const survive = () => new Promise((resolve) => setTimeout(resolve, 50).unref());
       const watcher = client.watch("quiet");

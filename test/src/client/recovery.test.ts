@@ -69,7 +69,7 @@ test("a Lock call that waits longer than its token lasts logs in again and gets 
   assert.deepEqual((await cluster.finish(second)).key, bytes(`stable/l/${lease.id.toString(16)}`));
 });
 
-test("leases whose keys are no longer permitted are lost, with the cause, and the others are kept", async () => {
+test("leases on keys that the user may no longer access are lost with permissionDenied, and other leases are kept", async () => {
   using cluster = await start("simple");
   const ann = cluster.client("ann");
   const hold = async (key: string) => {
@@ -143,7 +143,7 @@ test("with a fixed token that is outdated, calls and new watches fail at once", 
   await expectEvent(cluster, { watcher: old, key: "stable/a" });
 });
 
-test("a holder is signalled when its key is deleted, and a waiter whose key is deleted fails", async () => {
+test("deleting a lock's keys aborts the holder's signal and fails the waiter, both with mutexSessionExpired", async () => {
   using cluster = await start();
   const held = await cluster.finish(cluster.client("ann").lock("stable/l"));
   const waiting = cluster.client("bob").lock("stable/l");
@@ -155,7 +155,7 @@ test("a holder is signalled when its key is deleted, and a waiter whose key is d
   assert.equal(held.signal.reason.code, "mutexSessionExpired");
 });
 
-test("a holder keeps its lock, and is still signalled, after its watch was compacted", async () => {
+test("a lock stays held after its watch was compacted, and its signal still aborts when its key is deleted", async () => {
   using cluster = await start();
   const held = await cluster.finish(cluster.client("ann").lock("stable/l", { ttlSeconds: 600 }));
   await cluster.finish(cluster.root.put("other", ""));
@@ -175,7 +175,7 @@ test("a snapshot logs in again when the token has expired", async () => {
   assert.equal((await cluster.finish(cluster.root.maintenance.snapshot().next())).done, false);
 });
 
-test("a released lease is signalled when it expires", async () => {
+test("a released lease stays held until its TTL expires, and then its signal aborts", async () => {
   using cluster = await start();
   const lease = await cluster.finish(cluster.root.lease(5));
   lease.release();
@@ -194,7 +194,7 @@ for (const role of ["leader", "follower"]) {
     return { ann, freeze: () => cluster.hostOf(ann).pause(600_000) };
   };
 
-  test(`calls with a short deadline leave a frozen ${role}`, async () => {
+  test(`after a call times out on a frozen ${role}, the next call succeeds on another member`, async () => {
     using cluster = await start();
     const { ann, freeze } = await connect(cluster);
     freeze();
@@ -203,7 +203,7 @@ for (const role of ["leader", "follower"]) {
     await read();
   });
 
-  test(`a read without a deadline, a watch and a lease leave a frozen ${role} within seconds`, async () => {
+  test(`a read without a deadline, a watch and a lease fail over from a frozen ${role} within seconds`, async () => {
     using cluster = await start();
     const { ann, freeze } = await connect(cluster);
     const watcher = await watching(cluster, { user: ann, key: "stable/a" });
@@ -216,7 +216,7 @@ for (const role of ["leader", "follower"]) {
     assert.equal(lease.isHeld, true);
   });
 
-  test(`an idle watch leaves a frozen ${role}, and a new client does not choose it`, async () => {
+  test(`an idle watch fails over from a frozen ${role}, and a new client skips that member`, async () => {
     using cluster = await start("simple");
     const { ann, freeze } = await connect(cluster);
     const watcher = await watching(cluster, { user: ann, key: "stable/a" });

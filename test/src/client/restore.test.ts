@@ -11,7 +11,7 @@ import { startProxy } from "../proxy/index.ts";
 const binary = bin("etcd");
 const ttlSeconds = 600;
 
-/** Starts one of everything that follows the cluster. Resolves to the check of their state after the restore. */
+/** Starts a mirror, watches, a lock, an election and a registration. Resolves to a function that checks them after the restore. */
 async function follow(client: EtcdClient, name: string): Promise<() => Promise<void>> {
   const mirror = await client.mirror({ prefix: "config/" });
   const watchers = [client.watch({ prefix: "config/" }), client.watch({ prefix: "config/" })];

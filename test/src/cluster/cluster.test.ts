@@ -26,7 +26,7 @@ test("a key put on any member is readable on all", async () => {
   }
 });
 
-test("a lease can be renewed and queried on any member", async () => {
+test("a lease's remaining TTL can be queried on any member", async () => {
   const [first] = cluster.members;
   const { ID } = await first!.client.call("Lease.LeaseGrant", { TTL: 60 });
   for (const { client } of cluster.members) {

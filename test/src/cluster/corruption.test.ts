@@ -76,7 +76,7 @@ test("with InitialCorruptCheck the corrupt member refuses to restart, and identi
   assert.ok(process.output.includes(`${id} found data inconsistency with peers`), process.output);
 });
 
-test("the member is replaced by an empty one, the alarm disarmed, and the cluster takes writes again", async () => {
+test("the cluster accepts writes again after the corrupt member is replaced and the alarm is disarmed", async () => {
   const good = cluster.members.find((member) => member !== bad)!;
   const { members } = await good.client.call("Cluster.MemberList", {}, 5_000);
   const { ID } = members.find(({ name }: { name: string }) => name === bad.name);

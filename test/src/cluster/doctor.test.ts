@@ -24,7 +24,7 @@ import { workingTree } from "../upgrade/index.ts";
 const dir = mkdtempSync(join(tmpdir(), "etcd-doctor-"));
 after(() => rmSync(dir, { recursive: true, force: true }));
 const binary = join(workingTree, "bin/etcd");
-/** The disk of a busy test machine may really be slow. */
+/** Skips the fsync check, because the disk of a busy test machine may really be slow. */
 const anyDisk = ["--skip", "fsync"];
 
 async function etcdctl(endpoints: string, ...args: string[]) {
@@ -91,7 +91,7 @@ async function startCluster(t: TestContext, flags: readonly string[] = []) {
   return { cluster, m1, m2, m3, at: endpointOf(m1) };
 }
 
-test("a healthy cluster has no findings, also under load; a misconfigured member and a lost backup have", async (t) => {
+test("doctor finds nothing on a healthy cluster, even under load, but reports a misconfigured member and a failing backup", async (t) => {
   const archive = join(dir, "archive");
   const flags = [`--backup-url=file://${archive}`, `--backup-key-file=${keyFile("a")}`];
   const { cluster, m1, m3, at } = await startCluster(t, flags);
@@ -136,7 +136,7 @@ test("a healthy cluster has no findings, also under load; a misconfigured member
   await expectFindings(at, [/critical: The backup fails on m1/]);
 });
 
-test("it finds a slow disk, a lagging member, a stuck learner, a dead member and quorum loss", {
+test("doctor finds a slow disk, a lagging member, a stuck learner, a dead member and quorum loss", {
   skip: skipWithout("strace"),
 }, async (t) => {
   const { m1, m2, m3, at } = await startCluster(t);
@@ -170,7 +170,7 @@ test("it finds a slow disk, a lagging member, a stuck learner, a dead member and
   assert.match((await doctor(at, ...quick)).summary, /^No endpoint responds/);
 });
 
-test("it finds a full disk, a full store and its alarm, and its commands clear the alarm", async (t) => {
+test("doctor finds a full disk, a full store and its alarm, and its commands clear the alarm", async (t) => {
   const disk = makeSmallDisk(join(dir, "disk"), 512 * 2 ** 20);
   const flags = ["--quota-backend-bytes=4000000", "--auto-defrag=false", "--auto-disarm-nospace=false"];
   const server = await ServerProcess.start({ binary, flags, env: disk.env, dataDir: join(disk.dir, "data") });
@@ -187,7 +187,7 @@ test("it finds a full disk, a full store and its alarm, and its commands clear t
   await expectFindings(at, [/n1 has \d+ MiB of free disk space/]);
 });
 
-test("it finds certificates that expire or cannot be loaded, and shows details only to root", {
+test("doctor finds certificates that expire or cannot be loaded, and shows details only to root", {
   skip: skipWithout("openssl"),
 }, async (t) => {
   await makeCa(dir, "ca");
@@ -222,7 +222,7 @@ test("it finds certificates that expire or cannot be loaded, and shows details o
   assert.match(await (await dashboard("root", "r")).text(), /cannot be loaded/);
 });
 
-test("its commands reach the examined cluster, whichever endpoints the shell's environment names", async (t) => {
+test("doctor's suggested commands reach the examined cluster, even if ETCDCTL_ENDPOINTS names another", async (t) => {
   const [full, other] = await Promise.all([
     ServerProcess.start({ binary, flags: ["--quota-backend-bytes=1000000"] }),
     ServerProcess.start({ binary }),
@@ -241,7 +241,7 @@ test("its commands reach the examined cluster, whichever endpoints the shell's e
   assert.equal((await etcdctl(other.endpoint, "get", "k", "--rev=2")).code, 0);
 });
 
-test("its commands repeat the TLS flags, and keep an earlier snapshot", {
+test("doctor's suggested commands repeat the TLS flags, and do not overwrite an existing snapshot file", {
   skip: skipWithout("openssl"),
 }, async (t) => {
   const certificates = mkdtempSync(join(dir, "operator's files "));
@@ -267,7 +267,7 @@ test("its commands repeat the TLS flags, and keep an earlier snapshot", {
   assert.equal(readFileSync(join(dir, "endpoint-1.db"), "utf8"), "earlier");
 });
 
-test("a password works without a quorum, for the diagnosis and for nothing else", async (t) => {
+test("without a quorum, a diagnostic login allows doctor and Status, but not reads, snapshots or other maintenance", async (t) => {
   const { cluster, m2, m3, at } = await startCluster(t);
   for (const command of ["user add root:secret", "user add tenant:t", "user grant-role root root", "auth enable"])
     await etcdctl(at, ...command.split(" "));
@@ -310,7 +310,7 @@ test("a password works without a quorum, for the diagnosis and for nothing else"
   assert.equal((await fetch(`http://${at}/dashboard/api/cluster`, { headers: { authorization: token } })).status, 401);
 });
 
-test("with Go etcd it reports what it can, and lists what it could not check", {
+test("doctor reports problems of Go etcd members, and lists the checks that it could not run on them", {
   skip: skipWithout("etcd"),
 }, async (t) => {
   const cluster = new ProcessCluster({ binary: "etcd" });

@@ -61,7 +61,7 @@ test("under any leader, each member accepts writes, publishes its URL, and has t
   assert.deepEqual(members.map(({ name }: ClusterMember) => name).sort(), ["etcd1", "etcd2", "ours"]);
 });
 
-test("our member compares the data of all while they change, and finds no difference", options, async () => {
+test("the etcd-ts leader's corruption checks raise no alarm against Go members during writes and compactions", options, async () => {
   await cluster.lead(ours());
   const done = Object.keys(checks);
   const roundsOf = (message: string) => ours().process!.output.split(`"${message}"`).length;

@@ -81,7 +81,7 @@ test("a killed leader of either implementation is replaced, and catches up from 
 });
 
 test(
-  "a member of ours joins a cluster that members of etcd 3.4 lead, as a learner that they promote",
+  "an etcd-ts member joins as a learner under an etcd 3.4 leader, is promoted, and can then lead",
   options,
   async () => {
     await cluster.lead(named("go1"));

@@ -1,4 +1,4 @@
-/** `--join`, `--bootstrap-expect` and `etcdutl recover-quorum` on real processes, with authentication. */
+/** `--join`, `--bootstrap-expect` and `etcdutl recover-quorum` on real processes, with and without authentication. */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

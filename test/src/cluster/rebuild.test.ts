@@ -68,7 +68,7 @@ test("rebuild rejects a running member, and a directory that is not a member's",
   await assert.rejects(rebuild(storeOf(member)), /is not a data directory/);
 });
 
-test("a member with a changed value, a truncated file or no store exits at its start, and is rebuilt", async () => {
+test("a member with a corrupt value, a truncated file or no store exits at its start, and is rebuilt", async () => {
   const removeStore = () => rmSync(storeOf(member), { recursive: true });
   for (const damage of [changeBalance, () => truncateSync(dataFile(), 50_000), removeStore]) {
     await member.process!.stop();
@@ -79,7 +79,7 @@ test("a member with a changed value, a truncated file or no store exits at its s
   }
 });
 
-test("a running leader that reads a changed value exits instead of serving it, and is rebuilt", async () => {
+test("a running leader that reads a corrupt value exits instead of serving it, and is rebuilt", async () => {
   await cluster.lead(member);
   changeBalance();
   await assert.rejects(member.client.call("Maintenance.HashKV", {}, 10_000));

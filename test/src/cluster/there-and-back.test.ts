@@ -44,7 +44,7 @@ class Writers {
         this.written.push(key);
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
-        // The last one is the error of etcd's Raft library for a proposal after it has stopped.
+        // etcd's Raft library returns "raft: stopped" for a proposal that arrives after the node has stopped.
         const isCut = this.isEtcdEnding && (error.code === "unavailable" || error.message === "raft: stopped");
         // The error of etcd's Raft library during a leadership transfer.
         const isDropped = error.message === "raft proposal dropped";
@@ -69,7 +69,7 @@ function watchWithEtcdctl(endpoints: string) {
   return { child: watch.child, keys: () => watch.stdout.split("\n").filter((line) => line.startsWith("load/")) };
 }
 
-/** Waits until the cluster has a version. */
+/** Waits until the member reports `version` as the cluster version. */
 async function settleVersion({ ports }: ClusterMember, version: string): Promise<void> {
   await eventually(`the cluster has version ${version}`, async () => {
     const response = await fetch(`http://127.0.0.1:${ports[0]}/version`);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { type ClusterMember, eventually, ProcessCluster } from "../harness/index.ts";
 
-/** The election timeout plus the leader's expiry interval. A busy machine may take longer. */
+/** How late a key may expire: the election timeout plus the leader's expiry interval. `slackMs` allows for a busy machine. */
 const latestMs = 1_000 + 500;
 const slackMs = 2_000;
 

@@ -9,14 +9,14 @@ import { readHttpRecordings, saveHttpRecording } from "./http/recording.ts";
 import { dialects } from "./http/scenario.ts";
 import { readAmendedScenarios, skippedTags, testdata } from "./recordings.ts";
 
-test("the replayed v3 scenarios have the known number of responses", () => {
+test("the replayed v3 scenarios have the expected number of recorded responses", () => {
   const scenarios = readAmendedScenarios(join(testdata, "grpc"));
   const replayed = scenarios.filter(({ tags = [] }) => !tags.some((tag) => skippedTags.includes(tag)));
 
   assert.equal(replayed.flatMap(({ steps }) => steps).filter(({ want }) => want !== undefined).length, 8824);
 });
 
-test("each HTTP dialect has the known number of responses", () => {
+test("each HTTP dialect has the expected number of recorded responses", () => {
   const counts = dialects.map((dialect) => [
     dialect,
     readHttpRecordings(join(testdata, "http"), dialect).flatMap(({ responses }) => responses).length,

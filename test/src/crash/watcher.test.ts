@@ -40,7 +40,7 @@ function watching(): { watcher: Watcher; answer: (...events: Event[]) => void; s
   return { watcher, answer, stream };
 }
 
-test("Watcher accepts revisions that follow each other, and rebuilds the store", () => {
+test("Watcher accepts consecutive revisions, and rebuilds the store from their events", () => {
   const { watcher, answer } = watching();
   answer({ revision: 2, value: "w:1:" }, { revision: 3, value: "w:2:", created: 2, version: 2 });
   answer({ revision: 4, key: "b", value: "w:3:" }, { revision: 4 });

@@ -66,7 +66,7 @@ test("reconcile() reports a partly applied operation", async () => {
   }
 });
 
-test("run() reports a failed comparison with acknowledged content", async () => {
+test("run() rejects when a transaction's comparison against an acknowledged value fails", async () => {
   const store = new FakeStore(5);
   store.succeeds = false;
   const run = new Writer("w0", new SeededRandom(7)).run(store as unknown as EtcdClient, () => false);

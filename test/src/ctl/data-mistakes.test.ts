@@ -44,7 +44,7 @@ describe("mistakes with data commands", () => {
     assert.equal(stderr, "Warning: no key has this prefix\n");
   });
 
-  test("an export without keys replaces a file with content only on request", async (t) => {
+  test("an empty export overwrites an earlier non-empty one only with --allow-empty", async (t) => {
     const path = join(freshDirectory(t), "keys");
     await etcd.ctl(`export app/ -o ${path}`);
     const earlier = readFileSync(path);

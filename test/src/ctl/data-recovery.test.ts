@@ -42,7 +42,7 @@ test("a restored export keeps its revisions and leases, and has no earlier histo
   }
 });
 
-test("only a whole export is restored", async (t) => {
+test("restore rejects an export that is truncated, partial or missing fields, and creates no data directory", async (t) => {
   const dir = freshDirectory(t);
   for (const [removed, message] of [
     [/.*export_end.*/, /cut off/],
@@ -57,7 +57,7 @@ test("only a whole export is restored", async (t) => {
   }
 });
 
-test("a backup is a source at its newest point, at a revision and at a time", async (t) => {
+test("--from reads a backup archive at its newest point, at a revision or at a time", async (t) => {
   const url = `file://${freshDirectory(t)}`;
   const etcd = await startDataServer({ binary, flags: ["--backup-url", url, "--backup-interval", "50ms"] });
   const archived = (revision: number) =>

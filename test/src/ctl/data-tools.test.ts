@@ -90,7 +90,7 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
       assert.equal((await etcd.range("i")).count, 4);
     });
 
-    test("a fault or an oversized value at the end of a file prevents every write", async () => {
+    test("an invalid or oversized value at the end of a file fails the import before anything is written", async () => {
       for (const value of ["[1]", "x".repeat(2 * requestBytesMax)]) {
         const { stderr } = await etcd.run("import -", `${numberedMap("v/", 300)}v/z: ${value}`);
         assert.match(stderr, /line 301: the value of "v\/z"/);
@@ -98,7 +98,7 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
       }
     });
 
-    test("a concurrent change cancels a small import, and is skipped by a large one", async (t) => {
+    test("a concurrent write to a key cancels a small import, and makes a large import skip that key", async (t) => {
       for (const { count, written, message } of [
         { count: 5, written: 1, message: /nothing was imported/ },
         { count: 300, written: 300, message: /"c\/0003" skipped: another client.*not atomically/s },
@@ -113,7 +113,7 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
       }
     });
 
-    test("a value that is too large for a transaction is written only on request, and yields to a concurrent change", async (t) => {
+    test("a value too large for a transaction is imported only with --allow-unguarded, and a concurrent write wins", async (t) => {
       const key = "k".repeat(200);
       const file = `${key}: ${"x".repeat(requestBytesMax - 250)}`;
 
@@ -137,7 +137,7 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
       assert.match(await etcd.ctl("import -", file), /44 created, 0 updated, 0 deleted, 256 unchanged/);
     });
 
-    test("a leased key becomes permanent only on request", async () => {
+    test("import skips leased keys by default, keeps them leased with --leased ttl, and detaches them with --leased permanent", async () => {
       const leases = async () => (await etcd.range("t/")).kvs.map(({ lease }) => lease);
       await etcd.client.call(services.Lease.LeaseGrant, { id: 7n, ttl: 600 });
       for (const key of ["t/a", "t/b"]) await etcd.ctl(`put ${key} 1 --lease 7`);
@@ -176,7 +176,7 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
       assert.equal(await etcd.ctl("ls l/small/ -w json"), '{"prefix":"l/small/a/","keys":1}\n');
     });
 
-    test("an export is one revision in a private file, which a failed export leaves intact", async (t) => {
+    test("an export reads one revision despite concurrent deletes, has mode 0600, and survives a later failed export", async (t) => {
       const dir = freshDirectory(t);
       const path = join(dir, "keys.jsonl");
       await etcd.ctl("import -", numberedMap("e/", 100));
@@ -190,7 +190,7 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
       assert.equal(await etcd.ctl(`ls --from ${path}`), "e/\t100 keys\n");
     });
 
-    test("diff exits with 0, 1 or 2, and compares text line by line", async () => {
+    test("diff compares text line by line, and exits with 0 if equal, 1 if different, and 2 on an error", async () => {
       const { revision } = JSON.parse(await etcd.ctl("import - -w json", 'd/a: "x\\ny"\nd/b: 1'));
       assert.equal(await etcd.ctl("diff -", "d/b: 1"), "");
       assert.equal((await etcd.run("diff - @now", "d/b: 2")).stdout, '~ "d/b" "2" -> "1"\n');
@@ -220,7 +220,7 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
       );
     });
 
-    test("a snapshot reads like the cluster that it was taken from, unless it is damaged", async (t) => {
+    test("commands with --from SNAPSHOT print the same as against the cluster, and reject a corrupt snapshot", async (t) => {
       const path = join(freshDirectory(t), "snapshot.db");
       const { revision } = JSON.parse(await etcd.ctl("import - -w json", "s/a: 3\ns/b: 1\ns/c: 2\ns/gone: 1"));
       await etcd.client.call(services.Lease.LeaseGrant, { id: 8n, ttl: 600 });
@@ -259,7 +259,7 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
       assert.match((await etcd.run(`get s/a --from ${path}`)).stderr, /does not match its SHA-256/);
     });
 
-    test("a limited role needs permission only for the keys concerned", async () => {
+    test("import, diff, ls and export need permission only for the keys that they access", async () => {
       const grants = ["readwrite x/", "readwrite z/", "read s"].map(
         (grant) => `role grant-permission app --prefix ${grant}`,
       );

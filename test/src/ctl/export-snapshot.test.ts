@@ -27,7 +27,7 @@ test("a snapshot of a killed member has the writes that are only in its WAL", as
   await client.call("KV.Compact", { revision: 3 });
   await client.call("KV.Put", { key: Buffer.from("last") });
   await server.kill();
-  // Whether the store was committed before the kill is a matter of timing, so the test decides it.
+  // Whether the store was committed before the kill depends on timing, so put back the copy from before the writes.
   rmSync(store, { recursive: true });
   cpSync(earlier, store, { recursive: true });
 

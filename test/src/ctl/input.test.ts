@@ -66,7 +66,7 @@ test("an invalid boolean in the environment is false, so that nothing is sent wi
   assert.deepEqual([code, await client.get("secret")], [1, undefined]);
 });
 
-test("a real process warns of an unknown variable, and reads bytes that are not UTF-8 from its environment", async () => {
+test("an etcdctl process reads a key that is not UTF-8 from ETCDCTL_WATCH_KEY, even with an unknown variable set", async () => {
   const { revision } = await client.put(Buffer.from("e\xff", "latin1"), "seen");
   await client.put("e\ufffd", "another key");
   const script = `ETCDCTL_CA_FILE=x ETCDCTL_WATCH_KEY=$'e\\xff' exec "$@" watch --rev ${revision} -- false`;
@@ -78,7 +78,7 @@ test("a number must not start with an underscore", async () => {
   assert.deepEqual([(await run("get a --limit _1")).code, (await run("get a --limit 0x_1_0")).code], [1, 0]);
 });
 
-test("the largest numbers are not read as negative ones", async () => {
+test("2^63 - 1 as a revision or a TTL does not overflow to a negative number", async () => {
   const most = 2n ** 63n - 1n;
   assert.match((await run(`get a --rev ${most}`)).stderr, /future revision/);
   assert.match((await run(`compaction ${most}`)).stderr, /future revision/);
@@ -122,7 +122,7 @@ test("a password that is not UTF-8 is refused, not altered", async () => {
   assert.deepEqual([code, stderr], [1, "Error: the password contains invalid UTF-8\n"]);
 });
 
-// It enables authentication, and so comes last.
+// This test enables authentication, so it must come last.
 test("a piped password is the whole line, at every prompt", async () => {
   const password = " four words\u00a0as one ";
   const v2 = { ETCDCTL_API: "2" };

@@ -19,10 +19,10 @@ after(async () => {
 });
 
 const start = (...args: string[]): CtlProcess => new CtlProcess(["--endpoints", server.endpoint, ...args]);
-/** The shell waits for a child of its own, which holds the output open until it is signalled too. */
+/** A job whose shell starts a child process. The child keeps stdout open, so the test ends only if the child is signalled too. */
 const job = ["--", "sh", "-c", "trap 'echo terminated; exit 0' TERM; sleep 600 & echo started; wait"];
 
-/** Waits until a queue has a length, and returns the lease of its last key. */
+/** Waits until a lock's or election's queue has `count` keys, and returns the lease of its last key. */
 async function lastLease(name: string, count: number): Promise<bigint> {
   return eventually(`${count} keys below ${name}/`, async () => {
     const { entries } = await client.getAll({ prefix: `${name}/` }, { sortBy: "createRevision" });
@@ -31,7 +31,7 @@ async function lastLease(name: string, count: number): Promise<bigint> {
 }
 
 describe("a lock or an election that is lost", { concurrency: true }, () => {
-  test("a revoked lease stops the job and its children, and fails although the job exits with 0", options, async () => {
+  test("a revoked lease stops the job and its children, and etcdctl exits with 1 although the job exits with 0", options, async () => {
     using holder = start("lock", "--ttl=600", "revoked", ...job);
     await holder.printed(/started/);
     await client.call(services.Lease.LeaseRevoke, { id: await lastLease("revoked", 1) });
@@ -40,7 +40,7 @@ describe("a lock or an election that is lost", { concurrency: true }, () => {
     assert.match(holder.stderr, /^Error: session expired/);
   });
 
-  test("a deleted key kills a job that ignores SIGTERM", options, async () => {
+  test("deleting the lock's key kills a job that ignores SIGTERM", options, async () => {
     using holder = start(
       "lock",
       "--ttl=600",

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bin, eventually, ProcessCluster, runProgram } from "../harness/index.ts";
 
-test("member leave removes the member at its one endpoint, but never the last", async (t) => {
+test("member leave needs exactly one endpoint and removes that member, unless it is the last one", async (t) => {
   const cluster = await ProcessCluster.start(2);
   t.after(() => cluster.stop());
   const [staying, leaving] = cluster.members.map(({ process }) => process!);

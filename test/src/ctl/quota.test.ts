@@ -26,7 +26,7 @@ async function etcdctl(endpoint: string, line: string): Promise<string> {
   return new TextDecoder().decode(stdout) + stderr;
 }
 
-test("top sums all members; Go etcd is kept out while a quota exists, catches up afterwards, and prevents new ones", {
+test("top sums all members; a Go etcd learner blocks new quotas, and catches up only once existing quotas are deleted", {
   skip: skipWithout("etcd"),
 }, async (t) => {
   const cluster = new ProcessCluster();
@@ -65,7 +65,7 @@ test("top sums all members; Go etcd is kept out while a quota exists, catches up
   assert.equal(keys, "a1\nx\n");
 });
 
-test("rules need root, apply on every API, survive a crash and a restore, and are listed by export", async (t) => {
+test("quotas and rate limits need root, apply on every API, survive a crash and a restore, and are dropped by export", async (t) => {
   const folder = freshDirectory(t);
   const start = async (name: string) => {
     const flags = ["--enable-v2", "--bcrypt-cost", "4"];

@@ -46,7 +46,7 @@ for (const binary of [ownBinary, "etcd"]) {
     });
     after(() => etcd.stop());
 
-    test("shows the difference with quoted bytes, and changes only the prefix, unless it is a dry run", async () => {
+    test("prints a quoted diff and changes nothing with --dry-run, and otherwise restores only the prefix", async () => {
       await etcd.put("a/same", "1");
       await etcd.put("a/\xff\n", "\x1b[0m");
       const revision = await etcd.put("a/changed", "old");
@@ -105,7 +105,7 @@ for (const binary of [ownBinary, "etcd"]) {
       assert.deepEqual(await etcd.contentOf("f/"), ["f/config 1 0", "f/released  3"]);
     });
 
-    test("never overwrites a write that it has not read", async () => {
+    test("does not overwrite a key that another client writes during the rollback", async () => {
       await Promise.all(Array.from({ length: 40 }, (_, i) => etcd.put(`d/${i}`, "old")));
       const revision = await etcd.put("d/z", "old");
       await etcd.remove("d/");
@@ -139,7 +139,7 @@ for (const binary of [ownBinary, "etcd"]) {
   });
 }
 
-test("a result that fits its quotas is written whole, and one that does not changes nothing", async (t) => {
+test("a rollback succeeds if its result fits the prefix quota, and otherwise changes nothing", async (t) => {
   const etcd = await startServer(ownBinary);
   t.after(() => etcd.stop());
   const fill = (name: string) => Promise.all(Array.from({ length: 30 }, (_, i) => etcd.put(`q/${name}/${i}`, "v")));
@@ -158,7 +158,7 @@ test("a result that fits its quotas is written whole, and one that does not chan
   assert.deepEqual(await etcd.contentOf("q/"), wanted);
 });
 
-test("--from takes only the cluster's own history, unless asked", async (t) => {
+test("rollback --from rejects another cluster's backup, unless --allow-unrelated is given", async (t) => {
   const folder = `file://${freshDirectory(t)}`;
   const start = async (name: string, archive: string) => {
     const etcd = await startServer(ownBinary, ["--backup-url", `${folder}/${archive}`, "--backup-interval", "50ms"]);

@@ -1,4 +1,4 @@
-/** Which losses the bystander excuses, on a fake clock and with a scripted member. */
+/** Tests which lost locks and watches the bystander client excuses and which it reports, with a fake clock and a scripted member. */
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import { describe, it, type TestContext } from "node:test";
@@ -140,7 +140,7 @@ describe("the bystander's record", () => {
     assert.equal(scene.view.pausedMs, 1_000);
   });
 
-  it("reports the excuses that it has no room for as problems", (t) => {
+  it("excuses at most 100 losses, and reports further ones as problems", (t) => {
     const scene = new Scene(t);
     for (let count = 0; count < 101; count++) scene.view.excuse("loss");
 

@@ -11,7 +11,7 @@ const start = (prefix: string) => Bystander.start({ endpoints: [cluster.endpoint
 describe("Bystander", { concurrency: true }, () => {
   after(() => cluster.stop());
 
-  it("has no problem with a cluster that is left alone", async () => {
+  it("renews its lease, receives events and reports no problem on an undisturbed cluster", async () => {
     const { problems, renewalCount, eventCount } = await (await start("a/")).stop();
     assert.deepEqual(problems, []);
     assert.ok(renewalCount > 0 && eventCount > 0);

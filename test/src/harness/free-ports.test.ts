@@ -5,7 +5,7 @@ import { freePorts } from "./free-ports.ts";
 import { runProgram } from "./program.ts";
 
 const module = new URL("./free-ports.js", import.meta.url).href;
-/** Takes ports where this process does, and keeps them until its input ends. */
+/** A script that fakes this process's PID to compete for the same ports, and holds its ports until stdin closes. */
 const rival = `
   Object.defineProperty(process, "pid", { value: ${process.pid} });
   const { freePorts } = await import("${module}");

@@ -13,7 +13,7 @@ test("a failed bootstrap reports the member's error and leaves no directory", as
   assert.deepEqual(readdirSync(parentDir), []);
 });
 
-test("stop also kills a member that was forgotten", async (t) => {
+test("stop() also kills a member that forget() has removed from the cluster", async (t) => {
   const cluster = await ProcessCluster.plan(1);
   const server = await cluster.spawn(cluster.member("m1"));
   t.after(() => server.kill());

@@ -27,7 +27,7 @@ function kubectl(args: string, input = ""): Promise<string> {
   return outputOf(["kubectl", ...options, ...args.split(" ")], input);
 }
 
-/** Removes the differences that the manual lists. */
+/** Normalizes the documented differences between the output of --decode and of kubectl. */
 function comparable(object: Message): unknown {
   const metadata = { ...object.metadata, resourceVersion: undefined };
   const status = object.kind === "PersistentVolumeClaim" ? { phase: "Pending", ...object.status } : object.status;

@@ -11,7 +11,7 @@ import { bin, ServerProcess } from "../harness/index.ts";
 const pods = { key: Buffer.from("/registry/pods/"), rangeEnd: Buffer.from("/registry/pods0") };
 const keys = Array.from({ length: 200 }, (_, index) => `/registry/pods/default/pod-${1000 + index}`);
 
-test("a stream is one revision despite writes, a watch continues it, and a compacted revision is refused", async (t) => {
+test("RangeStream reads one revision despite writes, a watch from the next one sees them, and a compacted one is refused", async (t) => {
   const server = await ServerProcess.start({ binary: bin("etcd") });
   const client = new EtcdClient({ endpoints: server.endpoint });
   t.after(() => client.close());

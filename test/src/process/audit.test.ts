@@ -44,7 +44,7 @@ async function start(t: TestContext, flags: readonly string[]): Promise<ServerPr
   return server;
 }
 
-test("every API writes its lines, with the user and without secrets", async (t) => {
+test("requests on every API are written to the audit log, with the user and without values or passwords", async (t) => {
   const cwd = freshDirectory(t);
   const { endpoint } = await start(t, ["--audit-log", join(cwd, "audit.log"), "--modules"]);
   await runPage("audit-log.md", { cwd, env: { ETCDCTL_ENDPOINTS: endpoint } });
@@ -104,7 +104,7 @@ test("every API writes its lines, with the user and without secrets", async (t) 
   assert.match(await ctl(endpoint, "--user root:SECRET history k --who"), /"SECRET"\t\S+Z\troot\t-\t127\.0\.0\.1\n$/);
 });
 
-test("a transaction that also reads a long range is found as the author of its changes", async (t) => {
+test("history --who finds the audit record of a write whose transaction also reads a large range", async (t) => {
   const { endpoint } = await start(t, ["--audit-log", join(freshDirectory(t), "audit.log")]);
   using client = new EtcdClient({ endpoints: endpoint });
   for (const key of ["big/1", "big/2", "gone"]) await client.put(key, "v".repeat(200_000));
@@ -117,7 +117,7 @@ test("a transaction that also reads a long range is found as the author of its c
     assert.match(await ctl(endpoint, `history ${key} --who`), /Z\t-\t-\t127\.0\.0\.1\n$/, key);
 });
 
-test("a transaction that fails only because its response is too large is found as the author of its changes", async (t) => {
+test("history --who finds the audit record of a transaction that was applied but whose response was too large", async (t) => {
   const { endpoint } = await start(t, ["--audit-log", join(freshDirectory(t), "audit.log"), "--max-txn-ops", "500"]);
   using client = new EtcdClient({ endpoints: endpoint });
   await client.put("big/value", "v".repeat(1_500_000));
@@ -226,7 +226,7 @@ for (const recipe of ["create", "nocreate", "copytruncate"])
   });
 
 const withFullDevice = { skip: existsSync("/dev/full") ? false : "there is no /dev/full" };
-test("on a full disk no write is acknowledged, on any API, and reads continue", withFullDevice, async (t) => {
+test("when the audit log's disk is full, gRPC and v2 writes fail, /readyz returns 503, and reads continue", withFullDevice, async (t) => {
   const { endpoint } = await start(t, ["--audit-log", "/dev/full"]);
   const putV2 = async () => (await fetch(`http://${endpoint}/v2/keys/k?value=1`, { method: "PUT" })).text();
   for (const output of await Promise.all([ctl(endpoint, "put first 1"), putV2()]))

@@ -53,7 +53,7 @@ test("the TypeScript client uses TLS, and rejects untrusted servers", {
   }
 });
 
-test("the proxy uses TLS on both sides, and its certificate has no common name that members would treat as a user", {
+test("the proxy uses TLS on both sides, and refuses to start if its client certificate has a common name", {
   skip: skipWithout("openssl", "etcdctl"),
 }, async () => {
   const towardsMember = (name: string): string[] =>

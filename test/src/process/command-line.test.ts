@@ -5,7 +5,7 @@ import { freshDirectory } from "./start-member.ts";
 
 after(endAll);
 
-test("--version and --help print, exit with 0, and create no files", async (t) => {
+test("--version and --help print to stdout and exit with 0", async (t) => {
   const cwd = freshDirectory(t);
   const version = new EtcdProcess(["--version"], { cwd });
   assert.deepEqual(await version.exited, { code: 0, signal: null });
@@ -31,7 +31,7 @@ const refusals: readonly [flags: string, line: RegExp][] = [
 ];
 
 for (const [flags, line] of refusals) {
-  test(`refused in one line: ${flags}`, async () => {
+  test(`etcd ${flags} exits with 1 and a one-line error`, async () => {
     const etcd = new EtcdProcess(flags.split(" "));
     assert.deepEqual(await etcd.exited, { code: 1, signal: null });
     assert.match(etcd.stderr, line);

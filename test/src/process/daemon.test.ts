@@ -136,7 +136,7 @@ test("retained native libraries work after the installation was removed", async 
   assert.equal(stdout, "text 7\n", stderr);
 });
 
-test("a TCP client that resets its connection to a stalled member is not audited as local", async (t) => {
+test("the audit log has the IP address of a TCP client that reset its connection while the member was paused", async (t) => {
   const audit = join(freshDirectory(t), "audit.log");
   const { etcd, endpoint } = await startMember(freshDirectory(t), ["--audit-log", audit]);
   t.after(() => etcd.kill());

@@ -9,7 +9,7 @@ after(endAll);
 
 const marker = "a value that is easy to find";
 
-/** A stopped member with ten small puts and a large one, and its one segment. */
+/** Writes ten small keys and a large one to a member, stops it, and returns the path of its only WAL segment. */
 async function writtenMember(dataDir: string): Promise<string> {
   const { etcd, endpoint } = await startMember(dataDir);
   const client = new EtcdClient(endpoint);
@@ -35,7 +35,7 @@ function overwrite(path: string, at: number, bytes: Uint8Array): void {
   closeSync(file);
 }
 
-test("damage in the middle of the log is refused with file and offset, and nothing is changed", async (t) => {
+test("corruption in the middle of the WAL fails the start with the file and offset, and leaves the segment unchanged", async (t) => {
   const dataDir = freshDirectory(t);
   const segment = await writtenMember(dataDir);
   const before = readFileSync(segment);

@@ -71,7 +71,7 @@ test("ranges and watches of prefixes that end in 0xff select exactly their keys 
   }
 });
 
-test("a client that pings too often gets the GOAWAY on which gRPC clients reconnect and slow down", async () => {
+test("a client that pings too often gets GOAWAY with ENHANCE_YOUR_CALM and too_many_pings", async () => {
   const session = connectHttp2(`http://${server.endpoint}`).on("error", () => {});
   const goAway = once(session, "goaway");
   await once(session, "connect");

@@ -39,7 +39,7 @@ function framed(message: Uint8Array, isCompressed: boolean): Buffer {
   return Buffer.concat([prefix, message]);
 }
 
-test("a put in gzip, pages, JSON and a long poll share a connection", async (t) => {
+test("one HTTP/2 connection serves a gzipped gRPC put, /version, /metrics, the JSON gateway and a v2 long poll", async (t) => {
   const { etcd, endpoint } = await startMember(freshDirectory(t));
   const session = connect(`http://${endpoint}`);
   t.after(() => session.destroy());

@@ -98,7 +98,7 @@ before(async () => {
 });
 after(() => rmSync(root, { recursive: true, force: true }));
 
-test("a killed restore onto a volume is refused by the member, and succeeds when it is run again", async () => {
+test("a member refuses to start on a volume whose restore was killed midway, and running the restore again succeeds", async () => {
   resetTo("volume");
   assert.equal((await run("etcdutl", restoreWords(), killedAt(0))).end, 0);
   for (const point of killPoints()) {
@@ -114,7 +114,7 @@ test("a killed restore onto a volume is refused by the member, and succeeds when
   }
 });
 
-test("a killed export leaves the member whole, and a whole database or none", async () => {
+test("a killed export leaves the member's data intact, and either a complete database or none", async () => {
   resetTo("ours");
   assert.equal((await run("etcdutl", exportWords, killedAt(0))).end, 0);
   const whole = readFileSync(database);
@@ -161,7 +161,7 @@ test("status, hashkv and restore fail on a snapshot that is damaged or cut short
   assert.ok(!existsSync(dataDir));
 });
 
-test("`etcdctl snapshot restore` and `status`, as scripts for etcd 3.5 call them, do their work", async () => {
+test("`etcdctl snapshot restore` and `etcdctl snapshot status` still work, for scripts written for etcd 3.5", async () => {
   resetTo("volume");
   assert.equal((await run("etcdctl", restoreWords())).end, 0);
   assert.ok(existsSync(join(dataDir, "member/wal")));

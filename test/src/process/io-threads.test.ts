@@ -68,7 +68,7 @@ test("lists of stored, cached and staged records are right during writes, a comp
     check({ limit: 500 }, numbers.slice(0, 500)),
     check({ limit: 2200 }, numbers.slice(0, 2200)),
     check({ limit: 700, sortOrder: 2 }, numbers.slice(-700).reverse()),
-    // More than a thread holds for one response.
+    // This response is larger than an I/O thread buffers for one response.
     check({}, numbers),
   ];
   await Promise.all(lists());
@@ -142,7 +142,7 @@ if (hasThreads) {
     const hasStarted = () => etcd.log.some(({ msg }) => msg === "starting I/O threads");
     await etcd.logged("I/O threads will start under load");
 
-    // Each attempt takes at least 20 ms. Four seconds are longer than the load that starts threads must last.
+    // Each attempt takes at least 20 ms. Run for 4.5 s, which is longer than a heavy load needs to start threads.
     const endMs = performance.now() + 4500;
     await eventually("an ordinary load has run", async () => {
       await client.call("KV.Put", { key: Buffer.from("day"), value: Buffer.alloc(2048) });

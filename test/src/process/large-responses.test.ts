@@ -67,7 +67,7 @@ test("a large v2 listing is sorted and nested like a small one, with and without
   assert.equal(JSON.parse(await get("/?recursive=true")).node.nodes[0].nodes.length, 3);
 });
 
-test("the limit is exported as a metric", async () => {
+test("--memory-limit is exported as etcd_server_memory_limit_bytes", async () => {
   const page = await (await fetch(`http://${server.endpoint}/metrics`)).text();
   assert.match(page, /^etcd_server_memory_limit_bytes (268435456|2\.68435456e\+08)$/m);
 });

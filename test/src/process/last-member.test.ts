@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { bin, eventually, freePorts, ServerProcess } from "../harness/index.ts";
 import { freshDirectory } from "./start-member.ts";
 
-test("without a quorum, a restarted member serves reads and snapshots to its users, and nothing else", async (t) => {
+test("without a quorum, a restarted member serves logins, serializable reads and snapshots, but rejects writes", async (t) => {
   const folder = freshDirectory(t);
   const ports = await freePorts(4);
   const cluster = [0, 1].map((n) => `m${n}=http://127.0.0.1:${ports[2 + n]}`).join(",");

@@ -1,4 +1,4 @@
-/** `bin/launch.cjs` around a program of one line. */
+/** Tests the launchers in `bin/`, mostly with a one-line program in place of the bundle. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -46,7 +46,7 @@ test("a copy of the archive's launcher runs an installation of its own release, 
   assert.match((await runCopyOf('{"version":"2"}')).stderr, /Unpack the same archive as .* symbolic link/);
 });
 
-test("the image's entry point accepts a command that starts with the program", async () => {
+test("the image's entry point ignores a first argument of etcd or /usr/local/bin/etcd", async () => {
   assert.match((await runProgram(bin("etcd"), ["etcd", "-version"])).stdout, /^etcd Version/);
   assert.match((await runProgram(bin("etcd"), ["/usr/local/bin/etcd", "grpc-proxy", "-h"])).stdout, /--resolver-ttl/);
 });

@@ -33,11 +33,11 @@ const restricted: Readonly<Record<string, readonly string[]>> = {
   "compact-hash-check-time": ["1ns", "271.5ms", "596h31m23.648s", "2562047h"],
   "grpc-keepalive-timeout": ["0", "-1s", "30000.5ms", "596h31m23.648s", "2562047h"],
   "self-signed-cert-validity": ["1", "30", "8000", "300000", ...beyond32Bits],
-  // Text in the table, since its unit depends on another flag.
+  // The flag table declares this one as text, because its unit depends on another flag.
   "auto-compaction-retention": ["0", "1", "1.5h", "596h31m23.648s", "2562047h", "2147483648"],
 };
 
-/** These depend on each other and are equal in a cluster. The values are odd, not multiples, or the extremes that a busy machine can meet. */
+/** These flags depend on each other, and must be equal on all members. `timings` has non-round and extreme pairs of values. */
 const timingFlags = ["heartbeat-interval", "election-timeout"];
 const timings = [
   [53, 521],
@@ -59,7 +59,7 @@ const rows = [...flagRows.values()].filter(
     !timingFlags.includes(name),
 );
 
-/** The values of a flag in a seeded order, without end; besides the boundaries there is an arbitrary one in each round. */
+/** Yields a flag's test values endlessly, in seeded order. Each round of an unrestricted flag adds one random value. */
 function* valuesOf({ name, kind }: FlagRow): Generator<string, never> {
   for (;;) {
     const arbitrary = kind === "duration" ? `${1 + random.below(2 ** 31)}us` : `${1 + random.below(100_000)}`;
@@ -98,7 +98,7 @@ async function exercise(member: ClusterMember): Promise<void> {
   watch.cancel();
 }
 
-test("the numeric flags are found in the table", () => {
+test("the flag table yields more than 30 numeric flags, including every restricted one", () => {
   const names = rows.map(({ name }) => name);
   assert.ok(names.length > 30, `${names.length} flags`);
   for (const name of Object.keys(restricted)) assert.ok(names.includes(name), name);

@@ -57,7 +57,7 @@ test("a member with another machine's certificate is rejected, and logged once",
   for (const etcd of [first!, second!]) await etcd.stop();
 });
 
-test("--peer-skip-client-san-verification accepts a certificate from any address", {
+test("--peer-skip-client-san-verification accepts a peer whose certificate names another address", {
   skip: skipWithout("openssl"),
 }, async (t) => {
   const members = await found(t, ["--peer-skip-client-san-verification"]);

@@ -1,4 +1,4 @@
-/** The proxy's own certificate for the members, and its pages over TLS. */
+/** Tests the client certificate that the proxy presents to members, and its metrics endpoint over TLS. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -14,7 +14,7 @@ import { startProxy } from "../proxy/index.ts";
 import { makeCa, makeCert } from "./make-certificates.ts";
 import { freshDirectory } from "./start-member.ts";
 
-test("a proxy serves metrics over HTTP/2, and reloads its client certificate unless that names a user", async (t) => {
+test("a proxy serves metrics over HTTP/2, and reloads its client certificate unless the new one has a common name", async (t) => {
   const dir = freshDirectory(t);
   const path = (name: string) => join(dir, `${name}.pem`);
   await makeCa(dir, "ca");

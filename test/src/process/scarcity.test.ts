@@ -129,7 +129,7 @@ test("connections leaked on every listener leave room for files, peers and probe
   endLeak();
   await eventually("a new client is served", async () => (await snapshotsSentBy(first)) > 0 || undefined);
 
-  // A leader that can neither accept nor open a connection to a member keeps the quorum that it has.
+  // A leader without free descriptors cannot make new connections, but keeps its quorum over the existing ones.
   limitTo(first.process!.pid, 3);
   await late.process!.kill();
   await putMany(first.client, { count: 15 });
@@ -139,7 +139,7 @@ test("connections leaked on every listener leave room for files, peers and probe
   await cluster.agreeOnKeys();
 });
 
-test("without any free descriptor a member serves, and everything works again afterwards", {
+test("without a free file descriptor, a member still serves open connections, and maintenance works again afterwards", {
   skip: skipWithout("prlimit"),
 }, async (t) => {
   const { etcd, endpoint } = await startMember(freshDirectory(t), [...frequentSnapshots, "--enable-pprof"]);

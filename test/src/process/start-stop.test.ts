@@ -64,7 +64,7 @@ test("SIGTERM exits with 0 although a watch is open, and all data survives", asy
   assert.deepEqual(await next.etcd.stop(), { code: 0, signal: null });
 });
 
-test("a second SIGTERM ends the process at once and loses nothing", async (t) => {
+test("after a second SIGTERM during shutdown, the process exits and its data survives", async (t) => {
   const dataDir = freshDirectory(t);
   const { etcd, endpoint } = await startMember(dataDir);
   await put(endpoint, "a");
@@ -85,7 +85,7 @@ test("a second SIGTERM ends the process at once and loses nothing", async (t) =>
   await next.etcd.stop();
 });
 
-test("SIGKILL right after an acknowledged put keeps it", async (t) => {
+test("an acknowledged put survives an immediate SIGKILL", async (t) => {
   const dataDir = freshDirectory(t);
   for (let life = 0; life < 3; life++) {
     const { etcd, endpoint } = await startMember(dataDir);

@@ -39,7 +39,7 @@ test("a failed fsync is not acknowledged, and the process exits with code 1, nam
   assert.match(etcd.stderr, /Check the disk, then restart the member/);
 });
 
-test("a truncated WAL fails the start with code 1, naming the file and how to repair it, even if no store shows the loss", async (t) => {
+test("a truncated WAL fails the start with code 1, naming the file and how to repair it, even if the store is missing", async (t) => {
   const dataDir = freshDirectory(t);
   const { etcd, endpoint } = await startMember(dataDir);
   const client = new EtcdClient(endpoint);

@@ -57,7 +57,7 @@ test("a burst of keep-alives gets one response each", async () => {
   socket.close();
 });
 
-test("a large response is one message, after which a unary call closes", async () => {
+test("a large unary response arrives as one message, and the socket then closes with code 1000", async () => {
   for (let n = 0; n < 6; n++) await call("kv/put", { key: `large/${n}`, value: "é".repeat(500_000) });
   const { ask, closed } = await open("kv/range");
 
@@ -94,7 +94,7 @@ test("a client that disconnects stops waiting for a lock", async () => {
   await untilKeys("1");
 });
 
-test("pages of other sites and rebound hostnames are refused", async () => {
+test("a foreign Origin is refused with 403, and a foreign Host (DNS rebinding) with 421", async () => {
   for (const origin of ["https://other.example", "http://127.0.0.1.other.example", "null"])
     await assert.rejects(open("watch", { origin }), /403/, origin);
 

@@ -1,4 +1,4 @@
-/** Limits slow clients down before they refuse: bursts on every API, against a real server under a small memory limit. */
+/** Tests that a real server with a small memory limit throttles bursts of requests on every API before it rejects any. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { EtcdClient, services } from "@etcd-ts/client";
@@ -43,7 +43,7 @@ test("requests over a rate limit wait on the JSON gateway and on v2", async () =
   assert.ok(performance.now() - startedMs >= 900);
 });
 
-test("probes and releases pass an exhausted limit on the JSON gateway and on v2", async () => {
+test("health checks, deletes and lease revocations are exempt from an exhausted rate limit, on the JSON gateway and on v2", async () => {
   using client = new EtcdClient({ endpoints: server.endpoint });
   const { id } = await client.call(services.Lease.LeaseGrant, { ttl: 600 });
   await Promise.all([putJson("a"), putJson("b"), putV2("gone")]);

@@ -33,7 +33,7 @@ async function planPorts(count: number): Promise<{ flags: string; clients: strin
   };
 }
 
-test("a cluster from copied folders", async (t) => {
+test("a cluster started from copies of the folders that etcdutl init wrote", async (t) => {
   const cluster = newCluster(t);
   const { flags, clients, peers } = await planPorts(members.length);
   const [client = ""] = clients;
@@ -60,7 +60,7 @@ test("a cluster from copied folders", async (t) => {
     await expectSeparatePorts(cluster, { name: "root", client, peer: peers[0] ?? "" });
   });
 
-  await t.test("lets a user in until the certificate is revoked", async () => {
+  await t.test("accepts a user's certificate until it is revoked", async () => {
     await cluster.etcdctl("user add alice --no-password");
     await cluster.etcdctl("user grant-role alice root");
     assert.equal(await cluster.etcdctl("put a 1", { as: "users/alice" }), "OK\n");
@@ -77,7 +77,7 @@ test("a cluster from copied folders", async (t) => {
     renewAndRotate(t, { cluster, clients }),
   );
 
-  await t.test("adds a member, and refuses a rotation that would leave a member behind", async () => {
+  await t.test("adds a member, and refuses a CA rotation that would omit a member of the cluster", async () => {
     await cluster.etcdutl(`init DIR m4=localhost ${(await planPorts(1)).flags}`);
     cluster.install("m4");
     cluster.start("m4");
@@ -121,7 +121,7 @@ async function renewAndRotate(
   );
 }
 
-/** Takes the five steps. Before each that depends on the members, one of them still lacks its files, and the step must refuse. */
+/** Runs the five steps of a CA rotation, and checks that steps 2, 4 and 5 are refused while m3 lacks its new files. */
 async function rotate(cluster: GeneratedCluster, writers: CountedWriters): Promise<void> {
   const distributeWithDelay = async (problem: RegExp): Promise<void> => {
     cluster.distribute("root", "m2");

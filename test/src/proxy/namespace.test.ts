@@ -73,7 +73,7 @@ test("a lease lists only the keys of the namespace", options, async () => {
   await direct.call(Lease.LeaseRevoke, { id: 3n });
 });
 
-test("open ranges, range streams, nested transactions and watches end at the namespace", options, async () => {
+test("open ranges, range streams, nested transactions and watches stay inside the namespace", options, async () => {
   const watch = tenant.stream(Watch.Watch);
   void watch.send({ createRequest: WatchCreateRequest.create({ ...everything, prevKv: true }) });
   watch.finish();
@@ -160,7 +160,7 @@ test("a rate limit is set through the proxy, and its retry delay reaches the cli
   await tenant.call(Quota.RateLimitDelete, { name: "default" });
 });
 
-// It enables authentication, and so comes last.
+// This test enables authentication, so it must come last.
 test("with authentication, the cache and the shared streams follow each caller's permissions", options, async () => {
   await direct.call(KV.Put, { key: bytes("t1/forbidden"), lease: 2n });
   for (const name of ["root", "app"]) {

@@ -53,7 +53,7 @@ test("by default reads may be stale, there are no profiles, and the metrics cove
   assert.match(metrics, /^process_resident_memory_bytes [1-9]/m);
 });
 
-test("with ordering, the first read and a read that would return an older revision are linearizable", async (t) => {
+test("with --experimental-serializable-ordering, the first read and a read that would return an older revision are linearizable", async (t) => {
   const { read, revisions } = await setUp(t, ["--experimental-serializable-ordering"]);
   assert.equal(await read(), 9);
 

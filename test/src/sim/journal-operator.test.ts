@@ -15,7 +15,7 @@ function withOrigin(alike: Partial<JournalOrigin>): NonNullable<JournalMutation[
   });
 }
 
-/** All but the last restore a behaviour of release 0.3.0. */
+/** Bugs that the model must detect. All but the last reintroduce a behaviour of release 0.3.0. */
 const mutations: readonly (JournalMutation & { name: string; seed: number; violation: RegExp })[] = [
   {
     name: "health needs no commit",
@@ -98,7 +98,7 @@ test("the same seed produces the same schedule", async () => {
   assert.deepEqual(await runJournalOperator(7), await runJournalOperator(7));
 });
 
-test("an original may exit if it starts together with its copy, and that is counted", async (t) => {
+test("the model excuses and counts the exit of a server that starts at the same time as its copy", async (t) => {
   const shows = async (seed: number) => {
     const { violations, excused } = await runJournalOperator(seed);
     assert.deepEqual(violations, [], `seed ${seed}`);

@@ -4,7 +4,7 @@ import { checkPinnedSeed } from "@etcd-ts/raft/testing";
 import { mutations } from "./mutations.ts";
 import { SimulationThread } from "./simulation-thread.ts";
 
-/** The last seed to try when a pin has gone stale. */
+/** The last seed to try when a pinned seed no longer exposes its bug. */
 const seedsMax = 60;
 
 const thread = new SimulationThread();

@@ -1,5 +1,5 @@
 /**
- * Every simulated world reports a bug in every phase that its members go through. An `AssertionError` is reported where it is created.
+ * Plants a bug in each phase of a member's life, and checks that every simulation reports it. An `AssertionError` is reported on creation.
  * A `TypeError` is not, so it also shows that no excuse or `catch` of the world hides the error on its way up.
  */
 import assert from "node:assert/strict";
@@ -30,7 +30,7 @@ interface TestedWorld {
   readonly name: string;
   /** The phases that occur in this world. */
   readonly phases: readonly Phase[];
-  /** The seeds of the phases that seed 1 does not reach. */
+  /** For each phase that seed 1 does not reach, a seed that does. */
   readonly pins?: Partial<Record<Phase, number>>;
   complaintsOf(run: Run): Promise<readonly (string | undefined)[]>;
 }

@@ -31,7 +31,7 @@ test("one thread runs many schedules", async () => {
   );
 });
 
-test("no further schedule starts after a result that stops the run", async () => {
+test("runSeeds() starts no further schedule once its callback returns false, and returns that seed", async () => {
   const seeds: number[] = [];
   const tell = (seed: number) => seeds.push(seed) === 0;
   assert.equal(await runSeeds(range, tell, { threads: 1 }), 1);

@@ -1,4 +1,4 @@
-/** The soak's verdict on series whose shape is known. */
+/** Tests whether the soak test's leak detection, `trendOf`, judges synthetic series as level or growing. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { trendOf } from "./leveling.ts";
@@ -9,16 +9,16 @@ const isLevel = (at: (index: number) => number) =>
     4,
   ).isLevel;
 
-test("warm-up and a sawtooth are level", () => {
+test("trendOf() judges a warm-up ramp and a sawtooth as level", () => {
   assert.ok(isLevel((index) => Math.min(index, 200)));
   assert.ok(isLevel((index) => 100 + (index % 50)));
 });
 
-test("a steady leak and a late one are not level", () => {
+test("trendOf() judges a steady leak and a late leak as not level", () => {
   assert.ok(!isLevel((index) => 100 + index / 12));
   assert.ok(!isLevel((index) => 100 + Math.max(0, index - 600)));
 });
 
-test("too few samples are not level", () => {
+test("trendOf() does not judge a series of three samples as level", () => {
   assert.ok(!trendOf([1, 1, 1], 4).isLevel);
 });

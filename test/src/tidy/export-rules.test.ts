@@ -44,7 +44,7 @@ test("documentationFindings() counts a file's opening comment only for its main 
   );
 });
 
-test("documentationFindings() allows one gap in twenty and not two", () => {
+test("documentationFindings() allows one undocumented export in twenty, but not two", () => {
   const documented = "/** Doc. */\nexport const a = 1;\n".repeat(19);
   assert.deepEqual(gaps(`${documented}export const b = 1;`), []);
   assert.equal(gaps(`${documented}export const b = 1;\nexport const c = 1;`).length, 2);

@@ -211,7 +211,7 @@ testSamples("importRule() accepts", importRule, [
   },
 ]);
 
-test("circleFindings() names the files of a circle, one of types too, and no others", () => {
+test("circleFindings() names exactly the files of an import cycle, even if one of its imports is type-only", () => {
   const sources = [
     parseSource(`${server}/storage/wal/a.ts`, 'import { b } from "./b.ts";'),
     parseSource(`${server}/storage/wal/b.ts`, 'import type { C } from "./deeper/c.ts";'),

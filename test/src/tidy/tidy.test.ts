@@ -19,19 +19,19 @@ function expectNone(findings: readonly Finding[]): void {
 
 const rules: readonly { readonly promise: string; readonly rule: Rule }[] = [
   { promise: "imports point downward, through index.ts and package names", rule: importRule },
-  { promise: "clock, dice, process and event loop stay in adapters", rule: globalRule },
-  { promise: "functions fit on a screen", rule: functionSizeRule },
-  { promise: "files fit in one head", rule: fileSizeRule },
+  { promise: "only adapters use the clock, random numbers, the process and the event loop", rule: globalRule },
+  { promise: "no function exceeds its line limit", rule: functionSizeRule },
+  { promise: "no file exceeds its line limit", rule: fileSizeRule },
   { promise: "no object literal is spread", rule: literalSpreadRule },
   { promise: "no declaration destructures an array literal", rule: packedDeclarationRule },
-  { promise: "no comment is a reminder", rule: reminderRule },
-  { promise: "no comment is code", rule: deadCodeRule },
+  { promise: "no comment is a to-do note", rule: reminderRule },
+  { promise: "there is no commented-out code", rule: deadCodeRule },
   { promise: "files open with a comment", rule: openingRule },
-  { promise: "doc comments say the contract first", rule: contractRule },
-  { promise: "exports have names", rule: defaultExportRule },
-  { promise: "file names are kebab-case and say something", rule: fileNameRule },
-  { promise: "constants have one style of names", rule: constantNameRule },
-  { promise: "all tests run", rule: switchedOffRule },
+  { promise: "doc comments have at least five words and do not begin with What or Who", rule: contractRule },
+  { promise: "there are no default exports", rule: defaultExportRule },
+  { promise: "file names are kebab-case, and not generic like utils or helpers", rule: fileNameRule },
+  { promise: "constants are camelCase, unless they share their name with a type", rule: constantNameRule },
+  { promise: "no test is marked with .only, .skip or .todo", rule: switchedOffRule },
 ];
 
 test("the repository has sources to check", () => {

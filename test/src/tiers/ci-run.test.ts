@@ -74,7 +74,7 @@ describe(".ci/run", { skip: process.platform !== "linux" && "needs Linux" }, () 
     assert.equal((await runCi(t, ["god"])).code, 2);
   });
 
-  test("it stops only a service that it has installed and that was not running before", async (t) => {
+  test("stops only a service that the run installed and that was not running before", async (t) => {
     const { stdout } = await runCi(t, ["served"]);
 
     assert.match(stdout, /^apt-get install .* etcd-server pgbouncer$/m);

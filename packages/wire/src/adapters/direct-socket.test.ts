@@ -10,7 +10,7 @@ const file = (name: string) => readFileSync(new URL(`../../src/adapters/testdata
 /** More bytes than the kernel buffers for a connection. */
 const much = Buffer.alloc(32 * 1024 * 1024, "a text of a length that divides nothing..");
 
-/** Both ends of a new connection; `ours` was accepted. */
+/** Returns both ends of a new connection; `ours` is the server's end. */
 async function connected(t: TestContext, kind: string): Promise<{ ours: Socket; theirs: Socket }> {
   const isTls = kind === "TLS";
   const server = isTls ? createTlsServer({ key: file("server.key"), cert: file("server.crt") }) : createServer();
@@ -56,7 +56,7 @@ for (const kind of ["TCP", "TLS"]) {
     assert.equal(streamed, 0, "this release of Node builds its sockets in another way");
   });
 
-  test(`${kind}: a paused socket reads nothing, and all of it when it is resumed`, async (t) => {
+  test(`${kind}: a paused socket reads nothing, and reads the pending data when it is resumed`, async (t) => {
     const { ours, theirs } = await connected(t, kind);
     const { chunks, next } = reading(ours);
     theirs.write("a");
@@ -99,7 +99,7 @@ test("a short write bypasses the stream", async (t) => {
   assert.equal(ours.bytesWritten, 0);
 });
 
-test("a write to a broken connection is the socket's error", async (t) => {
+test("a write to a reset connection makes the socket emit EPIPE or ECONNRESET", async (t) => {
   const { ours, theirs } = await connected(t, "TCP");
   const writer = new DirectWriter(ours);
   theirs.resetAndDestroy();

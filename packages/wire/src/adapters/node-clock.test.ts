@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NodeClock } from "./node-clock.ts";
 
-test("a timer of more than 2^31 ms does not fire at once", async () => {
+test("a timer of 2^31 ms, which overflows setTimeout(), does not fire at once", async () => {
   const clock = new NodeClock();
   let hasFired = false;
   const timer = clock.setTimer(2 ** 31, () => {

@@ -79,7 +79,7 @@ describe("a server responds to", () => {
     });
   }
 
-  it("a call before the client's half-close, and then resets the stream", () => {
+  it("a unary request without waiting for the client's half-close, and then resets the stream with NO_ERROR", () => {
     const link = RawLink.greeted();
     link.peer.headers(1);
     link.peer.message(1, new Uint8Array(3), false);

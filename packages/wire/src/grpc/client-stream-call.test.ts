@@ -4,7 +4,7 @@ import { clientPreface, FrameType, frameHeaderSize } from "../http2/index.ts";
 import { ManualClock, MemoryStream } from "../testing/index.ts";
 import { GrpcClient } from "./client.ts";
 
-/** Types of the frames that an end has written, the preface left out. */
+/** Returns the types of the frames that the client has written after its preface. */
 function frameTypes(end: MemoryStream): number[] {
   const bytes = end.outgoing.flatMap((chunk) => [...chunk]).slice(clientPreface.length);
   const types: number[] = [];
@@ -16,7 +16,7 @@ function frameTypes(end: MemoryStream): number[] {
   return types;
 }
 
-test("send() before the server's SETTINGS keeps the message back, since its stream has no id yet", () => {
+test("send() writes no HEADERS or DATA before the server's SETTINGS arrive, because the stream has no ID yet", () => {
   const clock = new ManualClock();
   const [mine] = MemoryStream.pair();
   const client = new GrpcClient(mine, { clock, authority: "test" });

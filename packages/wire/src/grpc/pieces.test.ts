@@ -173,7 +173,7 @@ describe("a reply in pieces", () => {
     assert.equal(end.message.length, 0);
   });
 
-  it("does nothing on a finished call", () => {
+  it("rejects writes if the call has already failed, and the client receives the original status", () => {
     let pieces: ReplyPieces | undefined;
     const link = new Link({}, (server) => {
       server.unary("/t.T/Fail", (call) => {
@@ -224,7 +224,7 @@ describe("the reader of a reply in pieces", () => {
     assert.deepEqual(served.codes, [1]);
   });
 
-  it("does not run down the send deadline while the producer is slow", () => {
+  it("is not aborted for time spent waiting on a slow producer", () => {
     const message = pattern(300_000);
     const { link, producer, result } = serving(message, { server: { limits } });
     for (let until = 30_000; until <= message.length; until += 30_000) {
@@ -240,7 +240,7 @@ describe("the reader of a reply in pieces", () => {
     assert.equal(served.result()?.ok, true);
   });
 
-  it("is aborted when it is repeatedly slow", () => {
+  it("is aborted when it reads more slowly than sendRateMin", () => {
     const served = serving(pattern(3_000_000), { server: { limits: { ...limits, sendRateMin: 10_000_000 } } });
     assert.equal(readNowAndThen(served, 6_000), 1);
     assert.equal(served.producer.cancelCount, 1);

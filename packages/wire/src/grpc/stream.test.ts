@@ -82,7 +82,7 @@ describe("a streaming call", () => {
     assert.equal(endOf(heard), 0);
   });
 
-  it("continues from the server after the client's half close", () => {
+  it("still delivers the server's messages after the client's half-close", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");
     heard.stream.halfClose();
@@ -96,7 +96,7 @@ describe("a streaming call", () => {
     assert.equal(endOf(heard), 0);
   });
 
-  it("ends with a status after messages, and before any", () => {
+  it("delivers the server's error status, whether or not a message preceded it", () => {
     const { link, calls } = serving();
     const late = open(link, "/t.T/Open");
     const early = open(link, "/t.T/Open");
@@ -191,7 +191,7 @@ describe("a streaming call", () => {
 });
 
 describe("sending on a streaming call", () => {
-  it("sends large messages through small windows, streams taking turns", () => {
+  it("delivers large messages on two streams through small flow-control windows", () => {
     const { link, calls } = serving({ client: { limits: { streamWindowSize: 70_000 } } });
     const one = open(link, "/t.T/Open");
     const two = open(link, "/t.T/Open");
@@ -291,7 +291,7 @@ describe("sending on a streaming call", () => {
     assert.equal(call.sendFramed(large, 1), true, "a large message needs no company");
   });
 
-  it("is cancelled when a reader with a stall limit reads nothing", () => {
+  it("cancels the call after limitStalls() if the client stops reading, but not if the call is only idle", () => {
     const { link, calls } = serving({ server: { limits: { writeStallMs: Number.POSITIVE_INFINITY } } });
     const heard = open(link, "/t.T/Open");
     link.settle();

@@ -88,7 +88,7 @@ describe("a unary call", () => {
     }
   });
 
-  it("costs one write for all the replies to one chunk", () => {
+  it("uses one write for the replies to all requests that arrive in one chunk", () => {
     const link = new Link({}, echo);
     const asked = Array.from({ length: 100 }, (_, n) => ask(link, "/t.T/Echo", bytes(`m${n}`)));
     const before = link.serverEnd.writeCount;
@@ -128,7 +128,7 @@ describe("a unary call", () => {
     assert.deepEqual(asked.result?.trailers.getBytes("raw-bin"), new Uint8Array([0, 255]));
   });
 
-  it("shows the handler metadata, peer and deadline", () => {
+  it("exposes its metadata, peer and deadline to the handler", () => {
     const { link, calls } = waiting();
     const metadata = Metadata.of([
       ["token", "abc"],
@@ -153,7 +153,7 @@ describe("a unary call", () => {
 });
 
 describe("a unary call that does not succeed", () => {
-  it("ends with the deadline at both ends", () => {
+  it("fails with DEADLINE_EXCEEDED on the client at its deadline, and is cancelled on the server", () => {
     const { link, calls } = waiting();
     let cancels = 0;
     const asked = ask(link, "/t.T/Wait", bytes(""), { timeoutMs: 200 });
@@ -212,7 +212,7 @@ describe("a unary call that does not succeed", () => {
     assert.equal(asked[1]!.result?.ok, true);
   });
 
-  it("waits at the client for the server's limit of concurrent streams", () => {
+  it("is queued in the client while the server's stream limit is reached, and times out there", () => {
     const { link, calls } = waiting({ server: { limits: { streamCountMax: 2 } } });
     const asked = [1, 2, 3, 4].map(() => ask(link, "/t.T/Wait", bytes(""), { timeoutMs: 1000 }));
     link.settle();
@@ -244,7 +244,7 @@ describe("a graceful drain", () => {
     assert.equal(link.server.connectionCount, 0);
   });
 
-  it("ends at its timeout when a call does not", async () => {
+  it("ends at its timeout, and fails unfinished calls with UNAVAILABLE", async () => {
     const { link } = waiting();
     const asked = ask(link, "/t.T/Wait");
     link.settle();

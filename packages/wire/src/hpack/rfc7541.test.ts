@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { OutputBuffer } from "../lib/index.ts";
 import { HeaderField, HpackDecoder, HpackEncoder } from "./index.ts";
 
-/** The examples of RFC 7541 appendix C: name, table size, and per block its octets and fields. */
+/** The header lists of the example requests in RFC 7541, appendices C.3 and C.4. */
 const requests = [
   [
     [":method", "GET"],

@@ -14,7 +14,7 @@ const page = [
 const post = [[":method", "POST"], ...page.slice(1)] as const;
 const type = { field: new HeaderField("content-type", "text/plain"), repeats: false };
 
-/** A raw-frame client, and its requests that await a response. */
+/** Connects a raw-frame client to a server, which collects its HTTP requests in `asked`. */
 function start(limits: Partial<WireLimits> = {}, settings: readonly (readonly [number, number])[] = []) {
   const asked: HttpExchange[] = [];
   const link = RawLink.greeted(limits, settings, { bodySizeMax: 100, serve: (exchange) => asked.push(exchange) });
@@ -45,7 +45,7 @@ describe("a non-gRPC request", () => {
     assert.deepEqual([last?.type, last?.flags], [FrameType.data, 1]);
   });
 
-  it("arrives with a body in pieces", () => {
+  it("is served only after the last DATA frame, with its body reassembled", () => {
     const link = start();
     link.peer.headers(1, [...post, ["content-length", "6"]]);
     for (const part of ["ab", "cd", "ef"]) link.peer.frame(FrameType.data, 0, 1, new TextEncoder().encode(part));
@@ -68,7 +68,7 @@ describe("a non-gRPC request", () => {
     ["announced", "101"],
     ["sent", undefined],
   ] as const)
-    it(`is reported as too large once that is ${name}, and can get a response before it has ended`, () => {
+    it(`is reported as too large once an oversized body is ${name}, and can get a response before the body ends`, () => {
       const link = start();
       link.peer.headers(1, length === undefined ? post : [...post, ["content-length", length]]);
       if (length === undefined) link.peer.frame(FrameType.data, 0, 1, new Uint8Array(101));
@@ -112,7 +112,7 @@ describe("a non-gRPC request", () => {
     assert.equal(link.peer.goAway, undefined);
   });
 
-  it("can be refused, so that its client retries", () => {
+  it("is reset with REFUSED_STREAM when the handler calls refuse()", () => {
     const link = start();
     link.peer.headers(1, page, true);
     link.settle();
@@ -128,7 +128,7 @@ describe("a non-gRPC request", () => {
     assert.deepEqual([link.asked.length, link.peer.resets(1)], [0, [ErrorCode.cancel]]);
   });
 
-  it("shares the connection's bound for unfinished messages", () => {
+  it("is reset with ENHANCE_YOUR_CALM when the connection's unfinished bodies exceed assemblySizeMax", () => {
     const limits = { assemblySizeMax: 100_000, connectionWindowSize: 65_535, connectionWindowSizeMax: 65_535 };
     const link = RawLink.greeted(limits, [], { bodySizeMax: 50_000, serve: () => {} });
     for (let id = 1; id < 40; id += 2) {
@@ -141,7 +141,7 @@ describe("a non-gRPC request", () => {
 });
 
 describe("the response to a non-gRPC request", () => {
-  /** The window of a stream at first: SETTINGS_INITIAL_WINDOW_SIZE. */
+  /** Sets SETTINGS_INITIAL_WINDOW_SIZE, the initial window of a stream, to 10 bytes. */
   const smallWindow = [[4, 10]] as const;
 
   it("comes in pieces, as the client's window allows", () => {

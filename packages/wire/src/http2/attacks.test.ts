@@ -371,7 +371,7 @@ describe("time is bounded for", () => {
     assert.equal(link.server.connectionCount, 0);
   });
 
-  it("a peer that acknowledges the ping stays connected", () => {
+  it("a dead peer only: one that acknowledges the keepalive ping stays connected", () => {
     const link = RawLink.greeted();
     for (let count = 0; count < 3; count++) {
       link.advance(7_200_100);
@@ -396,7 +396,7 @@ describe("time is bounded for", () => {
     assert.equal(link.server.connectionCount, 0);
   });
 
-  it("no other state: a quiet connection with an open stream stays open", () => {
+  it("stalled connections only: a quiet connection with an open stream is still open after an hour", () => {
     const link = RawLink.greeted();
     link.peer.headers(1, to("/t.T/Open"));
     link.advance(3_600_000);

@@ -103,7 +103,7 @@ const connectionErrors: [string, number, (peer: RawPeer) => void][] = [
   ["a frame larger than we announced", ErrorCode.frameSizeError, (peer) => peer.frame(data, 0, 1, zeros(16385))],
 ];
 
-/** Violations that end one stream. */
+/** Returns the default request headers with one more field. */
 const withField = (name: string, value: string) => [...requestFields, [name, value] as const];
 const without = (name: string) => requestFields.filter(([known]) => known !== name);
 const streamErrors: [string, number, (peer: RawPeer) => void][] = [
@@ -381,7 +381,7 @@ describe("A ping", () => {
     assert.ok(pongs(link).length === 1 && sentBytes > 16_384 && sentBytes < 17_000, `${sentBytes} bytes`);
   });
 
-  it("is acknowledged although another follows it", () => {
+  it("is still acknowledged if a second ping arrives while its acknowledgement is delayed", () => {
     const link = RawLink.greeted();
     call(link, 1);
     for (const first of [1, 3]) link.peer.frame(ping, 0, 0, zeros(8).fill(first));

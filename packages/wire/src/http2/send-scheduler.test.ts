@@ -44,7 +44,7 @@ test("small messages that wait for a stalled reader do not keep their slabs aliv
   assert.deepEqual(received.slice(-sent.length), sent);
 });
 
-test("the end of a large message that exhausted the window does not keep all of it alive", () => {
+test("the queued tail of a message that exhausted the window does not keep the whole message's buffer alive", () => {
   const { link, call } = stalledCall();
   // A reader that is paused returns no credit for a stream that already has an unread message.
   call.send(Uint8Array.of(1));

@@ -37,7 +37,7 @@ test("a stream table behaves like a Map, and lists streams in ID order", () => {
   );
 });
 
-test("a stream that was never opened can be removed", () => {
+test("removing a stream that is not in the table leaves its size unchanged", () => {
   const table = new StreamTable();
   table.add(streamOf(1));
   table.remove(streamOf(33));

@@ -49,7 +49,7 @@ test("large requests are throttled while the handlers have no capacity, and smal
   assert.equal(okCount(), 40);
 });
 
-test("all requests succeed without an expiry, whatever their sizes and whichever others are cancelled", () => {
+test("uploads of any size succeed without waiting for a reservation to expire, whichever others are cancelled", () => {
   const request = fc.tuple(fc.nat(3), fc.integer({ min: 1, max: 2 * mib }), fc.boolean());
   const property = fc.property(fc.array(request, { minLength: 10, maxLength: 30 }), (drawn) => {
     const { handlers, send, run, okCount } = start();

@@ -25,7 +25,7 @@ function start(more: Partial<WireLimits> = {}) {
 }
 
 describe("large requests that share a connection", () => {
-  it("all succeed, whatever their sizes and whichever are cancelled", () => {
+  it("succeed whatever their sizes while others are cancelled, and the initial window is restored afterwards", () => {
     const size = fc.oneof(fc.integer({ min: 1, max: 10_000 }), fc.integer({ min: 10_000, max: 2 * mib }));
     const requests = fc.array(fc.tuple(size, fc.nat(4)), { minLength: 20, maxLength: 40 });
     const bytes = new Uint8Array(2 * mib);
@@ -83,7 +83,7 @@ describe("large requests that share a connection", () => {
     assert.equal(echoCount, 101);
   });
 
-  it("may each be larger than the whole budget", () => {
+  it("succeed even if each is larger than assemblySizeMax", () => {
     const { link, send, okCount } = start({ messageSizeMax: 16 * mib });
     for (let count = 0; count < 3; count++) send("Now", new Uint8Array(10 * mib));
     link.settle();

@@ -54,7 +54,7 @@ describe("the connection's receive window", () => {
 });
 
 describe("an abuse budget", () => {
-  it("allows the burst, then the rate", () => {
+  it("allows an initial burst, refills at its rate up to the burst size, and grows with earn()", () => {
     const budget = new AbuseBudget({ burst: 10, perSecond: 2, nowMs: 0 });
     const allowed = (nowMs: number) => {
       let count = 0;

@@ -111,7 +111,7 @@ describe("this server and @grpc/grpc-js return the same responses to the same ca
   });
 
   it("a deadline", async () => {
-    // Only the code: which end notices first, and with that the text, is a race.
+    // Compare only the status code: the message depends on whether the client or the server times out first.
     const code = await both((client) => {
       return new Promise((resolve) => {
         const done = (result: UnaryResult) => resolve(result.ok ? 0 : result.code);

@@ -104,7 +104,7 @@ describe("@grpc/grpc-js as client of this server", () => {
     assert.deepEqual(sizes, [3, 200_000, 0, 16_384]);
   });
 
-  it("shares the port with HTTP/1.1, connections kept alive", async () => {
+  it("shares the port with an HTTP/1.1 client, which gets responses to two consecutive requests", async () => {
     for (const path of ["/a", "/b"]) {
       const response = await fetch(`http://${listener.address}${path}`);
       assert.equal(await response.text(), `plain ${path}`);

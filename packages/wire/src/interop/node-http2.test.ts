@@ -17,7 +17,7 @@ describe("node:http2 (nghttp2) as client", () => {
     });
     const listener = await listen({ host: "127.0.0.1", onHttp2: (s) => server.accept(s), onHttp1: (s) => s.destroy() });
     const session = connect(`http://${listener.address}`);
-    // Five-bit letters around it make the coded form the shorter one, so that it is used.
+    // Surround each octet with letters that have five-bit codes, so that Huffman coding is shorter and nghttp2 uses it.
     const values: Record<string, string> = {};
     for (let octet = 0x21; octet < 0x100; octet++) {
       if (octet === 0x7f) continue;

@@ -144,7 +144,7 @@ describe("third-party clients", () => {
     await using(t, run("curl", args), ({ stdout }) => assert.equal(stdout, "2 415"));
   });
 
-  it("curl speaks HTTP/1.1 on the same port, POST and pipelined bytes included", async (t) => {
+  it("curl gets responses to an HTTP/1.1 POST and a following GET on the gRPC port", async (t) => {
     const args = ["-s", "--http1.1", `${url}/a`, "-d", "x", "--next", "-s", "--http1.1", `${url}/b`];
     await using(t, run("curl", args), ({ stdout }) => assert.equal(stdout, "plain /aplain /b"));
   });
@@ -172,7 +172,7 @@ describe("third-party clients", () => {
     await using(t, run("h2load", args), ({ stdout }) => assert.match(stdout, /5000 succeeded, 0 failed, 0 errored/));
   });
 
-  it("gRPC's C core makes every kind of call", async (t) => {
+  it("gRPC's C core makes unary, compressed, failing and bidirectional calls, and sends metadata", async (t) => {
     const grpcio = await run("/usr/bin/python3", ["-c", "import grpc"]);
     const outcome =
       "code" in grpcio && grpcio.code === 0

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { retainable } from "./retainable.ts";
 
-test("the result has the same bytes, and keeps at most twice its length alive", () => {
+test("the result of retainable() has the same bytes, and keeps at most twice its length alive", () => {
   for (const slab of [new Uint8Array(4096), Buffer.alloc(4096)]) {
     for (let at = 0; at < slab.length; at++) slab[at] = at % 251;
 
@@ -16,7 +16,7 @@ test("the result has the same bytes, and keeps at most twice its length alive", 
   }
 });
 
-test("an array that fills most of its buffer is not copied", () => {
+test("retainable() does not copy an array that fills half of its buffer", () => {
   const view = new Uint8Array(4096).subarray(0, 2048);
 
   assert.equal(retainable(view), view);

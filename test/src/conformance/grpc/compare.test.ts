@@ -17,7 +17,7 @@ test("changed, missing and surplus values are each reported with their path", ()
   );
 });
 
-test("a remaining TTL may differ by 3 s or a tenth, but not in its JSON type", () => {
+test("a remaining TTL may differ from the recording by 3 s or 10 %, but must have the same JSON type", () => {
   const accepted = (want: string, candidates: string[]) =>
     candidates.filter((got) => compareResponse(want, got).length === 0);
 

@@ -17,7 +17,7 @@ afterEach(() => {
   for (const { complaints } of worlds.splice(0)) assert.deepEqual(complaints, []);
 });
 
-/** Starts production with a key, and writes to it. */
+/** Starts a production cluster with an encrypted backup, and writes to it. */
 async function fixture(size = 1) {
   const world = new OperatorWorld(1);
   worlds.push(world);
@@ -42,7 +42,7 @@ async function fixture(size = 1) {
   return { world, production, idle, write, act, standings };
 }
 
-test("a drill next to an idle production stays a side branch, also after production is killed", async () => {
+test("the timeline of a restore drill stays a side branch while production is idle, and after production is killed", async () => {
   const { world, production, write, act, standings } = await fixture();
   const drill = await act("drill");
   await write(drill);
@@ -53,7 +53,7 @@ test("a drill next to an idle production stays a side branch, also after product
   assert.match(readingOf((await world.archive.restore()).state).value, /^production/);
 });
 
-test("a drill is a side branch even if its first notice is lost", async () => {
+test("the timeline of a restore drill is a side branch even if the first upload of its notice is lost", async () => {
   const { world, act, standings } = await fixture();
   const { objects } = world.archive;
   const set = objects.set.bind(objects);
@@ -66,7 +66,7 @@ test("a drill is a side branch even if its first notice is lost", async () => {
   assert.deepEqual(await standings(), ["default", "side branch"]);
 });
 
-test("a restore after a disaster becomes the default, until the old cluster returns and an operator must choose", async () => {
+test("a restored cluster's timeline becomes the default; if the old cluster returns, an operator must choose one", async () => {
   const { world, production, idle, act, standings } = await fixture();
   const restored = await act("restore after a disaster");
   assert.deepEqual([await standings(), statusOf(restored).error], [["superseded", "default"], undefined]);
@@ -106,7 +106,7 @@ test("production, its clone and its replica all report a fork", async () => {
     assert.match(statusOf(site).error!, /more than one history/, "a new key decides nothing");
 });
 
-test("a leader without the key uploads nothing, and another member takes over", async () => {
+test("a leader without the backup key reports that it is missing, and another member takes over the backup", async () => {
   const { world, production, idle, write } = await fixture(3);
   const at = production.hosts.findIndex(({ process }) => process!.member!.isLeader);
   production.hosts[at]!.keys = [];
@@ -119,7 +119,7 @@ test("a leader without the key uploads nothing, and another member takes over", 
   assert.deepEqual(readingOf((await world.archive.restore()).state), readingOf(production.members[0]!));
 });
 
-test("a rotation keeps the timeline and its earlier points, and a replica without the new key reports that it is missing", async () => {
+test("a backup key rotation keeps the timeline and its restore points, and a replica without the new key reports that", async () => {
   const { world, production, idle, write, act, standings } = await fixture();
   const replica = await act("add a replica");
   const { replica: role } = replica.members[0]!;
@@ -136,7 +136,7 @@ test("a rotation keeps the timeline and its earlier points, and a replica withou
   assert.deepEqual(await standings(), ["default"]);
 });
 
-test("a key that is replaced starts a timeline, which a replica with that key follows", async () => {
+test("replacing the backup key without keeping the old one starts a new timeline, which a replica with the new key follows", async () => {
   const { world, production, idle, write, act, standings } = await fixture();
   const replica = await act("add a replica");
   for (const site of [production, replica]) site.hosts[0]!.keys = ["key1"];

@@ -53,7 +53,7 @@ class Site extends OperationsWorld {
     return requestRejoin(volume.disk, { dataDir, keepsData });
   }
 
-  /** Returns a stopped machine at a new address, with production's flags and then these. */
+  /** Returns a stopped machine at a new address, with production's flags followed by `flags`. */
   stranger(name: string, flags: readonly string[] = []): Machine {
     return new Machine(this, { name, host: this.newHost(), flags: () => [...this.flagsFor(this.machines), ...flags] });
   }
@@ -86,7 +86,7 @@ test("a new member with another cluster name waits, and one without a name joins
   await site.converge();
 });
 
-test("a refused clone stays out while its original is down", async () => {
+test("a refused clone is still refused when it restarts while its original is down", async () => {
   const site = await Site.start();
   const original = site.leader;
   const clone = site.clone(original);
@@ -119,7 +119,7 @@ test("--keep-data makes a refused copy the member, and its original is refused f
   clone.start();
   await site.waits(clone, "copy");
 
-  // A new leader does not expect the entries that the original has acknowledged since.
+  // Force an election: the current leader expects the entries that the original acknowledged after it was cloned.
   site.retire(original);
   site.leader.crash();
   site.machines.push(clone);
@@ -216,7 +216,7 @@ test("a cluster of one that reuses the address of another cluster's dead member 
   assert.ok(other.member?.isLeader);
 });
 
-test("a dead learner gives its slot to a member that has lost its disk", async () => {
+test("a dead learner does not prevent a member that has lost its disk from rejoining", async () => {
   const site = await Site.start();
   const learner = site.stranger("learner");
   learner.start();
@@ -240,7 +240,7 @@ test("replacing all machines one by one leaves at most one dead voter", async ()
   assert.deepEqual(site.leader.member!.membership.voters.map(({ name }) => name).sort(), ["m2", "m3", "m4", "m5"]);
 });
 
-test("with --target-voters, a further member stands by until a voter fails", async () => {
+test("with --target-voters, a surplus member stays a learner until a voter fails", async () => {
   const site = await Site.start();
   const standby = site.addMachine();
   for (const machine of site.machines) {
@@ -267,7 +267,7 @@ test("a member that was removed automatically joins again without exiting", asyn
 });
 
 for (const how of ["while it runs", "while it is down", "with etcd leave"]) {
-  test(`a member that a person removes ${how} stays out until etcdutl rejoin`, async () => {
+  test(`a member that an operator removes ${how} stays out until etcdutl rejoin`, async () => {
     const site = await Site.start();
     const [removed] = site.followers;
     const { memberId } = removed.member!;

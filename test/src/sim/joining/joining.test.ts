@@ -1,4 +1,4 @@
-/** Scripted situations of joining, on the hosts of the operator model. */
+/** Scripted scenarios of bootstrapping, joining and quorum recovery, on the hosts of the joining model. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { baseOptions } from "@etcd-ts/server/testing";
@@ -129,7 +129,7 @@ test("a member whose advertised URL does not reach it is neither added nor updat
   assert.deepEqual(world.actions, { bootstrap: 3 });
 });
 
-test("members that all move at once find each other and update their URLs", async () => {
+test("members that all change their peer URLs at once find each other again, and none is replaced", async () => {
   const { world, hosts, converge } = await clusterOf(3);
   for (const host of hosts) {
     host.kill();
@@ -264,7 +264,7 @@ test("quorum recovery on all members at once does not split the cluster", async 
   assert.ok((world.actions["recover-quorum"] ?? 0) <= 1);
 });
 
-test("a recovery that is requested while the member starts does not wait for a later start", async () => {
+test("a recovery requested while the member waits to start is canceled by that start, and has no effect on the next", async () => {
   const { world, hosts, logged, converge } = await clusterOf(3);
   hosts[0].kill();
   const lock = await hosts[0].disk.lockDirectory(dataDir);

@@ -4,7 +4,7 @@ import { checkPinnedSeed } from "@etcd-ts/raft/testing";
 import type { JoiningWorld } from "./joining-world.ts";
 import { simulateJoining } from "./simulate-joining.ts";
 
-/** Requires a pinned seed to end in the complaint once `mutate` has changed its world. */
+/** Asserts that the pinned seed produces the expected complaint after `mutate` has injected a bug. */
 function isNoticed(
   t: TestContext,
   pin: { seed: number; complaint: RegExp },
@@ -17,11 +17,11 @@ function isNoticed(
   return checkPinnedSeed(t, { seed: pin.seed, seedsMax: 40, shows });
 }
 
-test("the model passes on correct members", async () => {
+test("the joining model reports no violation when no bug is injected", async () => {
   for (let seed = 1; seed <= 4; seed++) assert.deepEqual((await simulateJoining(seed)).complaints, [], `seed ${seed}`);
 });
 
-test("it detects members that bootstrap without the peers that are down", (t) =>
+test("the joining model detects members that bootstrap without the peers that are down", (t) =>
   isNoticed(t, { seed: 7, complaint: /two clusters/ }, (world) => {
     world.optionsOf = () => {
       const urls = world.hosts.filter(({ url }) => world.network.ends.has(url)).map(({ url }) => url);
@@ -29,7 +29,7 @@ test("it detects members that bootstrap without the peers that are down", (t) =>
     };
   }));
 
-test("it detects a leader that replaces a live member", (t) =>
+test("the joining model detects a leader that replaces a live member", (t) =>
   isNoticed(t, { seed: 1, complaint: /hits a live member|loses the quorum/ }, (world) => {
     const started = world.started.bind(world);
     world.started = (host, member) => {
@@ -41,7 +41,7 @@ test("it detects a leader that replaces a live member", (t) =>
     };
   }));
 
-test("it detects a write that is acknowledged without being proposed", (t) =>
+test("the joining model detects a write that is acknowledged without being proposed", (t) =>
   isNoticed(t, { seed: 3, complaint: /has lost the acknowledged write/ }, (world) => {
     const started = world.started.bind(world);
     world.started = (host, member) => {

@@ -36,7 +36,7 @@ test("a put that is superseded within the compacted revision may be missing, als
   assert.deepEqual(complaintsOf([], [put("b"), deletion("b")]), []);
 });
 
-test("the final state of the compacted revision is never missing", () => {
+test("a watch that misses a key's final put in the compacted revision is reported", () => {
   assert.match(complaintsOf([put("b")])[0]!, /^watch of step 1: was told/);
   assert.match(complaintsOf([])[0]!, /^watch of step 1: missed .* before progress at 2$/);
 });

@@ -26,14 +26,14 @@ test("concurrent writes may be acknowledged in any order", () => {
   assert.deepEqual(complaints, []);
 });
 
-test("a loss without an announcement is a violation", () => {
+test("the loss of an acknowledged write is a violation if no recovery command announced it", () => {
   const { complaints, writeAt } = setUp();
 
   writeAt("b", [0]);
   assert.match(complaints.join(), /b has lost the acknowledged write 1/);
 });
 
-test("both sides of an announced fork may go on, and the fork is counted once", () => {
+test("both sides of an announced fork may accept writes, and the fork is counted once", () => {
   const { ledger, complaints, excuses, writeAt } = setUp();
   ledger.announce({ kept: [0], discardsOthers: false });
 
@@ -43,7 +43,7 @@ test("both sides of an announced fork may go on, and the fork is counted once", 
   assert.deepEqual(excuses.counts, { "announced loss of writes": 1 });
 });
 
-test("an announcement does not cover a write that it has promised to keep", () => {
+test("an announced loss does not excuse losing a write that the announcement promised to keep", () => {
   const { ledger, complaints, writeAt } = setUp();
   ledger.announce({ kept: [0, 1], discardsOthers: true });
 
@@ -51,7 +51,7 @@ test("an announcement does not cover a write that it has promised to keep", () =
   assert.match(complaints.join(), /b has lost the acknowledged write 1/);
 });
 
-test("an announcement does not cover a fork at a later state", () => {
+test("an announced loss does not excuse a fork that begins at a later write", () => {
   const { ledger, complaints, writeAt } = setUp();
   ledger.announce({ kept: [0], discardsOthers: true });
   writeAt("a", [0, 1]);
@@ -61,7 +61,7 @@ test("an announcement does not cover a fork at a later state", () => {
   assert.match(complaints.join(), /b has lost the acknowledged write 3/);
 });
 
-test("a member changes to the other side of a fork only if the operator has agreed", () => {
+test("a member that discards its writes to join the other side of a fork is a violation unless the operator agreed", () => {
   for (const discardsOthers of [false, true]) {
     const { ledger, complaints, writeAt } = setUp();
     ledger.announce({ kept: [0], discardsOthers });
@@ -72,7 +72,7 @@ test("a member changes to the other side of a fork only if the operator has agre
   }
 });
 
-test("a change of sides is excused only if the survivor of a rival recovery has the member's last write", () => {
+test("after two competing recoveries, a member may discard its last write only if the other recovery's survivor has it", () => {
   for (const writes of [[0], [0, 1]]) {
     const { ledger, complaints, writeAt } = setUp();
     ledger.announce({ kept: [0], discardsOthers: false });
@@ -83,7 +83,7 @@ test("a change of sides is excused only if the survivor of a rival recovery has 
   }
 });
 
-test("a blind spot excuses only a fork that begins at one of its writes", () => {
+test("ledger.excuse() excuses only a fork that begins at a write that it covers", () => {
   const { ledger, complaints, excuses, writeAt } = setUp();
   ledger.excuse({ name: "reverted disk", covers: (write) => write === 1 });
 

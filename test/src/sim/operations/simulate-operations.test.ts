@@ -94,7 +94,7 @@ const pins: readonly Pin[] = [
   },
 ];
 
-test("the model passes on correct members", async () => {
+test("the operations model reports no violation when no bug is injected", async () => {
   for (let seed = 1; seed <= 6; seed++)
     assert.deepEqual((await simulateOperations(seed)).complaints, [], `seed ${seed}`);
 });
@@ -115,5 +115,5 @@ for (const { defect, mutate, features, script, seed: pinned, complaint } of pins
     assert.deepEqual((await simulateOperations(seed, { features, script })).complaints, [], "without the defect");
     return true;
   };
-  test(`it notices ${defect}`, (t) => checkPinnedSeed(t, { seed: pinned, seedsMax: 40, shows }));
+  test(`the operations model detects ${defect}`, (t) => checkPinnedSeed(t, { seed: pinned, seedsMax: 40, shows }));
 }

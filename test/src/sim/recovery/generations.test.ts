@@ -22,7 +22,7 @@ async function splitCluster({ joins = true, acceptsLoss = false, usesFlag = fals
 }
 
 for (const setup of [{ joins: true }, { joins: false }, { joins: false, usesFlag: true }]) {
-  test(`a live majority keeps its writes and waits, until the operator chooses it (${JSON.stringify(setup)})`, async () => {
+  test(`after a minority's recovery, the majority waits, and resumes with its writes on --keep-data (${JSON.stringify(setup)})`, async () => {
     const { site, leader, follower, second } = await splitCluster(setup);
     site.isolate();
     for (const machine of [leader, second]) await site.waits(machine, "generation");
@@ -52,14 +52,14 @@ test("restarted members wait even if they forgot the commit of their last write,
   assert.equal(leader.member!.membership.generations.length, 1);
 });
 
-test("members follow by themselves if the recovery accepted the loss", async () => {
+test("the other members discard their newer writes and rejoin automatically if the recovery accepted the loss", async () => {
   const { site, leader } = await splitCluster({ acceptsLoss: true });
   site.isolate();
   await site.startAll();
   assert.equal(site.has(leader, "new"), false);
 });
 
-test("members without further writes follow one recovery after another", async () => {
+test("members that have no newer writes rejoin automatically after each of two consecutive recoveries", async () => {
   const { site, leader, follower, second } = await RecoverySite.start();
   for (const survivor of [follower, second]) {
     await site.put(leader, survivor.name);
@@ -123,7 +123,7 @@ test("of two members that were recovered separately, the returning one waits", a
   await site.waits(leader, "generation");
 });
 
-test("a request is void for a later log position, for another member, and if it is unreadable", async () => {
+test("a recovery request is canceled if the log has advanced since, if it is another member's, or if it is truncated", async () => {
   const { site, leader, follower, second } = await RecoverySite.start();
   await site.recover(follower);
   const request = follower.volume.disk.contents(requestPath);
@@ -249,7 +249,7 @@ test("a member that restarts without a quorum gives that as the reason why its b
   assert.match(leader.member!.backupStatus()!.error!, /has not caught up with a leader/);
 });
 
-test("a former leader reports the loss from its commit index on, because the others have replaced its last entries", async () => {
+test("recovering a former leader reports a loss after its commit index, because the others have replaced its later entries", async () => {
   const { site, leader, follower } = await RecoverySite.start();
   const commit = leader.member!.appliedIndex;
   site.isolate(leader);

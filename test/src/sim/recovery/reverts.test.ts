@@ -20,7 +20,7 @@ async function revertedCluster({ isCommitStored }: { readonly isCommitStored: bo
   return cluster;
 }
 
-/** Starts a member that connects to its peers, but cannot win an election yet, so that the others would be first. */
+/** Starts a member that connects to its peers, but drops their Raft messages until `receivesMessages` is set. */
 async function startSlowPeer(site: RecoverySite, machine: Machine) {
   const peer = { receivesMessages: false };
   machine.start();
@@ -72,7 +72,7 @@ for (const [way, writeCount] of [
   ["entries", 1],
   ["a snapshot", 60],
 ] as const) {
-  test(`a member keeps the write that its cluster has lost, when it would catch up from ${way}`, async () => {
+  test(`a member with a write that its cluster has lost waits for an operator instead of catching up from ${way}`, async () => {
     const { site, leader, follower, second } = await revertedCluster({ isCommitStored: true });
     follower.start();
     second.start();

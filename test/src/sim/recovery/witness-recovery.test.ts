@@ -1,4 +1,4 @@
-/** Recoveries of a pair with a witness, and holders that return without their data. */
+/** Recoveries of two members with a witness, and witness holders that restart with lost or outdated data. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Machine } from "../operations/machine.ts";
@@ -18,7 +18,7 @@ async function degradedPair() {
 }
 
 for (const way of ["tool", "flag"]) {
-  test(`the ${way} keeps the last write of a pair after a power cut and the loss of the witness`, async () => {
+  test(`the recovery ${way} keeps the last write of a pair after a power cut and the loss of the witness`, async () => {
     const { site, leader, follower } = await RecoverySite.start(pair);
     await site.put(leader, "last");
     site.stopAll();
@@ -58,7 +58,7 @@ test("a recovery that promised no loss is canceled if the other member has run a
   assert.ok(site.has(follower, "new"));
 });
 
-test("the tool and the flag refuse a recovery while the holder is running", async () => {
+test("recover-quorum and --force-new-cluster refuse a recovery while the witness holder is running", async () => {
   const { site, leader, follower } = await degradedPair();
   assert.equal((await site.recover(follower)).outcome, "refused");
 
@@ -73,7 +73,7 @@ test("the tool and the flag refuse a recovery while the holder is running", asyn
   await site.logged(/--force-new-cluster is left over/);
 });
 
-test("a recovery that accepts the loss stops a running holder before it serves", async () => {
+test("a recovery that accepts the loss fences and stops a running witness holder before the survivor serves", async () => {
   const { site, leader, follower } = await degradedPair();
   await site.recover(follower, { acceptsLoss: true });
   await site.startAlone(follower);
@@ -91,7 +91,7 @@ test("a witness that was unreachable during a recovery is fenced when it returns
   await site.waits(leader, "fenced");
 });
 
-test("the loss of a stopped holder's writes is announced, and the holder keeps them", async () => {
+test("a recovery without the witness holder reports a likely loss, and the holder waits for an operator when it returns", async () => {
   const { site, leader, follower } = await degradedPair();
   leader.stop();
   assert.equal((await site.recover(follower)).plan?.loss, "likely");
@@ -113,7 +113,7 @@ test("a forced start on a fresh copy of the holder leaves the original and its w
 });
 
 for (const state of ["empty", "reverted"]) {
-  test(`a holder that returns ${state} elects nobody, until it has its data back`, async () => {
+  test(`no leader is elected while the witness holder's disk is ${state}, until the holder has its data back`, async () => {
     const { site, leader, follower } = await degradedPair();
     const image = state === "empty" ? new Volume(site.world.random) : leader.volume.copy();
     await site.pass(12_000);
@@ -145,7 +145,7 @@ test("a pair that restarts elects a leader although the witness hangs", async ()
 });
 
 for (const role of ["leader", "follower"] as const) {
-  test(`a ${role} that is reverted to just before it took the witness elects nobody`, async () => {
+  test(`no leader is elected if a ${role}'s disk is reverted to just before it took the witness`, async () => {
     const { site, ...roles } = await RecoverySite.start(pair);
     const holder = roles[role];
     const other = role === "leader" ? roles.follower : roles.leader;

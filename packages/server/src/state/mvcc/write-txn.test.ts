@@ -8,7 +8,7 @@ import { MvccStore } from "./index.ts";
 const noLeases = { exists: () => false, attach() {}, detach() {} };
 const keyOf = (n: number) => Uint8Array.of(1, n >> 8, n);
 
-test("a transaction that deletes very many keys keeps no events, and yields them from the store in order", () => {
+test("a transaction that deletes 9,000 keys returns its events in order, as an iterable instead of an array", () => {
   const parts = {
     backend: new MemoryBackend(),
     clock: new FakeClock(),

@@ -42,7 +42,7 @@ function fixture() {
   return { backend, clock, store, quotas, set, write, usage };
 }
 
-test("a rejection names the prefix, the limit and the use; below a lowered quota, writes may only shrink", () => {
+test("a prefix over its quota accepts only writes that do not add usage, and a rejection names the prefix, usage and limit", () => {
   const { set, write } = fixture();
   write(put("\xff/a", 97), put("\xff/b", 97));
   set("\xff", { maxBytes: 50, maxKeys: 1 });
@@ -94,7 +94,7 @@ test("random transactions are rejected exactly when their net effect exceeds a n
   assert.deepEqual(new QuotaStore({ backend, store }).prefixes.list(), tracked);
 });
 
-test("the bytes of any interval are counted across the levels of the key index", () => {
+test("countBytes() sums the key and value sizes of a range, also across node boundaries of the key index", () => {
   const { store, write } = fixture();
   const keyOf = (number: number) => String(number).padStart(5, "0");
   const sizes = Array.from({ length: 20_000 }, (_, at) => 5 + (at % 7));
@@ -142,7 +142,7 @@ test("usage adds up directories like du, with history until it is compacted, als
   assert.deepEqual(await usage("", { depth: 1 }), ["/a/ 2 20 0", " 3 25 0"]);
 });
 
-test("usage keeps the largest of many directories, across slices and leaves", async () => {
+test("a usage scan of 40,000 directories with a limit returns the largest ones, the total, and the number omitted", async () => {
   const { write, usage } = fixture();
   const names = Array.from({ length: 40_000 }, (_, at) => `${String(at).padStart(5, "0")}/k`);
   write(...names.map((name, at) => put(name, at === 7 ? 93 : at === 39_000 ? 193 : 3)));
@@ -160,7 +160,7 @@ test("only a limit on written bytes needs an entry kind that earlier releases la
   assert.deepEqual([kindOf({ writes: 1 }), kindOf({ writes: 1, writeBytes: 1 })], ["quota", "write-bytes"]);
 });
 
-test("limit names are stored as connections report them, and those that could never match are rejected", () => {
+test("canonicalLimitName() normalizes wildcards and IP addresses, and rejects names that could never match a client", () => {
   const given = ["*", "system:node:a", "[2001:DB8:0::1]", "addr:::ffff:10.0.0.1", "user:10.0.0.1:80", "addr:local"];
   const stored = ["default", "system:node:a", "2001:db8::1", "addr:10.0.0.1", "user:10.0.0.1:80", "addr:local"];
   assert.deepEqual(given.map(canonicalLimitName), stored);
@@ -168,7 +168,7 @@ test("limit names are stored as connections report them, and those that could ne
     assert.throws(() => canonicalLimitName(name), { code: "invalidLimit" }, name);
 });
 
-test("a name of an unknown kind is rejected for a new limit, and still names a stored one", () => {
+test("a name of an unknown kind, such as role:app, is rejected for a new rate limit but accepted for an existing one", () => {
   for (const name of ["role:app", "group:dev", "ip:10.0.0.1", "User:alice", "CN=web"]) {
     assert.throws(() => newLimitName(name), { code: "invalidLimit" }, name);
     assert.equal(canonicalLimitName(name), name);
@@ -176,7 +176,7 @@ test("a name of an unknown kind is rejected for a new limit, and still names a s
   for (const name of ["user:role:app", "cn:web", "system:node:a", "default"]) assert.equal(newLimitName(name), name);
 });
 
-test("a quota that has missed a change of the store stops the member", () => {
+test("an assertion fails when a quota's tracked usage has missed a write to the store", () => {
   const { store, set, write } = fixture();
   set("a", { maxKeys: 5 });
   const { onResize } = store;

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { withEmptyValues } from "./empty-values.ts";
 
-test("values become empty and nothing else changes, whatever keys and values contain", () => {
+test("withEmptyValues() empties the values in an event's JSON and changes nothing else, whatever keys and values contain", () => {
   const text = fc.array(fc.constantFrom('"', "\\", '"value":', "value", ":", "é", "}")).map((parts) => parts.join(""));
   const node = fc.record({ key: text, value: text, modifiedIndex: fc.nat() }, { noNullPrototype: true });
 

@@ -69,7 +69,7 @@ test("a restart loads no large value of the history, and serves them all", async
   }
 });
 
-test("a snapshot has the newest events that fit its bound, and at least one, wherever the ring ends", async () => {
+test("a snapshot has the newest events that fit in historyBytesMax, and at least one, also after the ring buffer wraps", async () => {
   for (const count of [1, 5, 999, 1000, 1001, 1700]) {
     const { backend } = await rewritten({ count, chars: 10 });
     const indexesWithin = (historyBytesMax: number) => {

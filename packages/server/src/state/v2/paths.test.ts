@@ -20,7 +20,7 @@ const cleaned = [
 for (const [path, expected] of cleaned)
   test(`cleanPath(${JSON.stringify(path)}) is ${expected}`, () => assert.equal(cleanPath(path), expected));
 
-test("compareKeys() orders as the bytes of UTF-8 do", () => {
+test("compareKeys() orders strings by their UTF-8 bytes", () => {
   fc.assert(
     fc.property(fc.string({ unit: "binary" }), fc.string({ unit: "binary" }), (left, right) => {
       const expected = Math.sign(Buffer.compare(Buffer.from(left), Buffer.from(right)));

@@ -38,7 +38,7 @@ const request = fc.record({
   refresh: maybe,
 });
 
-test("a request that is classified as unchanged by encoding is decoded from the log unchanged", () => {
+test("any request that isReadAlike() accepts round-trips through encoding unchanged", () => {
   fc.assert(
     fc.property(request, (fields) => {
       const one = Request.create(fields);
@@ -48,7 +48,7 @@ test("a request that is classified as unchanged by encoding is decoded from the 
   );
 });
 
-test("ordinary client requests survive encoding unchanged, but invalid Unicode does not", () => {
+test("isReadAlike() accepts an ordinary request, and rejects lone surrogates and an expiration outside int64", () => {
   assert.ok(
     isReadAlike(Request.create({ method: "PUT", path: "/1/é😀", val: "x".repeat(300), expiration: 2n ** 62n })),
   );

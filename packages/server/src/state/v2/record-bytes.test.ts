@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { RecordBytes } from "./record-bytes.ts";
 
-test("records match a plain encoder's, and are not overwritten by later records", () => {
+test("RecordBytes encodes text as TextEncoder does, and a later record does not overwrite an earlier one", () => {
   const text = fc.oneof(
     fc.string({ unit: "grapheme", maxLength: 60 }),
     fc.constantFrom("é".repeat(6000), "", "a".repeat(9000)),

@@ -65,7 +65,7 @@ for (const [version, isThere] of [
   ["3.4.0", true],
   ["3.7.0", false],
 ] as const)
-  test(`cluster version ${version} is ${isThere ? "kept" : "left out, for etcd 3.4 would not start from it"}`, async () => {
+  test(`a snapshot's cluster version ${version} is ${isThere ? "kept" : "left out, for etcd 3.4 would not start from it"}`, async () => {
     const { backend } = await filled([
       { path: "/0/version", val: version },
       { path: "/1/version", val: version },
@@ -75,7 +75,7 @@ for (const [version, isThere] of [
     assert.ok(text.includes('"/1/version"'));
   });
 
-test("a member of 3.6 or later gets only the member records and the cluster version", async () => {
+test("a snapshot for a member of 3.6 or later has the member records and the cluster version, but no client keys", async () => {
   const { backend } = await filled([{ path: "/0/version", val: "3.6.0" }, { path: "/0/members/1" }, { path: "/1/a" }]);
   const text = JSON.stringify(parsed(storedSnapshotPieces(backend.view(), { release: "3.6.5" }))["Root"]);
   assert.match(text, /"\/0\/version"/);
@@ -93,7 +93,7 @@ test("the deepest possible tree is written and read without recursion", async ()
   assert.equal(other.index, store.index);
 });
 
-test("a large tree is read in small steps: no step reads more than a few hundred records or a piece of text", async () => {
+test("the snapshot of a large tree is produced in steps that each read at most 250 records and yield under 200 kB", async () => {
   const requests = Array.from({ length: 5_000 }, (_, i) => ({ path: `/1/d${i % 7}/${i}`, val: "x".repeat(100) }));
   const { backend } = await filled(requests);
   const view = backend.view();
@@ -120,7 +120,7 @@ test("a large tree is read in small steps: no step reads more than a few hundred
   assert.ok(piecesMax > 100_000 && piecesMax < 200_000, `a piece of ${piecesMax} bytes`);
 });
 
-test("a store that lacks a directory is corrupt", async () => {
+test("producing a snapshot throws V2CorruptError if a node's parent directory is missing from the store", async () => {
   const { backend } = await filled([{ path: "/1/a/b" }]);
   const view = backend.view();
   const lacking: TreeView = {

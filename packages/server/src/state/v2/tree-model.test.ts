@@ -97,7 +97,7 @@ test("every sequence of operations has the same outcomes and nodes as in the nai
   );
 });
 
-test("a store reopened from its bucket, and one restored from a snapshot, is the same store", async () => {
+test("a store that is reopened from its bucket or restored from a snapshot equals the original, except for statistics", async () => {
   await fc.assert(
     fc.asyncProperty(operations, operations, async (before, after) => {
       const backend = new MemoryBackend();

@@ -13,7 +13,7 @@ function entries(backend: MemoryBackend): { key: Uint8Array; value: Uint8Array }
   return backend.slice(buckets.v2, { start: new Uint8Array(0), limit: 100_000 });
 }
 
-test("a long and deep key writes little more than its own length", async () => {
+test("a key that is 900 directories deep is stored in less than five times its length, and can be read back", async () => {
   const backend = new MemoryBackend();
   const store = V2Store.open({ backend });
   const path = `/1${`/${"x".repeat(99)}`.repeat(900)}`;
@@ -50,7 +50,7 @@ const broken = [
 ] as const;
 
 for (const [name, record] of broken)
-  test(`a stored node with ${name} is corrupt`, async () => {
+  test(`loading a stored node with ${name} throws V2CorruptError`, async () => {
     const backend = new MemoryBackend();
     V2Store.open({ backend });
     await backend.commit();

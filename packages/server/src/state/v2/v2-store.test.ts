@@ -90,7 +90,7 @@ test("a watcher receives one event, a streaming watcher all, and a closed watche
   assert.equal(store.stats.watchers, 0);
 });
 
-test("a streaming watcher that falls 100 events behind is ended after those", async () => {
+test("a streaming watcher that falls 100 events behind receives those 100 and is then closed", async () => {
   const store = open();
   const slow = watch(store, "/1/a", { stream: true });
   for (let i = 0; i < 150; i++) put(store, "/1/a");
@@ -116,7 +116,7 @@ test("removing a directory notifies the watchers of its descendants", async () =
   assert.deepEqual(await Promise.all(below.map(taken)), [["delete /1/d"], ["delete /1/d"], []]);
 });
 
-test("a stream at the path that is removed gets the event twice, as etcd sends it", async () => {
+test("a streaming watcher of a deleted key receives the delete event twice, as in Go etcd", async () => {
   const store = open();
   put(store, "/1/a");
   const stream = watch(store, "/1/a", { stream: true });
@@ -136,7 +136,7 @@ test("a refresh keeps the value, advances the index, and notifies no current or 
   assert.deepEqual(await taken(watch(store, "/1/a", { sinceIndex: renewed.node.modifiedIndex })), []);
 });
 
-test("only SYNC expires keys, in order of expiry, with the TTLs as of that time", async () => {
+test("SYNC expires the keys that are due at its timestamp, in order of expiration, and a TTL is rounded up", async () => {
   const store = open();
   const gone = watch(store, "/1", { recursive: true, stream: true });
   const time = 1_700_000_000n * second;
@@ -164,7 +164,7 @@ test("a watch from a past index returns the first matching event, or error 401 i
   assert.deepEqual(failure, { code: 401, cause: "the requested history has been cleared [2/1]", index: 1001 });
 });
 
-test("the history survives a restart, whether it was staged at once or in parts", async () => {
+test("the last 1,000 events survive a restart when they were written in two commits", async () => {
   const backend = new MemoryBackend();
   const store = V2Store.open({ backend });
   for (let i = 0; i < 1500; i++) put(store, `/1/k${i}`);
@@ -203,7 +203,7 @@ const generations = [
 ];
 
 for (const { dialect, posted, ttlStays, emptyUpdateKeeps } of generations) {
-  test(`a request of ${dialect ?? "a later release"} changes the tree by its own rules`, () => {
+  test(`a request of ${dialect ?? "a later release"} follows that release's rules for in-order keys, TTLs and empty updates`, () => {
     const store = open();
     assert.equal(put(store, "/1/q", { method: "POST", dialect }).node.key, posted);
     const expiration = 2_000_000_000n * second;
@@ -216,7 +216,7 @@ for (const { dialect, posted, ttlStays, emptyUpdateKeeps } of generations) {
   });
 }
 
-test("events are written as Go writes them", () => {
+test("formatEvent() escapes strings and formats times as Go's JSON encoder does", () => {
   const store = open();
   const event = put(store, "/1/<é>", {
     val: 'a"b\n&\u2028',

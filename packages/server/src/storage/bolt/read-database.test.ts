@@ -82,12 +82,12 @@ for (const [what, bucket, pairs, reason] of [
   test(`a database with ${what} is refused with the cause`, () => assert.rejects(imported(bucket, pairs), reason));
 }
 
-test("a cluster that was bumped to the limit and then written to can be restored", async () => {
+test("a database whose revision was bumped to the limit of 9e15 and then grew by 1e12 can be imported", async () => {
   const key = revisionKey(9n * 10n ** 15n + 10n ** 12n);
   assert.ok((await imported("key", [[key, nothing]])).get(buckets.key, key));
 });
 
-test("the pages in use are recorded with the content", async () => {
+test("an import records the size of the bbolt pages in use, and only the first settleImportedSize() sets the store size", async () => {
   const pairs = [1n, 2n, 3n].map((main): Pair => [revisionKey(main), new Uint8Array(10_000)]);
   const backend = await imported("key", pairs);
   const size = settleImportedSize(backend, 50_000)!;

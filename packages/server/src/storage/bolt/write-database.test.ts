@@ -8,7 +8,7 @@ import { writeDatabase } from "./write-database.ts";
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (value: Uint8Array) => new TextDecoder().decode(value);
 
-/** A view of a store that holds these texts. */
+/** Returns a view of a store with these keys and values in each bucket. */
 async function viewOf(content: Partial<Record<Bucket, Readonly<Record<string, string>>>>): Promise<BackendView> {
   const backend = new MemoryBackend();
   for (const [bucket, entries] of Object.entries(content)) {
@@ -18,7 +18,7 @@ async function viewOf(content: Partial<Record<Bucket, Readonly<Record<string, st
   return backend.view();
 }
 
-/** Does all the work at once; counts the slices. */
+/** Runs the generator to completion, and counts its slices of work. */
 function finish(work: Generator<undefined, FileLayout>): { layout: FileLayout; slices: number } {
   for (let slices = 1; ; slices++) {
     const { done, value } = work.next();
@@ -26,7 +26,7 @@ function finish(work: Generator<undefined, FileLayout>): { layout: FileLayout; s
   }
 }
 
-/** The file of a view as it would be sent, byte after byte. */
+/** Returns the bbolt file of a view, and asserts that it is written sequentially. */
 function fileOf(view: BackendView, storageVersion: string | undefined): Uint8Array {
   const content = { view, storageVersion, extensionPrefixes: [] };
   const { layout } = finish(writeDatabase(content));

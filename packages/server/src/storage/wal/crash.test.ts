@@ -13,7 +13,7 @@ test(`${seeds * cuts} power cuts lose nothing acknowledged and leave no partial 
   for (let seed = start; seed < start + seeds; seed++) await liveHistory({ seed, cuts: cuts });
 });
 
-/** Returns how many sample histories fail when operations of one kind report success without doing anything. */
+/** Returns how many sample histories fail when every third operation of one kind reports success without doing anything. */
 async function violations(kind: DiskOperation["kind"]): Promise<number> {
   let count = 0;
   for (let seed = 0; seed < 40; seed++) {
@@ -26,7 +26,7 @@ async function violations(kind: DiskOperation["kind"]): Promise<number> {
 }
 
 for (const kind of ["datasync", "syncdir"] as const) {
-  test(`a skipped ${kind} is detected`, async () => {
+  test(`the power cut test detects a disk that skips every third ${kind}`, async () => {
     assert.ok((await violations(kind)) > 5);
   });
 }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { updateCrc32c } from "./crc32c.ts";
 
-/** One bit at a time, by the definition. */
+/** Computes CRC-32C one bit at a time, as a reference implementation. */
 function naiveCrc32c(crc: number, bytes: Uint8Array): number {
   let c = ~crc;
   for (const byte of bytes) {
@@ -22,7 +22,7 @@ const vectors: readonly (readonly [string, Uint8Array, number])[] = [
 ];
 
 for (const [name, bytes, expected] of vectors) {
-  test(`updateCrc32c() of ${name}`, () => {
+  test(`updateCrc32c() matches RFC 3720 for ${name}`, () => {
     assert.equal(updateCrc32c(0, bytes, 0, bytes.byteLength), expected);
   });
 }

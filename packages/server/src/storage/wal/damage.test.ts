@@ -33,7 +33,7 @@ async function outcome(fakes: WalFakes, bytes: Uint8Array): Promise<readonly raf
   }
 }
 
-test("every flipped bit in a record is detected as corruption (etcd-io/etcd#14102)", async () => {
+test("any flipped bit in the WAL is detected as corruption or leaves the entries unchanged (etcd-io/etcd#14102)", async () => {
   const { fakes, bytes } = await closedLog();
   const harmless: number[] = [];
   for (let bit = 0; bit < bytes.byteLength * 8; bit++) {
@@ -56,7 +56,7 @@ test("a log truncated at any point loses only its tail or is rejected, and never
   }
 });
 
-test("lengths far beyond the file are refused and not allocated", async () => {
+test("a record length far beyond the end of the file is reported as corruption", async () => {
   const { fakes, bytes } = await closedLog();
   for (const top of [0x00, 0x7f, 0x80, 0xff]) {
     const damaged = bytes.slice();
@@ -75,7 +75,7 @@ test("a log that consists of random bytes is rejected", async () => {
   );
 });
 
-test("a hard state without a vote whose type has a flipped bit does not overwrite entries", async () => {
+test("a hard state record without a vote is reported as corruption if a flipped bit changes its type to entry", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes, { segmentSizeBytes: 0 });
   await appended(wal, { entries: written, hardState: { term: 2, vote: 0n, commit: 2 } });

@@ -82,7 +82,7 @@ test("appending to a log of etcd 3.4 leaves its existing bytes unchanged", async
   assert.deepEqual((await openWal(fakes)).entries.at(-1), entryOf(38, 3));
 });
 
-test("a snapshot file of etcd 3.4 and the one we write of its contents are the same bytes", async () => {
+test("loading and saving a snapshot file of etcd 3.4 reproduces its bytes", async () => {
   const fakes = recordedFakes();
   const name = "0000000000000003-0000000000000016.snap";
   const files = new SnapshotFiles(fakes, { dir: snapDir });

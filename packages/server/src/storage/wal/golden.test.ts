@@ -27,13 +27,13 @@ test("create() builds the log in a temporary directory, and syncs it before and 
   assertTrace("create", await traceOf(fakes, () => createWal(fakes, tuning)));
 });
 
-test("a batch is one write and one sync", async () => {
+test("appending a batch of entries takes one write and one sync", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes, tuning);
   assertTrace("append", await traceOf(fakes, () => appended(wal, { entries: [entryOf(1), entryOf(2)] })));
 });
 
-test("the next segment is durable with its first records before it gets its name, and its name before it is used", async () => {
+test("rotation syncs the new segment's first records before renaming it, and syncs the directory before using it", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes, tuning);
   const act = async () => {

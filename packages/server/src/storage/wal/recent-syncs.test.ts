@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RecentSyncs } from "./recent-syncs.ts";
 
-test("the median needs a few samples, ignores single stalls, and follows a disk that became slow", () => {
+test("the median sync latency needs five samples, ignores single stalls, and follows a disk that became slow", () => {
   const syncs = new RecentSyncs();
   for (const tookMs of [2, 900, 2, 10]) syncs.add(tookMs);
   assert.equal(syncs.medianMs, undefined);

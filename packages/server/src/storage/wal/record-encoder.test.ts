@@ -11,7 +11,7 @@ interface Plain {
   readonly data: Uint8Array;
 }
 
-/** Records one by one through the generated codec, as the format says. */
+/** Encodes and frames each record with the generated codec, as a reference implementation. */
 function naiveEncode(crc: number, records: readonly Plain[]): Uint8Array {
   let chained = crc;
   const parts: Uint8Array[] = [];
@@ -56,8 +56,8 @@ test("consecutive records are encoded as by the generated codec", () => {
   );
 });
 
-test("a checksum of few bytes leaves no gap in the record", () => {
-  // Data after which the checksum is small, found by trying.
+test("a record whose checksum has a short varint is encoded as by the generated codec", () => {
+  // Search for an entry whose checksum fits in a two-byte varint.
   const small = findEntry((crc) => crc < 0x4000);
   const encoder = new RecordEncoder(0);
   encoder.entry(small);

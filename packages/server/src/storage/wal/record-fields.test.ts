@@ -4,7 +4,7 @@ import { walpb } from "@etcd-ts/proto";
 import fc from "fast-check";
 import { readRecordFields } from "./record-fields.ts";
 
-/** Returns what the function reads at an offset of a larger buffer. */
+/** Decodes a record with `readRecordFields`, from the middle of a larger buffer. */
 function read(bytes: Uint8Array): walpb.Record | undefined {
   const buffer = new Uint8Array(bytes.byteLength + 9).fill(0x1a);
   buffer.set(bytes, 5);
@@ -35,7 +35,7 @@ test("records are read as the generated codec reads them", () => {
   );
 });
 
-test("bytes that are almost a record are read as the generated codec reads them, or refused by both", () => {
+test("readRecordFields() and the generated codec decode a record with one changed byte alike, or both reject it", () => {
   const almost = fc.tuple(fc.uint8Array({ maxLength: 12 }), fc.nat(20), fc.nat(255));
   fc.assert(
     fc.property(almost, ([data, position, byte]) => {

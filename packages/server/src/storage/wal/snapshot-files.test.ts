@@ -81,7 +81,7 @@ test("a corrupt file is set aside, and the previous one is loaded", async () => 
   assert.deepEqual(await disk.readdir(dir), ["0000000000000001-0000000000000005.snap", `${name}.broken`]);
 });
 
-test("no flipped bit in a file changes what is loaded (etcd-io/etcd#14102)", async () => {
+test("a snapshot file with any flipped bit is rejected, except for three unused bits (etcd-io/etcd#14102)", async () => {
   const { disk, files } = await setUp();
   await files.save(snapshotOf(9));
   const path = `${dir}/0000000000000001-0000000000000009.snap`;
@@ -90,13 +90,13 @@ test("no flipped bit in a file changes what is loaded (etcd-io/etcd#14102)", asy
     const damaged = bytes.slice();
     damaged[bit >>> 3]! ^= 1 << (bit & 7);
     disk.place(path, damaged);
-    // The checksum's varint has three bits to spare, which mean nothing.
+    // The checksum's varint has three unused bits, which the decoder ignores.
     const expected = bit >= 44 && bit < 47 ? withoutData(snapshotOf(9)) : undefined;
     assert.deepEqual(await files.loadNewest(known(snapshotOf(9))), expected, `bit ${bit}`);
   }
 });
 
-test("an empty file and leftovers of a crash are not snapshots", async () => {
+test("loadNewest() renames an empty snapshot file to .broken, removes temporary files, and leaves other files alone", async () => {
   const { disk, files } = await setUp();
   disk.place(`${dir}/0000000000000001-0000000000000009.snap`, new Uint8Array(0));
   disk.place(`${dir}/0000000000000001-000000000000000a.snap.tmp`, Uint8Array.of(1));
@@ -123,7 +123,7 @@ test("prune() keeps the newest files only", async () => {
 
 const tree = [new Uint8Array(300).fill(1), new Uint8Array(0), new Uint8Array(70_000).fill(2)];
 
-test("data written in pieces produces the same file as a single write", async () => {
+test("saveStream() writes a valid snapshot file whose data is the concatenated pieces", async () => {
   const { disk, files } = await setUp();
   await files.saveStream(snapshotOf(9).metadata, piecesOf(...tree));
   const snapshot = await files.loadNewest(known(snapshotOf(9)));
@@ -136,7 +136,7 @@ test("data written in pieces produces the same file as a single write", async ()
   assert.deepEqual(raftpb.Snapshot.decode(outer.data), { ...snapshotOf(9), data });
 });
 
-test("every flipped bit in a file written in pieces is detected", async () => {
+test("a file from saveStream() with any flipped bit is rejected, except for three unused bits", async () => {
   const { disk, files } = await setUp();
   const path = `${dir}/0000000000000001-0000000000000009.snap`;
   await files.saveStream(snapshotOf(9).metadata, piecesOf(Uint8Array.of(1, 2, 3)));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SyncPolicy } from "./sync-policy.ts";
 
-test("quick syncs are done directly, long writes and long runs are not", () => {
+test("on a fast disk, syncs run on the main thread, except after a large write or several consecutive direct syncs", () => {
   const policy = new SyncPolicy("adaptive");
   for (let nowMs = 0; nowMs < 100; nowMs++) policy.tookDirect(0.05, nowMs);
   assert.equal(policy.choosesDirect(1000, 0), true);
@@ -16,7 +16,7 @@ test("fsyncs on a slow disk run in the thread pool", () => {
   assert.equal(policy.choosesDirect(1000, 0), false);
 });
 
-test("a stall moves syncs to the pool for ten times as long", () => {
+test("a direct sync that stalls moves syncs to the thread pool for ten times the duration of the stall", () => {
   const policy = new SyncPolicy("adaptive");
   policy.tookDirect(20, 0);
   assert.equal(policy.choosesDirect(1000, 0), false);
@@ -41,7 +41,7 @@ test("the policy does not retry direct syncs while the thread pool is slow too",
   assert.equal(policy.choosesDirect(1000, 0), false);
 });
 
-test("fixed modes never change", () => {
+test("the modes direct and pool ignore latency and write size", () => {
   const direct = new SyncPolicy("direct");
   direct.tookDirect(1000, 0);
   assert.equal(direct.choosesDirect(10_000_000, 99), true);

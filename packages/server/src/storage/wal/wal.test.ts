@@ -155,7 +155,7 @@ test("a batch that needs no sync is acknowledged at once and written with the ne
   assert.deepEqual(hardState, state(1));
 });
 
-test("a batch that must be written survives the end of the process, without a sync", async () => {
+test("a batch with mustWrite is written without a sync, and survives a process kill", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   await appended(wal, { entries: [entryOf(1)], hardState: state(0) });
@@ -206,7 +206,7 @@ test("a log that fills before its next segment is preallocated continues in the 
   assert.deepEqual(indexesOf((await openWal(fakes, { segmentSizeBytes })).entries), [1, 2, 3, 4]);
 });
 
-test("a small segment that is reopened is extended only a little", async () => {
+test("reopening a small segment preallocates only about 1 MiB beyond its records", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   await appended(wal, { entries: [entryOf(1, 1, 600_000)] });
@@ -278,7 +278,7 @@ test("a full segment is followed by the next one, and both are read", async () =
   assert.deepEqual(hardState, state(10));
 });
 
-test("without disk space for the next segment the log stays usable, and it is cut once space is free", async () => {
+test("without disk space for the next segment the log stays usable, and rotates once space is free", async () => {
   let full = true;
   const fault = ({ kind, path }: DiskOperation) =>
     full && kind === "preallocate" && sparePattern.test(path) ? "ENOSPC" : undefined;
@@ -322,7 +322,7 @@ test("release() removes the segments before a snapshot, but keeps the requested 
   assert.deepEqual((await openWal(fakes, { snapshot: { index: 14, term: 1 } })).entries, []);
 });
 
-test("a torn last record is cut off, kept in a copy, and written over", async () => {
+test("open() copies a segment with a torn last record to .broken and truncates it, and later appends are read back", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes, { segmentSizeBytes: 8192 });
   await appended(wal, { entries: [large(1)] });
@@ -400,7 +400,7 @@ test("create() keeps the contents of an existing directory, such as a mount poin
   assert.deepEqual(await fakes.disk.readdir(walDir), ["0000000000000000-0000000000000000.wal", "lost+found"]);
 });
 
-test("a lack of file descriptors at any point of a cut delays the cut and does not fail the log", async () => {
+test("a lack of file descriptors during segment rotation delays the rotation and does not fail the WAL", async () => {
   for (const kind of ["create", "syncdir"]) {
     for (const spared of [0, 1]) {
       let seen = 0;
@@ -422,7 +422,7 @@ test("a lack of file descriptors at any point of a cut delays the cut and does n
   }
 });
 
-test("the next segment does not take the last free space, which the store needs", async () => {
+test("on a nearly full disk, the next segment is only partly preallocated, to leave space for the store", async () => {
   const mebibyte = 1024 * 1024;
   const fakes = walFakes(() => ({ capacityBytes: 50 * mebibyte }));
   const wal = await createWal(fakes);
@@ -432,7 +432,7 @@ test("the next segment does not take the last free space, which the store needs"
   await wal.close();
 });
 
-test("open() refuses to read across a leader's snapshot that replaced entries of a lost term", async () => {
+test("open() reports corruption if it reads past a snapshot record whose term differs from that of the entry at its index", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   await appended(wal, { entries: [entryOf(1), entryOf(2), entryOf(3)], hardState: state(1) });

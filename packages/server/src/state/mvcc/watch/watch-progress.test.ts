@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { WatchFixture } from "./testing/watch-fixture.ts";
 
-describe("progress on request", () => {
+describe("a requested progress notification", () => {
   test("is reported for the whole stream, even without watches", () => {
     const store = new WatchFixture();
     const client = store.client();
@@ -17,7 +17,7 @@ describe("progress on request", () => {
     ]);
   });
 
-  test("follows the events that were notified before it", () => {
+  test("is sent after the events that were queued before the request", () => {
     const store = new WatchFixture();
     const client = store.client();
     client.create("a");
@@ -31,7 +31,7 @@ describe("progress on request", () => {
     ]);
   });
 
-  test("waits while a watch of the stream reads the history, even if that has no events", () => {
+  test("waits until a watch that starts in the past has caught up, even if the history has no events for it", () => {
     const store = new WatchFixture();
     store.write("b=1");
     const client = store.client();

@@ -28,7 +28,7 @@ test("MemoryBackend fails every commit after a failed one", async () => {
   await assert.rejects(backend.commit(), /an earlier commit failed/);
 });
 
-test("MemoryBackend loses a running commit with the process", async () => {
+test("MemoryBackend rejects and discards an in-flight commit on a crash", async () => {
   const disk = new MemoryDisk();
   const backend = new MemoryBackend({ disk });
   backend.put(buckets.key, Uint8Array.of(1), Uint8Array.of(1));
