@@ -19,7 +19,7 @@ test("rowOf() takes medians of the rounds and divides ours by etcd's", () => {
   assert.equal(row.ratio.rssMb, undefined);
 });
 
-test("rowOf() marks the figures that the load generator limited", () => {
+test("rowOf() lists the servers whose results were limited by a saturated load generator", () => {
   const row = rowOf("put-1", { ours: [round(10, 0.99)], etcd: [round(10, 0.4)] });
   assert.deepEqual(row.generatorBound, ["ours"]);
 });

@@ -14,7 +14,7 @@ test("only the named section is replaced, and replacing it again changes nothing
   assert.equal(replaceSection(replaced, section), replaced);
 });
 
-test("a section without its end is an error", () => {
+test("replaceSection() throws if the section's end marker is missing", () => {
   assert.throws(() => replaceSection("<!-- begin x -->", { name: "x", content: "" }), /no section between/);
 });
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ratioChart } from "./ratio-chart.ts";
 
-test("bars are proportional to the ratios, and a figure without a ratio is left out", () => {
+test("ratioChart() draws bars in proportion to the ratios, and omits a figure for which etcd's value is 0", () => {
   const chart = ratioChart("title", [
     { name: "CPU", ours: 50, etcd: 100 },
     { name: "memory", ours: 6, etcd: 3 },

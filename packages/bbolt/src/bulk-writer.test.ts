@@ -68,7 +68,7 @@ test("a file whose size was measured first is streamed sequentially, with identi
   );
 });
 
-test("no branch has a single child, which bbolt could not delete from", async () => {
+test("every branch page has at least two children, which bbolt needs in order to delete keys", async () => {
   const pageSizeBytes = 1024;
   for (let count = 1; count < 400; count += 29) {
     const entries = Array.from({ length: count }, (_, i) => ({
@@ -83,7 +83,7 @@ test("no branch has a single child, which bbolt could not delete from", async ()
   }
 });
 
-test("memory is bounded: output chunks are small for any number and size of values", () => {
+test("BulkWriter writes chunks of at most 32 KiB, even for a 5 MB value and 10,000 keys", () => {
   let longest = 0;
   const write = (bytes: Uint8Array) => {
     longest = Math.max(longest, bytes.length);

@@ -34,7 +34,7 @@ for (const name of recordedNames) {
     );
   });
 
-  test(`a file with any byte changed is read or rejected, and reading always terminates: ${name}`, async () => {
+  test(`reading a file with random bytes changed either succeeds or throws BoltCorruptionError: ${name}`, async () => {
     const bytes = recordedFile(name);
     const change = fc.tuple(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }));
     await fc.assert(

@@ -52,7 +52,7 @@ test("a read is retried when a member is unavailable, and a write is not", async
   client.close();
 });
 
-test("calls fail with a distinct code for a deadline, an abort, a closed client and unreachable members", async () => {
+test("a call fails with deadlineExceeded on a timeout, canceled on abort or close, and unavailable if no member is reachable", async () => {
   const members = new FakeMembers();
   members.add("one", (server) => server.unary(KV.Put.path, () => {}));
   const client = createClient(members);
@@ -108,7 +108,7 @@ test("the client logs in with name and password, and again when its token has ex
   client.close();
 });
 
-test("a stream yields every response in order, applies backpressure, and ends when the loop exits", async () => {
+test("a stream yields every response in order, and is cancelled when the loop exits", async () => {
   const members = new FakeMembers();
   const cancelled = new Promise<void>((resolve) => {
     members.add("one", (server) =>

@@ -139,7 +139,7 @@ for (const [name, state] of Object.entries(restores)) {
     assert.equal((await next.next()).value?.value, "new");
   });
 
-  test(`${name}: a watch that continues a read from before the restore fails`, async () => {
+  test(`${name}: a watch that continues a read from before the restore fails with historyChanged`, async () => {
     const cluster = new FakeCluster();
     using client = cluster.client();
     const { revision } = await client.getAll({ prefix: "k" });
@@ -159,7 +159,7 @@ for (const [name, state] of Object.entries(restores)) {
     assert.equal(mirror.revision, cluster.revision);
   });
 
-  test(`${name}: sync() waits for a reload, also if the watch has noticed nothing`, async () => {
+  test(`${name}: a mirror's sync() waits for a reload, even if its watch was not interrupted`, async () => {
     const cluster = new FakeCluster();
     using client = cluster.client();
     const mirror = await client.mirror({ prefix: "k" });
@@ -170,7 +170,7 @@ for (const [name, state] of Object.entries(restores)) {
   });
 }
 
-test("sync() does not accept lost writes after a restore with a revision bump", async () => {
+test("after a restore with a revision bump, a mirror's sync() times out instead of confirming lost writes", async () => {
   const cluster = new FakeCluster();
   using client = cluster.client();
   const mirror = await client.mirror({ prefix: "k" });
@@ -178,7 +178,7 @@ test("sync() does not accept lost writes after a restore with a revision bump", 
   await assert.rejects(mirror.sync({ timeoutMs: 100 }), { code: "deadlineExceeded" });
 });
 
-test("a lagging member and a serializable read end no watch and reload no mirror", async () => {
+test("an older revision from a lagging member or a serializable read does not fail a watch or reload a mirror", async () => {
   const cluster = new FakeCluster();
   using client = cluster.client();
   const mirror = await client.mirror({ prefix: "k" });
@@ -195,7 +195,7 @@ test("a lagging member and a serializable read end no watch and reload no mirror
   assert.equal(cluster.counts.reads, 5);
 });
 
-test("a watch that starts at a future revision resumes", async () => {
+test("a watch that starts at a future revision resumes at that revision after a reconnect", async () => {
   const cluster = new FakeCluster();
   using client = cluster.client();
   await client.get("k");

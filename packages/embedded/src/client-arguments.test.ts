@@ -6,7 +6,7 @@ import { EtcdServer } from "./index.ts";
 
 const all = { prefix: "" };
 
-test("repeated do and else add their operations", async () => {
+test("repeated calls of do() and else() append operations to a transaction", async () => {
   await using server = await EtcdServer.start();
   const create = server.client().if({ key: "a", exists: false }).do(op.put("a", "1")).do(op.put("b", "2"));
   const transaction = create.else(op.get("a")).else(op.get("b"));
@@ -17,7 +17,7 @@ test("repeated do and else add their operations", async () => {
   assert.deepEqual([second.results[0]?.value, second.results[1]?.value], ["1", "2"]);
 });
 
-test("limits and filters are applied or refused", async () => {
+test("entries() applies a limit, and delete() and count() reject limits and filters that they cannot apply", async () => {
   await using server = await EtcdServer.start();
   const client = server.client({ onWarning: () => {} });
   for (const key of ["a", "b", "c"]) await client.put(key, "");
@@ -110,14 +110,14 @@ test("TLS settings without effect cause a process warning", (t) => {
   assert.match(warningsOf("one", { servername: "x" }), /tls ignores servername/);
 });
 
-test("a lock is requested at the endpoint that it is given", async () => {
+test("lock() sends its requests to the member in its endpoint option", async () => {
   await using server = await EtcdServer.start();
   const client = server.client({ retryTimeoutMs: 0 });
 
   await assert.rejects(client.lock("a", { endpoint: "other.embedded" }), /no member of this process/);
 });
 
-test("transact runs again if its own revision is compacted, and passes on any other such error", async () => {
+test("transact() retries if its read revision is compacted, and rethrows a compacted error from any other read", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
 
@@ -135,7 +135,7 @@ test("transact runs again if its own revision is compacted, and passes on any ot
   );
 });
 
-test("a failed release is not a usage error, and causes no process warning", async (t) => {
+test("withLock() emits no process warning if it fails to release the lock", async (t) => {
   const { mock } = t.mock.method(process, "emitWarning", () => {});
   await using server = await EtcdServer.start({ flags: { "bcrypt-cost": 4 } });
   const client = server.client();

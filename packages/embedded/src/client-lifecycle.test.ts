@@ -24,7 +24,7 @@ test("entries, events, leases and locks can be printed and converted to JSON", a
   assert.match(inspect(await client.lock("l")), /^Lock \{ key: 'l\//);
 });
 
-test("close ends watch loops quietly, releases locks and leaderships, and leaves plain leases", async () => {
+test("close() ends watch loops without an error, releases locks and leaderships, and does not revoke other leases", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
   const other = server.client();
@@ -49,7 +49,7 @@ test("close ends watch loops quietly, releases locks and leaderships, and leaves
   );
 });
 
-test("errors name the function that awaited the operation", async () => {
+test("an error's stack trace includes the function that awaited the operation", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
   await client.put("a", "1");
@@ -68,7 +68,7 @@ test("errors name the function that awaited the operation", async () => {
   for (const operation of operations) await assert.rejects(userFunction(operation), { stack: /userFunction/ });
 });
 
-test("started fails after the retry timeout when no member is reachable, and ends the watch", async () => {
+test("started() fails after the retry timeout when no member is reachable, and ends the watch", async () => {
   const transport = { connect: () => Promise.reject(new Error("refused")) };
   await using client = new EtcdClient({ endpoints: "nowhere", retryTimeoutMs: 30, ports: { transport } });
   const watcher = client.watch("a");
@@ -76,7 +76,7 @@ test("started fails after the retry timeout when no member is reachable, and end
   await assert.rejects(watcher.next(), { code: "unavailable" });
 });
 
-test("after advance, exactly the leases and locks that the server has expired are lost", async () => {
+test("after advance(), isHeld is false for exactly the leases and locks that the server has expired", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
   await using derived = client.as(undefined);
@@ -90,7 +90,7 @@ test("after advance, exactly the leases and locks that the server has expired ar
   assert.equal(long.isHeld, false);
 });
 
-test("syncEndpoints lets a call finish on an endpoint that it drops", async () => {
+test("an in-flight call completes even if syncEndpoints() removes its endpoint", async () => {
   await using server = await EtcdServer.start({ listen: true });
   await using client = new EtcdClient({ endpoints: server.urls[0]!.replace("http://127.0.0.1", "localhost") });
   const holder = await server.client().lock("a");

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdServer } from "./index.ts";
 
-test("a failed release replaces neither the result nor the error of a job", async () => {
+test("a failure to release a lock or lease causes a warning, and does not mask the callback's result or error", async () => {
   await using server = await EtcdServer.start({ flags: { "bcrypt-cost": 4 } });
   const warnings: string[] = [];
   const client = server.client({ onWarning: (message) => warnings.push(message) });
@@ -27,7 +27,7 @@ test("a failed release replaces neither the result nor the error of a job", asyn
   assert.match(warnings.join(), /failed to revoke a lease/);
 });
 
-test("guards and entries are conditions on their own key in every namespace", async () => {
+test("a guard or an entry used as a condition refers to the same key, whatever the transaction's namespace", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
   const locks = client.namespace("locks/");
@@ -59,7 +59,7 @@ test("a key without a lease that blocks a lock or a campaign is named in an erro
   assert.equal(await client.count({ prefix: "" }), 1);
 });
 
-test("data that a holder writes below its lock fails a waiter only if it is left there", async () => {
+test("a key that the holder writes under the lock's prefix fails a waiter only if it still exists after the release", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
 
@@ -75,7 +75,7 @@ test("data that a holder writes below its lock fails a waiter only if it is left
   }
 });
 
-test("a leased key that blocks a lock is named in a warning and in the timeout", async () => {
+test("a leased key that blocks a lock is named in a warning and in the cause of the timeout error", async () => {
   await using server = await EtcdServer.start();
   const warnings: string[] = [];
   const client = server.client({ onWarning: (message) => warnings.push(message) });

@@ -66,7 +66,7 @@ test("an invalid value ends neither a JSON watch nor a JSON mirror", async () =>
   for (const type of ["put", "invalid", "put"]) assert.equal((await watcher.next()).value.type, type);
 });
 
-test("a mirror loads several pages, applies transactions whole, and distinguishes binary keys", async () => {
+test("a mirror loads several pages, applies each transaction atomically, and distinguishes binary keys", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
   await Promise.all(Array.from({ length: 501 }, (_, at) => client.put(`m/${at}`, "")));
@@ -118,7 +118,7 @@ test("a mirror that falls behind a compaction reloads, and reports only the diff
   assert.equal(mirror.get("later")?.value, 3);
 });
 
-test("a closed mirror keeps its contents, and a failed one throws", async () => {
+test("a closed mirror keeps its contents, and get() on a failed mirror throws", async () => {
   await using server = await EtcdServer.start({ flags: { "bcrypt-cost": 4 } });
   const client = server.client();
   await client.put("a", "1");
@@ -138,7 +138,7 @@ test("a closed mirror keeps its contents, and a failed one throws", async () => 
   assert.throws(() => failed.get("a"), { name: "EtcdError", message: failed.signal.reason.message });
 });
 
-test("a mirror that is closed while it validates a value does not open, or does not change any more", async () => {
+test("aborting a mirror during validation discards the value, or rejects mirror() if it is still loading", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
   let aborter = new AbortController();

@@ -115,7 +115,7 @@ test("a schema that sorts an array does not make an update hit the wrong element
   );
 });
 
-test("a renamed field is changed by its stored name, and a change by the other name is refused", async () => {
+test("if the schema renames a field, an update can change it by its stored name, but not by its new name", async () => {
   await using parts = await fixture();
   const update = parts.updater({ seconds: 1, other: 1 }, ({ seconds }: { seconds: number }) => ({
     ms: 1000 * seconds,
@@ -145,7 +145,7 @@ test("fields that a schema turns into dates, sets and bigints stay as they are s
   );
 });
 
-test("a default that differs on each reading is stored", async () => {
+test("an update stores a schema default that differs on each read, such as a generated ID", async () => {
   await using parts = await fixture();
   let count = 0;
   const update = parts.updater({}, ({ id = ++count }: { id?: number }) => ({ id }));

@@ -14,7 +14,7 @@ async function newDirectory(t: TestContext): Promise<string> {
   return path;
 }
 
-test("a stopped leader is replaced, and returns on its port with the writes that it missed", async () => {
+test("a stopped leader is replaced, and after a restart listens on the same port and catches up on missed writes", async () => {
   await using cluster = await EtcdServer.startCluster(3, { listen: true });
   const { urls } = cluster;
   const leader = cluster.leader!;
@@ -59,7 +59,7 @@ test("members that were all stopped restart one by one with their data, in memor
   }
 });
 
-test("a restart that waits for a quorum can be repeated, and ends with the cluster", async () => {
+test("an isolated member can be restarted repeatedly and runs once it is reconnected, but not after the cluster has stopped", async () => {
   await using cluster = await EtcdServer.startCluster(3);
   const member = cluster.members[0]!;
 

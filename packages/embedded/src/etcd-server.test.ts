@@ -81,7 +81,7 @@ test("three members return the same data, and can be cloned together", async () 
   for (const client of clients) client.close();
 });
 
-test("flags are those of etcd, and refused as etcd refuses them", async () => {
+test("etcd flags take effect, and invalid flags, cluster sizes and listen ports fail the start", async () => {
   await using server = await EtcdServer.start({ flags: { "max-request-bytes": 100 } });
   await assert.rejects(server.client().put("a", "1".repeat(100)), /request is too large/);
   await assert.rejects(EtcdServer.start({ flags: { "election-timeout": 10 } }), /--election-timeout\[10ms\] should be/);
@@ -100,7 +100,7 @@ test("a port in use fails the start, and nothing is left running", async () => {
   assert.deepEqual(process.getActiveResourcesInfo(), before);
 });
 
-test("the log goes to the caller on request, and nothing is printed", async () => {
+test("the log option receives the server's log messages", async () => {
   const messages: string[] = [];
   await using server = await EtcdServer.start({ log: ({ message }) => messages.push(message) });
   assert.ok(messages.includes("ready to serve client requests"));
@@ -127,7 +127,7 @@ test("a server changes no process-wide state, and leaks nothing", async () => {
   assert.deepEqual(traces(), before);
 });
 
-test("advance expires leases on a cluster, without a change of leader", async () => {
+test("advance() expires leases on a cluster, without a change of leader", async () => {
   await using cluster = await EtcdServer.startCluster(3);
   const client = cluster.client();
   const termOf = async () => (await client.call(services.KV.Range, { key: Uint8Array.of(1) })).header?.raftTerm;

@@ -7,7 +7,7 @@ import { after, before, describe, test } from "node:test";
 import { type EtcdClient, type Lease, op } from "@etcd-ts/client";
 import { EtcdServer } from "./index.ts";
 
-/** The service under test: workers sign in for a while, and each job goes to one of them at most. */
+/** The service under test: workers register with a lease, and at most one of them holds each job. */
 class JobBoard {
   readonly #client: EtcdClient;
 
@@ -49,7 +49,7 @@ describe("100 tests of a job board at the same time", { concurrency: 100 }, () =
   after(() => prepared.stop());
 
   for (let worker = 0; worker < 100; worker++) {
-    test(`worker ${worker} owns the job exclusively until it is removed`, async () => {
+    test(`worker ${worker} owns the job exclusively until its lease expires`, async () => {
       await using server = await prepared.clone();
       const board = new JobBoard(server.client());
       assert.equal(await board.jobCount(), jobCount);

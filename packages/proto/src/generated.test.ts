@@ -15,7 +15,7 @@ test("the checked-in code matches the generator's output for the schema", async 
   for (const [name, content] of files) assert.equal(readFileSync(new URL(name, folder), "utf8"), content, name);
 });
 
-test("every service matches etcd 3.7 or is an etcd-ts extension, and every method has its service's path", () => {
+test("each etcd service has as many methods as in etcd 3.7, and every method's path names its service", () => {
   const ofEtcd = /^\/(etcdserverpb|grpc|v3electionpb|v3lockpb)\./;
   const counts = Object.entries(services)
     .filter(([, methods]) => Object.values(methods).some(({ path }) => ofEtcd.test(path)))

@@ -35,7 +35,7 @@ for (const type of messageTypes) {
     );
   });
 
-  test(`${type.typeName} encodes at an offset and nowhere else`, () => {
+  test(`${type.typeName} encodes into a buffer at an offset, without changing the surrounding bytes`, () => {
     fc.assert(
       fc.property(arbitraryMessage(type), fc.nat(20), (message, offset) => {
         const size = type.sizeOf(message);

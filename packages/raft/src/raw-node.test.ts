@@ -119,7 +119,7 @@ test("an invalid configuration is rejected with the field's name", () => {
   assert.throws(() => new RawNode(configOf(storage, { readOnlyOption: "lease-based" })), /checkQuorum/);
 });
 
-test("a ready must be advanced before the next", () => {
+test("ready() throws if advance() was not called for the previous Ready", () => {
   const node = new RawNode(configOf(storageOf(1n)));
   node.campaign();
   node.ready();

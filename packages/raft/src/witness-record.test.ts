@@ -19,13 +19,13 @@ function grants(payload: Uint8Array, request: WitnessRequest): boolean {
   return isGranted(decodeWitnessRecord(stepWitness(payload, request) ?? payload)!, request);
 }
 
-test("the stored form is stable", () => {
+test("the witness record's binary encoding matches the expected bytes", () => {
   const hex = [...held].map((byte) => byte.toString(16).padStart(2, "0")).join("");
   assert.equal(hex, ["0101", ...["7", "5", "2", "1"].map((field) => field.padStart(16, "0"))].join(""));
   assert.deepEqual(decodeWitnessRecord(held), { epoch: 7, term: 5, sequence: 2, writer: 1n, isHeld: true });
 });
 
-test("a held record grants only a candidate that the holder voted for", () => {
+test("a held witness grants its vote only to a candidate that the holder voted for", () => {
   for (const type of ["preVote", "vote"] as const) {
     assert.ok(!grants(held, { ...vote, type }));
     assert.ok(grants(held, { ...vote, type, supporters: [1n, 2n] }));
@@ -52,7 +52,7 @@ test("an earlier epoch is rejected at any term, and a later epoch starts without
   assert.ok(grants(held, { ...vote, epoch: 8 }));
 });
 
-test("a corrupt payload grants nothing", () => {
+test("a corrupt witness record fails to decode, and makes stepWitness() throw", () => {
   for (const payload of [held.subarray(1), held.with(0, 2), held.with(1, 2), held.with(10, 255)]) {
     assert.equal(decodeWitnessRecord(payload), undefined);
     assert.throws(() => stepWitness(payload, vote), /corrupt/);

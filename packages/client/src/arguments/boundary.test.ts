@@ -221,7 +221,7 @@ const uses: Record<keyof typeof wrong, Use[]> = {
 const isRefusal = (error: unknown) => error instanceof TypeError || error instanceof RangeError;
 
 for (const [kind, values] of Object.entries(wrong)) {
-  test(`a wrong value is refused before anything is sent: ${kind}`, async () => {
+  test(`an invalid argument throws a TypeError or RangeError before any request is sent: ${kind}`, async () => {
     using parts = fixture();
     for (const use of uses[kind as keyof typeof wrong]) {
       for (const value of values) {
@@ -232,7 +232,7 @@ for (const [kind, values] of Object.entries(wrong)) {
   });
 }
 
-test("arguments that would silently do something else are refused", async () => {
+test("misnamed, conflicting or mistyped options, such as a ttl for put(), are rejected before any request is sent", async () => {
   using parts = fixture();
   const { client } = parts;
   const mistakes = [
@@ -274,7 +274,7 @@ test("unambiguous alternative argument forms send the same request as the typed 
   for (const [loose, typed] of pairs) assert.deepEqual(await sent(loose), await sent(typed), String(loose));
 });
 
-test("a comparison with two bounds checks both", async () => {
+test("a condition with both `above` and `below` is sent as two comparisons", async () => {
   using parts = fixture();
   const [request] = await parts.sent(() => parts.client.if({ key: "a", version: { above: 1, below: 5 } }).commit());
   assert.deepEqual(
@@ -289,7 +289,7 @@ test("a comparison with two bounds checks both", async () => {
   );
 });
 
-test("a Buffer is never changed, and changing it after the call changes nothing", async () => {
+test("the client never modifies a Buffer argument, and modifying it after the call does not affect the request", async () => {
   /** Each function passes its argument to the client immediately, and returns a function that sends the request. */
   const deferred: ((client: EtcdClient, given: Uint8Array) => () => unknown)[] = [
     (c, b) => resolved(c.getAll({ prefix: b })),
@@ -321,13 +321,13 @@ const later =
   () =>
     use(value);
 
-test("a byte order mark stays in keys and values, and does not disturb JSON", async () => {
+test("a byte order mark stays in keys and values, and json() ignores it", async () => {
   using parts = fixture(() => ({ kvs: [KeyValue.create({ key: bytes("\ufeffa"), value: bytes("\ufeff[1]") })] }));
   const entry = await parts.client.get("\ufeffa");
   assert.deepEqual([entry?.key, entry?.value, entry?.json()], ["\ufeffa", "\ufeff[1]", [1]]);
 });
 
-test("pages from revision 0 all read the revision of the first", async () => {
+test("pages() with revision 0 requests all later pages at the revision of the first page", async () => {
   let count = 0;
   const kvs = [KeyValue.create({ key: bytes("a") })];
   using parts = fixture(() => ({ header: ResponseHeader.create({ revision: 7 + count }), kvs, more: ++count < 3 }));

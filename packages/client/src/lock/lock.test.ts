@@ -17,7 +17,7 @@ import { FakeMembers } from "../testing/index.ts";
 const { KV, Lease } = services;
 const revision = 5;
 
-test("waiting for a lock with a deadline continues through an outage until the deadline", async () => {
+test("lock() with a timeout retries while the cluster has no leader, and without one fails with noLeader", async () => {
   const members = new FakeMembers();
   let failures = 0;
   members.add("one", (server) => {

@@ -28,7 +28,7 @@ test("a write is sent again after the delay that the member asked for", async (t
   assert.ok(arrivalsMs[2]! - arrivalsMs[0]! >= 75, String(arrivalsMs));
 });
 
-test("a delay beyond the deadline, and a rejection without a delay, fail at once with the member's error", async (t) => {
+test("a rejected write is not retried if the retry delay is missing or exceeds the deadline", async (t) => {
   for (const retryAfterMs of [60_000, undefined]) {
     const { caller, arrivalsMs } = fixture(retryAfterMs ? [["grpc-retry-pushback-ms", String(retryAfterMs)]] : []);
     t.after(() => caller.close());

@@ -58,7 +58,7 @@ class WatchMember {
   }
 }
 
-test("a watch resumes after the last delivered revision, however the response was fragmented", async () => {
+test("a watch that is disconnected within a fragmented response resumes after the last complete revision", async () => {
   const member = new WatchMember();
   using client = new EtcdClient({ endpoints: "one", ports: member.members.ports });
   const watcher = client.watch({ prefix: "" });
@@ -92,7 +92,7 @@ test("a watch that is removed before it is established is cancelled at the membe
   assert.deepEqual(member.cancelledIds, [0]);
 });
 
-test("a slow reader applies backpressure to the member, and misses nothing", async () => {
+test("a watch with a slow reader is cancelled at the member, and resumes without a gap when the reader catches up", async () => {
   const member = new WatchMember();
   using client = new EtcdClient({ endpoints: "one", ports: member.members.ports });
   const slow = client.watch("a");
@@ -136,7 +136,7 @@ test("an idle watch tracks its progress revision, and resumes from there", async
   const earlier = member.progressCount + 1;
   await member.until(() => member.progressCount > earlier);
   member.send({ watchId: -1, header: header(500) });
-  // Responses are ordered, so a later one shows that the bookmark has arrived.
+  // Responses are ordered, so a later one shows that the progress notification has arrived.
   const later = client.watch("b");
   await member.until(() => member.created.length === 2);
   member.send({ created: true, watchId: 1, header: header(500) });
@@ -146,13 +146,13 @@ test("an idle watch tracks its progress revision, and resumes from there", async
   assert.equal(member.created[2]?.startRevision, 501);
 });
 
-test("progress is not requested from releases that report it ahead of events", () => {
+test("sendsProgressInOrder() is false for etcd releases that can send a progress notification ahead of events", () => {
   const sound = ["3.4.25", "3.5.8", "3.5.21", "3.6.0", "3.7.1", "4.0.0"];
   const unsound = ["3.4.23", "3.3.27", "3.5.7", "3.2.0"];
   assert.deepEqual([...sound, ...unsound].filter(sendsProgressInOrder), sound);
 });
 
-test("an unread watch is bounded in bytes, also within one fragmented response, and resumes without a gap", async () => {
+test("an unread watch stops buffering at its byte limit, even within a fragmented response, and resumes without a gap", async () => {
   const member = new WatchMember();
   using client = new EtcdClient({ endpoints: "one", ports: member.members.ports });
   const unread = client.watch("a");

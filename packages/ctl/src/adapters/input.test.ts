@@ -3,7 +3,7 @@ import { PassThrough } from "node:stream";
 import { test } from "node:test";
 import { Input } from "./input.ts";
 
-test("a password is never echoed once it is prompted for, and two typed ahead are read separately", async (t) => {
+test("readSecret() turns off echo before it prompts, and reads two passwords that arrive together separately", async (t) => {
   const events: string[] = [];
   const stdin = Object.assign(new PassThrough(), {
     isTTY: true,

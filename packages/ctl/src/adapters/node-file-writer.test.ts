@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { createFileWriter } from "./node-file-writer.ts";
 
-test("a file holds all pieces in order, whatever their sizes", async (t) => {
+test("createFileWriter() writes all chunks in order, from empty ones to 17 MiB", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "etcd-test-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const pieces = [0, 1, 2 ** 20 - 1, 17 * 2 ** 20 + 5, 32].map((size, n) => new Uint8Array(size).fill(n));

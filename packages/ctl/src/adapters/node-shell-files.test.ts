@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { NodeShell } from "./node-shell.ts";
 
-test("of two writers of one file, the first fails and the second writes a whole file", async (t) => {
+test("if two writers create the same file, the first fails in finish() and the file holds only the second's data", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "etcd-test-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const path = join(folder, "backup.db.part");

@@ -93,7 +93,7 @@ for (const { line, ...expected } of [
   { line: "g k" },
   { line: "--loud get k" },
 ]) {
-  test(`tool ${line} is parsed`, async () => {
+  test(`the command line "tool ${line}" gives the expected arguments and flags`, async () => {
     const { seen, err, code } = await run(...line.split(" "));
     assert.deepEqual({ seen, err, code }, { seen: [{ ...presets, ...expected }], err: "", code: 0 });
   });
@@ -110,7 +110,7 @@ for (const [line, complaint] of [
   ["get --all=x", 'invalid argument "x" for "-a, --all" flag: strconv.ParseBool: parsing "x": invalid syntax'],
   ["get --wait 5", 'invalid argument "5" for "--wait" flag: time: missing unit in duration "5"'],
 ] as const) {
-  test(`tool ${line} is refused, and the usage shown`, async () => {
+  test(`the command line "tool ${line}" prints an error and the usage, and exits with 1`, async () => {
     const { err, out, code } = await run(...line.split(" "));
     assert.equal(err.split("\n")[0], `Error: ${complaint}`);
     assert.match(err, /\nUsage:\n {2}tool get <key> \[flags\]\n/);
@@ -159,7 +159,7 @@ for (const [words, offered] of [
   [["get", "--li"], "--limit\tmost of them\n:4\n"],
   [["get", ""], ":0\n"],
 ] as const) {
-  test(`the shell is offered ${JSON.stringify(offered)} for ${words.join(" ")}`, async () => {
+  test(`shell completion prints ${JSON.stringify(offered)} for ${words.join(" ")}`, async () => {
     assert.equal((await run("__complete", ...words)).out, offered);
   });
 }

@@ -21,10 +21,10 @@ function show(format: Format, options: { isHex?: boolean; valuesOnly?: boolean }
   return Array.from(shown.pieces, (piece) => (typeof piece === "string" ? piece : textOf(piece))).join("");
 }
 
-test("a read prints keys and values unchanged", () => assert.equal(show("simple"), "a\n\n\udcff\n"));
-test("a read shows every byte with --hex", () => assert.equal(show("simple", { isHex: true }), "\\x61\\x0a\n\\xff\n"));
-test("a read can print only the values", () => assert.equal(show("simple", { valuesOnly: true }), "\udcff\n"));
-test("a read has no table format", () => assert.equal(show("table"), "table not supported as output format"));
+test("the simple format prints raw keys and values", () => assert.equal(show("simple"), "a\n\n\udcff\n"));
+test("--hex escapes each byte of a key or value", () => assert.equal(show("simple", { isHex: true }), "\\x61\\x0a\n\\xff\n"));
+test("valuesOnly omits the keys of a range", () => assert.equal(show("simple", { valuesOnly: true }), "\udcff\n"));
+test("a range rejects the table format", () => assert.equal(show("table"), "table not supported as output format"));
 
 test("the fields format quotes binary data", () => {
   const top = '"ClusterID" : 10\n"MemberID" : 11\n"Revision" : 3\n"RaftTerm" : 2\n';

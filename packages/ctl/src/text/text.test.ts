@@ -12,7 +12,7 @@ test("textOf() and bytesOf() round-trip arbitrary bytes", () => {
   );
 });
 
-test("goQuote() writes what readQuoted() reads", () => {
+test("goQuote() and readQuoted() round-trip arbitrary bytes", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       const read = readQuoted(`${goQuote(bytes)} rest`);

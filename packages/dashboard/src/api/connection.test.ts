@@ -89,7 +89,7 @@ test("IDs are parsed and formatted as in etcd, including those with the high bit
     assert.deepEqual([hexId(decimal), decimalId(hex)], [hex, decimal]);
 });
 
-test("changes include their bytes, and indicate when some were omitted", async () => {
+test("followChanges() decodes keys and values from Base64, and reports when changes were omitted", async () => {
   const change = { kind: "put", revision: 3, isNew: true };
   const responses = [
     { revision: 3, changes: [{ ...change, key: btoa("a"), value: btoa("v") }], isCut: false },

@@ -9,7 +9,7 @@ const members = [
 ];
 const cluster = { members, leader: "2" } as unknown as ClusterReport;
 
-test("the advice for a full store consists of commands that run unedited", () => {
+test("the advice for NOSPACE is to compact, defragment and disarm, with the endpoint and revision filled in", () => {
   assert.deepEqual(alarmAdvice("NOSPACE", cluster).commands, [
     "etcdctl --endpoints http://b:2379 compact 41",
     "etcdctl --endpoints http://b:2379 defrag --cluster",
@@ -17,6 +17,6 @@ test("the advice for a full store consists of commands that run unedited", () =>
   ]);
 });
 
-test("the advice for an unknown alarm points to the members", () => {
+test("the advice for an unknown alarm is to run etcdctl alarm list", () => {
   assert.deepEqual(alarmAdvice("NEW", { ...cluster, members: [] }).commands, ["etcdctl alarm list"]);
 });

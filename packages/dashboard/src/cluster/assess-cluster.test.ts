@@ -105,7 +105,7 @@ const cases: readonly (readonly [cluster: ClusterReport, state: string, title: s
 ];
 
 for (const [cluster, state, title, detail] of cases)
-  test(`the cluster's summary: ${title}, ${state}`, () => {
+  test(`assessCluster() reports "${title}" with the state ${state}`, () => {
     const assessment = assessCluster(cluster);
     assert.deepEqual([assessment.state, assessment.title], [state, title]);
     assert.match(assessment.detail, detail);

@@ -32,7 +32,7 @@ const seen: Entry = {
   expiresMs: undefined,
 };
 
-test("v3 lists names after a given name, or from an offset", async () => {
+test("the v3 key space lists names after a given name, or from an offset", async () => {
   const { connection, requests } = memberWith({ children: { json: [{ name: btoa("b/"), count: 12, isKey: false }] } });
   const { load } = keySpace3(connection, "/");
   const found = await load({ prefix: "a/", after: "a", offset: undefined, limit: 1 });
@@ -45,7 +45,7 @@ test("v3 lists names after a given name, or from an offset", async () => {
   ]);
 });
 
-test("v3 grants a lease for a new key, and revokes it if another client created the key first", async () => {
+test("the v3 key space grants a lease for a new key, and revokes it if another client created the key first", async () => {
   const kv = { key: btoa("a"), value: btoa("theirs"), mod_revision: "9" };
   const txn = { header: { revision: "9" }, responses: [{ response_range: { kvs: [kv] } }] };
   const { connection, requests } = memberWith({ grant: { json: { ID: "255" } }, txn: { json: txn } });
@@ -58,7 +58,7 @@ test("v3 grants a lease for a new key, and revokes it if another client created 
   assert.match(requests[1]!.body!, /"mod_revision":"0".*"lease":"255"/);
 });
 
-test("v3 keeps a key's lease, and adds none to a key without one", async () => {
+test("a v3 write that keeps the lease sets ignore_lease only if the key has a lease", async () => {
   const { connection, requests } = memberWith({ txn: { json: { header: { revision: "9" }, succeeded: true } } });
   const space = keySpace3(connection, "/");
   for (const lease of ["ff", undefined])
@@ -69,7 +69,7 @@ test("v3 keeps a key's lease, and adds none to a key without one", async () => {
   );
 });
 
-test("v3 deletes many keys in batches, and stops at one that changed", async () => {
+test("the v3 key space deletes a prefix in batches, and stops at a batch that another client changed", async () => {
   const kvs = Array.from({ length: 5_000 }, (_, at) => ({ key: btoa(`a/${at + 10_000}`) }));
   const responses = [{ kvs }, { succeeded: true }, { kvs: kvs.slice(0, 3) }, {}];
   const requests: string[] = [];
@@ -94,7 +94,7 @@ test("v3 deletes many keys in batches, and stops at one that changed", async () 
   assert.equal(pieces[0].compare[0].mod_revision, "9");
 });
 
-test("v2 counts changes but not reads, and deletes by prefix", async () => {
+test("the v2 key space derives its revision from the count of changes, and deletes files and dirs by prefix", async () => {
   const nodes = [
     { key: "/a/b1", value: "" },
     { key: "/a/b2", dir: true },
@@ -116,7 +116,7 @@ test("v2 counts changes but not reads, and deletes by prefix", async () => {
   );
 });
 
-test("v2 lists the names in a directory that start with the prefix", async () => {
+test("the v2 key space lists the names in a directory that start with the prefix", async () => {
   const nodes = [
     { key: "/app/colour", value: "red" },
     { key: "/app/code", dir: true },
@@ -139,7 +139,7 @@ test("v2 lists the names in a directory that start with the prefix", async () =>
   assert.equal(requests[0]!.path, "api/v2/keys/app/?sorted=true");
 });
 
-test("v2 writes only if the index is unchanged, and keeps the TTL", async () => {
+test("a v2 write sends prevIndex and the remaining TTL for an existing key, and prevExist=false for a new one", async () => {
   const changed = memberWith({ a: { status: 412, json: { errorCode: 101, message: "Compare failed" } } });
   const space = keySpace2(changed.connection, undefined);
   const writing = {
@@ -160,7 +160,7 @@ test("v2 writes only if the index is unchanged, and keeps the TTL", async () => 
   assert.equal(made.requests[0]!.body, "value=%C3%A9&prevExist=false");
 });
 
-test("v2 rejects binary values before sending them", async () => {
+test("the v2 key space rejects binary values before sending them", async () => {
   const { connection } = memberWith({});
   await assert.rejects(
     keySpace2(connection, undefined).write({ key: "/a", value: "\xff", seen: undefined, lifetime: "always" }),

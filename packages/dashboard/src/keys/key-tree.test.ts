@@ -134,7 +134,7 @@ test("a tree that replaces another keeps the same folders open", async () => {
   assert.deepEqual(await readAll(after), await readAll(before));
 });
 
-test("keys that this page creates and deletes are counted at once, wherever they belong", async () => {
+test("count() updates the tree's names and key counts for any created or deleted key, without a refresh", async () => {
   const key = fc.string({ unit: fc.constantFrom("a", "b", "/"), minLength: 1, maxLength: 5 });
   await fc.assert(
     fc.asyncProperty(
@@ -157,7 +157,7 @@ test("keys that this page creates and deletes are counted at once, wherever they
   );
 });
 
-test("visible names reflect changes by other clients", async () => {
+test("after refresh(), the visible rows show the keys that other clients created and deleted", async () => {
   const key = fc.string({ unit: fc.constantFrom("a", "b", "c", "/"), minLength: 1, maxLength: 5 });
   const many = fc.integer({ min: 0, max: 500 }).map((count) => Array.from({ length: count }, (_, at) => `m${at}`));
   await fc.assert(
@@ -206,7 +206,7 @@ test("a refresh requests only visible rows, and keeps unchanged ones", async () 
   assert.equal(tree.rows, 5_000);
 });
 
-test("a folder without read permission shows an error, and is not requested again", async () => {
+test("a folder that fails to load shows the error, and is not requested again", async () => {
   let asked = 0;
   const refusal = new Error("no");
   const load: LoadChildren = async () => {

@@ -27,6 +27,6 @@ test("any value round-trips through a text field", () => {
   );
 });
 
-test("valueOfText() rejects invalid digits", () => {
+test("valueOfText() rejects malformed hexadecimal text", () => {
   for (const text of ["0", "0g", "zz"]) assert.equal(valueOfText({ text, form: "hex" }), undefined);
 });

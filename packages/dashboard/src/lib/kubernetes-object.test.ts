@@ -12,17 +12,17 @@ const json = JSON.stringify({
   metadata: { name: "db", namespace: "shop", labels: { app: "web" } },
 });
 
-test("protobuf and JSON yield the same object", () => {
+test("decodeKubernetesObject() returns the same object for protobuf and JSON", () => {
   const expected = { apiVersion: "v1", kind: "Secret", name: "db", namespace: "shop", labels: [["app", "web"]] };
   for (const value of [protobuf, json]) assert.deepEqual(decodeKubernetesObject(value), expected);
 });
 
-test("other values are not objects", () => {
+test("empty, malformed and encrypted values are neither decoded as Kubernetes objects nor treated as Secrets", () => {
   for (const value of ["", "null", "{}", '{"kind":1}', "k8s\0", `k8s\0${"\xff".repeat(50)}`, "k8s:enc:aescbc:v1:"])
     assert.deepEqual([decodeKubernetesObject(value), mayBeSecret(value)], [undefined, false], value);
 });
 
-test("every excerpt of a Secret that reaches its data is recognized", () => {
+test("mayBeSecret() recognizes every truncated Secret that is long enough to include its data", () => {
   for (const value of [protobuf, json])
     for (let end = value.indexOf("pw"); end <= value.length; end++)
       assert.ok(mayBeSecret(value.slice(0, end)), value.slice(0, end));

@@ -5,7 +5,7 @@ import { rowWindow, scrollTo } from "./row-window.ts";
 
 const view = { rowPx: 26, viewPx: 600 };
 
-test("a short list is drawn at its own height", () => {
+test("rowWindow() gives a short list its unscaled height, and starts at the first row", () => {
   const { heightPx, from, to, topPx } = rowWindow({ ...view, rows: 100, scrollPx: 0 });
   assert.deepEqual([heightPx, from, to, topPx], [2600, 0, 28, 0]);
 });

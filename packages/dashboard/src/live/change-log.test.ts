@@ -5,7 +5,7 @@ import { ChangeLog, changesMax } from "./change-log.ts";
 
 const changeOf = (revision: number): Change => ({ kind: "put", key: "a", revision, value: undefined, isNew: false });
 
-test("a flood of changes keeps the newest, and counts all", () => {
+test("ChangeLog keeps only the newest changes up to its limit, but counts all of them", () => {
   const log = new ChangeLog();
   log.add({ changes: [changeOf(1), changeOf(2)], isCut: false }, 10);
   assert.deepEqual(

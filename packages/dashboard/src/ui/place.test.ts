@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parsePlace, placeText } from "./place.ts";
 
-test("a location round-trips for any key name", () => {
+test("placeText() and parsePlace() round-trip a key that contains URL metacharacters", () => {
   const key = "a?b=c&d#e/<f>\\x00 é";
   const { view, part, about } = parsePlace(placeText("keys/v3", { key, prefix: "", other: undefined }));
   assert.deepEqual([view, part, ...about], ["keys", "v3", ["key", key]]);
 });
 
-test("an empty address names no view", () => {
+test("parsePlace() of an empty string returns an empty view name", () => {
   assert.equal(parsePlace("").view, "");
 });

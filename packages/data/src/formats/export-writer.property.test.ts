@@ -25,7 +25,7 @@ const record = fc
   })
   .map((one) => ({ ...one, ttl: one.lease === 0n ? undefined : one.ttl }));
 
-test("any records survive an export, however its bytes are split, and it has no control characters", async () => {
+test("an export round-trips any records, read in chunks of any size, and has no control characters except newlines", async () => {
   const records = fc.uniqueArray(record, { selector: ({ key }) => key.join() });
   await fc.assert(
     fc.asyncProperty(records, fc.integer({ min: 1, max: 200 }), async (unsorted, chunkBytes) => {

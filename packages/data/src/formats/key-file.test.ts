@@ -37,7 +37,7 @@ for (const [name, text] of Object.entries(samples)) {
   });
 }
 
-test("scalars stay as they were typed", async () => {
+test("YAML and JSON scalars such as 007, no and 1.10 are imported as their literal text", async () => {
   const yaml = "007: no\nb: &v 1.10\nc: 007\nd: null\ne: *v\nf: !!binary aGk=\ng: |\n  x\n  y\nh: !!int 0x10";
   assert.deepEqual(await pairsOf(yaml), [
     "007=no",
@@ -98,7 +98,7 @@ test("missing keys and dropped flags give a warning", async () => {
   assert.match((await open('[{"key":"a","flags":42,"value":""}]')).warnings[0]!, /flags/);
 });
 
-test("an export whose keys were renamed no longer claims its prefix", async () => {
+test("an export's prefix and revision are ignored if it has a key outside that prefix", async () => {
   const file = await open(exportOf(lineA, lineB).replace('"prefix":""', '"prefix":"a"'));
   assert.deepEqual(file.header, { prefix: undefined, revision: 0 });
 });

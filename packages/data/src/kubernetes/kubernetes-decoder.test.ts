@@ -78,7 +78,7 @@ test("unknown fields, fields of another type and unknown kinds are shown by numb
   });
 });
 
-test("a Secret's data, annotations and unknown fields are masked until asked for", () => {
+test("a Secret's data, annotations and unknown fields are masked unless showSecrets is set", () => {
   const shown = decode(secret, { showSecrets: true })?.text ?? "";
   assert.equal(JSON.parse(shown).data.password, btoa("hunter2"));
 
@@ -99,14 +99,14 @@ test("an object that is cut off anywhere is reported as damaged", () => {
     assert.equal(decode(secret.subarray(0, length))?.form, "damaged");
 });
 
-test("an encrypted value is named with its provider and key", () => {
+test("an encrypted value is shown as its encryption provider, key name and size", () => {
   assert.equal(
     textOf(Buffer.from("k8s:enc:aescbc:v1:key1:\x1b:")),
     '<encrypted by kube-apiserver with aescbc "key1", 25 bytes>',
   );
 });
 
-test("other values are not decoded", () => {
+test("values that are not Kubernetes objects are not decoded", () => {
   for (const value of ["", "text", "{", '{"kind":"x"}', "[]"]) assert.equal(decode(Buffer.from(value)), undefined);
 });
 

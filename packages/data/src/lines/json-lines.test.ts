@@ -32,6 +32,6 @@ test("jsonLines() formats like JSON.stringify(), regardless of the input's white
   );
 });
 
-test("very deep nesting is not indented", () => {
+test("jsonLines() returns undefined for JSON that is nested 1,000 levels deep", () => {
   assert.equal(jsonLines("[".repeat(1_000) + "]".repeat(1_000)), undefined);
 });

@@ -53,7 +53,7 @@ const refusedRanges: readonly [string, string][] = [
 ];
 
 for (const [bytes, message] of refusedRanges) {
-  test(`a range request of ${bytes.slice(0, 30)} is refused with etcd's text`, () => {
+  test(`decoding ${bytes.slice(0, 30)} as a RangeRequest fails with etcd's error message`, () => {
     assertRefused(RangeRequest, hex(bytes), message);
   });
 }
@@ -77,7 +77,7 @@ test("a ten-byte varint keeps its lower 64 bits, and any nonzero bool is true", 
   assert.equal(RangeRequest.decode(hex("3880808080808080808001")).serializable, true);
 });
 
-test("an unknown enum number survives", () => {
+test("an unknown enum value round-trips", () => {
   const message = RangeRequest.decode(hex("2807"));
   assert.equal(message.sortOrder, 7);
   assert.deepEqual(RangeRequest.encode(message), hex("2807"));
@@ -200,7 +200,7 @@ test("encodeInto() rejects a buffer that is too small, and does not modify it", 
   assert.deepEqual(buffer, new Uint8Array(10));
 });
 
-test("encoded messages never share a byte", () => {
+test("encoding more messages does not overwrite the bytes that encode() returned earlier", () => {
   fc.assert(
     fc.property(fc.array(fc.uint8Array({ minLength: 60, maxLength: 6000 }), { maxLength: 40 }), (values) => {
       const encoded = values.map((value) => KeyValue.encode(KeyValue.create({ value })));

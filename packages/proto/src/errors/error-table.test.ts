@@ -31,7 +31,7 @@ test("no two errors share a text, so that a text identifies its error", () => {
   assert.equal(errorCodeOfText("etcdserver: no such text"), undefined);
 });
 
-test("etcdError() carries the row of its key", () => {
+test("etcdError() sets the gRPC code, HTTP status and text from the error table, and keeps the cause", () => {
   const cause = new Error("why");
   const error = etcdError("compacted", { cause });
   assert.ok(error instanceof EtcdError);

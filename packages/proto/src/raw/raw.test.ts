@@ -34,7 +34,7 @@ const pairs: readonly [AnyType, AnyType][] = [
 ];
 
 for (const [full, view] of pairs) {
-  test(`${full.typeName} from raw parts has the bytes of the full codec`, () => {
+  test(`${full.typeName} encodes to the same bytes with the raw codec as with the full codec`, () => {
     assert.equal(view.typeName, full.typeName.replace("mvccpb", "etcdserverpb"));
     fc.assert(
       fc.property(arbitraryMessage(full), (message) => {
@@ -62,7 +62,7 @@ const arbitraryRequest = fc.constantFrom(...requestFields).chain((field) =>
   }),
 );
 
-test("wrapInternalRequest() has the bytes of the full codec, and peekInternalRequest() finds the request in them", () => {
+test("wrapInternalRequest() produces the same bytes as the full codec, and peekInternalRequest() extracts the request", () => {
   fc.assert(
     fc.property(arbitraryRequest, ({ field, request, type, headerId, username, authRevision }) => {
       const encoded = type.encode(request);
@@ -95,7 +95,7 @@ test("peekInternalRequest() refuses damaged entries", () => {
   assert.throws(() => peekInternalRequest(Uint8Array.of(0x22, 0x05, 0x01)), new DecodeError("unexpected EOF"));
 });
 
-test("withoutValue() leaves every other field of a KeyValue", () => {
+test("withoutValue() removes the value of an encoded KeyValue, and keeps all other fields", () => {
   fc.assert(
     fc.property(arbitraryMessage(KeyValue), (message) => {
       const expected = KeyValue.encode({ ...(message as KeyValue), value: emptyBytes });

@@ -1,4 +1,4 @@
-// Sizes against an encoder that writes the bytes.
+// Compares the computed sizes of entries and varints with the length of their actual encoding.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -56,7 +56,7 @@ test("truncated and overlong varints are rejected", () => {
   }
 });
 
-test("the longest fitting prefix is found, and the first entry always fits", () => {
+test("fittingEnd() selects as many entries as fit in the size limit, but at least one", () => {
   fc.assert(
     fc.property(fc.array(entry, { minLength: 1, maxLength: 8 }), fc.nat({ max: 1500 }), (entries, limit) => {
       const end = fittingEnd({ entries, from: 0, to: entries.length }, limit);

@@ -26,7 +26,7 @@ const transition = fc.constantFrom<ConfChangeTransition[]>(0, 1, 2);
 const changes = fc.array(single, { maxLength: 5 });
 const v2: fc.Arbitrary<ConfChangeV2> = fc.record({ transition, changes, context }, { noNullPrototype: true });
 
-test("changes of both versions survive a round trip", () => {
+test("ConfChange and ConfChangeV2 round-trip through their encoding", () => {
   fc.assert(fc.property(v1, (change) => assert.deepEqual(decodeConfChange(encodeConfChange(change)), change)));
   fc.assert(fc.property(v2, (change) => assert.deepEqual(decodeConfChangeV2(encodeConfChangeV2(change)), change)));
 });
@@ -42,7 +42,7 @@ test("the encoding matches raftpb", () => {
   assert.deepEqual([...encodeConfChangeV2(change)], [0x08, 2, 0x12, 4, 0x08, 3, 0x10, 5]);
 });
 
-test("an empty change leaves a joint configuration", () => {
+test("empty data decodes as a ConfChangeV2 without changes, which is the request to leave a joint configuration", () => {
   assert.deepEqual(decodeConfChangeV2(new Uint8Array(0)), { transition: 0, changes: [], context: new Uint8Array(0) });
 });
 

@@ -205,7 +205,7 @@ test("8: a leader commits an empty entry at the start of its term", () => {
   );
 });
 
-test("thesis 3.8: votes and acknowledgements wait for the disk, proposals do not", () => {
+test("thesis 3.8: a vote response is sent only after the vote has been persisted", () => {
   const group = new Group({ voters: 3, config: { asyncStorageWrites: true } });
   group.node(1).step(message(MessageType.vote, { term: 9, index: 9, logTerm: 8 }));
   const { messages } = group.node(1).ready();
@@ -238,7 +238,7 @@ test("thesis 3.10: a transfer that takes longer than an election timeout is abor
   assert.equal(group.node(1).propose(bytes("x")), "accepted");
 });
 
-test("thesis 4.2.1: a new node catches up as a learner without a vote", () => {
+test("thesis 4.2.1: a new learner does not count toward the quorum, so the leader commits without it", () => {
   const group = new Group({ voters: 1 });
   group.elect(1);
   const change = { transition: 0 as const, changes: [{ type: 3 as const, nodeId: 2n }], context: noBytes };
@@ -250,7 +250,7 @@ test("thesis 4.2.1: a new node catches up as a learner without a vote", () => {
   assert.equal(group.node(1).basicStatus().commit, before + 1);
 });
 
-test("thesis 4.3: while memberships are joint, both majorities decide", () => {
+test("thesis 4.3: in a joint configuration, a commit also needs a majority of the outgoing voters", () => {
   const group = new Group({ voters: 3 });
   group.elect(1);
   const changes = [2n, 3n].map((nodeId) => ({ type: 1 as const, nodeId }));

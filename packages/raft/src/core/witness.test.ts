@@ -82,7 +82,7 @@ test("of four voters, only the second departure needs the witness", () => {
   assert.equal(group.node(1).witnessRole, "holding");
 });
 
-test("a failure and the recovery cost one write each, and requests cost none", () => {
+test("a follower's failure and its recovery each cause one witness write, and commits and reads cause none", () => {
   const group = witnessed(2);
   group.cut(2);
   assert.ok(!commits(group, 1) && !reads(group, 1));
@@ -98,7 +98,7 @@ test("a failure and the recovery cost one write each, and requests cost none", (
   assert.deepEqual(writes(group), ["release 1", "hold 1", "release 1"]);
 });
 
-test("a follower takes over, and the old leader then commits and reads nothing", () => {
+test("a follower is elected with the witness's vote, and the isolated old leader can neither commit nor serve reads", () => {
   const group = witnessed(2);
   group.cut(1);
   tickOnly(group, 2);
@@ -131,7 +131,7 @@ test("without the witness a majority keeps committing, and half of the voters ca
   assert.equal(group.nodes.filter((node) => node.witnessRole === "holding").length, 1);
 });
 
-test("either site of two survives the other, and can transfer leadership within itself", () => {
+test("if four voters split into two halves, either half can commit with the witness and transfer leadership within itself", () => {
   for (const [first, second] of [
     [1, 2],
     [3, 4],
@@ -155,7 +155,7 @@ test("one of four voters is less than half, and does not contact the witness", (
   assert.deepEqual(writes(group), ["release 1"]);
 });
 
-test("a half removes a lost voter, and drops the changes that it could not commit", () => {
+test("a leader that holds the witness can remove the lost voter, and drops membership changes that it could not commit", () => {
   const group = witnessed(2);
   group.cut(2);
   tickOnly(group, 1);
@@ -168,7 +168,7 @@ test("a half removes a lost voter, and drops the changes that it could not commi
   assert.ok(commits(group, 1));
 });
 
-test("a leader that the witness has just elected drops such changes too", () => {
+test("a leader that was just elected with the witness's vote drops a membership change that it could not commit", () => {
   const group = witnessed(2);
   group.cut(1);
   for (let i = 0; i < 50 && group.node(2).witnessRole !== "holding"; i++) {
@@ -179,7 +179,7 @@ test("a leader that the witness has just elected drops such changes too", () => 
   assert.ok(commits(group, 2));
 });
 
-test("a promotion in the log needs the learner's vote too, and then does not block a half", () => {
+test("a candidate with an uncommitted promotion in its log also needs the learner's vote, and then commits the promotion", () => {
   const group = witnessed(2, 1);
   group.node(1).proposeConfChange(change("addNode", 3));
   group.work(group.node(1));

@@ -20,14 +20,14 @@ test("an empty log has first index 1 and last index 0", () => {
   assert.equal(storage.term(1), "unavailable");
 });
 
-test("an append replaces what it overlaps", () => {
+test("an append that overlaps the log replaces all entries from its first index on", () => {
   const storage = storageOf(entry(1, 1), entry(2, 1), entry(3, 1));
   storage.append([entry(2, 2)]);
   assert.equal(storage.lastIndex(), 2);
   assert.equal(storage.term(2), 2);
 });
 
-test("an append that leaves a gap is a bug", () => {
+test("an append that would leave a gap in the log throws", () => {
   assert.throws(() => storageOf(entry(1, 1)).append([entry(3, 1)]), /log ends at 1, append starts at 3/);
 });
 
@@ -53,7 +53,7 @@ test("an older snapshot does not replace a newer one", () => {
   assert.equal(storage.applySnapshot(older), "out-of-date");
 });
 
-test("arrays that were handed out do not change", () => {
+test("an array returned by entries() is not changed by a later append", () => {
   const storage = storageOf(entry(1, 1), entry(2, 1));
   const before = storage.entries(1, 3, 100);
   storage.append([entry(2, 5)]);

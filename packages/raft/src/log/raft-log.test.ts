@@ -63,7 +63,7 @@ function assertSame(log: RaftLog, model: readonly Entry[], limit: number): void 
   assert.ok(next === undefined || entriesSize([...limited, next]) > limit);
 }
 
-test("the log behaves like an array", () => {
+test("RaftLog matches an array model through random appends, overwrites, writes and compactions", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), fc.nat({ max: 40 }), (steps, limit) => {
       const storage = new MemoryStorage();
@@ -85,7 +85,7 @@ function logOf(terms: readonly number[]): RaftLog {
   return new RaftLog(storage, noLimit);
 }
 
-test("entries that do not follow the log are refused", () => {
+test("maybeAppend() rejects an append whose previous index and term are not in the log", () => {
   const log = logOf([1, 1, 2]);
   assert.equal(log.maybeAppend({ prevIndex: 3, prevTerm: 1, entries: [], commit: 0 }), undefined);
   assert.equal(log.maybeAppend({ prevIndex: 4, prevTerm: 2, entries: [], commit: 0 }), undefined);
@@ -105,7 +105,7 @@ test("a committed entry is never replaced", () => {
   assert.throws(() => log.maybeAppend(request), /entry 2 conflicts with a committed entry, committed is 2/);
 });
 
-test("commit never moves back, nor beyond the log", () => {
+test("commitTo() ignores a lower index, and throws for an index beyond the log", () => {
   const log = logOf([1, 1, 1]);
   log.commitTo(2);
   log.commitTo(1);
@@ -120,7 +120,7 @@ test("the conflict hint is the last position whose term is not higher", () => {
   assert.deepEqual(log.findConflict(9, 2), { index: 9, term: 0 });
 });
 
-test("a write that completes after its entries were replaced does not count", () => {
+test("a write that completes after its entries were replaced does not mark the new entries as stable", () => {
   const storage = new MemoryStorage();
   const log = new RaftLog(storage, noLimit);
   log.append(entriesOf(1, [1, 1]));

@@ -52,7 +52,7 @@ test("a vote is decided when the outstanding votes cannot change it", () => {
   fc.assert(fc.property(tally, (of) => assert.equal(voteResult(of), enumeratedResult(of))));
 });
 
-test("a joint vote needs both majorities, and one refusal is enough", () => {
+test("a joint vote is won only if both configurations win it, and lost if either loses it", () => {
   const { won, pending, lost } = VoteResult;
   const table: [VoteResult, VoteResult, VoteResult][] = [
     [won, won, won],

@@ -14,11 +14,11 @@ async function checkSeedTwo(showingSeed: number) {
   return { tried, printed };
 }
 
-test("a valid pin costs one run", async () => {
+test("checkPinnedSeed() tries no other seed if the pinned seed shows the effect", async () => {
   assert.deepEqual(await checkSeedTwo(2), { tried: [2], printed: [] });
 });
 
-test("a stale pin starts a search, which prints the new pin", async () => {
+test("checkPinnedSeed() searches for another seed if the pinned seed is stale, and prints the replacement", async () => {
   assert.deepEqual(await checkSeedTwo(3), {
     tried: [2, 1, 3],
     printed: ['stale pin: replace seed 2 with 3 in "a test"'],

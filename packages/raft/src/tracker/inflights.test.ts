@@ -11,7 +11,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   fc.record({ free: fc.nat({ max: 60 }) }),
 );
 
-test("the window counts messages and bytes like an array of them", () => {
+test("Inflights matches an array model in its message count, and in when it reaches the message or byte limit", () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 12 }),

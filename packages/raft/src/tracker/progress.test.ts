@@ -30,7 +30,7 @@ test("replication sends ahead until the window is full, and an acknowledgement m
   assert.equal(progress.paused, false);
 });
 
-test("an old acknowledgement changes nothing", () => {
+test("an acknowledgement of an index that already matches does not change the next index", () => {
   const progress = progressAt(3, 5);
   assert.equal(progress.maybeUpdate(3), false);
   assert.equal(progress.next, 5);

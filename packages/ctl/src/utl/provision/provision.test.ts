@@ -180,7 +180,7 @@ test("bad arguments are refused before anything is written", async (t) => {
   assert.ok(!existsSync(site.dir));
 });
 
-test("nothing is overwritten", async (t) => {
+test("init and cert reject names that are taken, ambiguous or unknown, and change no file", async (t) => {
   const site = new Site(t);
   mkdirSync(join(site.dir, "ca"), { recursive: true });
   writeFileSync(join(site.dir, "ca/other.key"), "mine");
@@ -222,7 +222,7 @@ test("concurrent commands lose none of each other's certificates", async (t) => 
   assert.equal((await site.run("cert list DIR")).match(/users\//g)?.length, 3);
 });
 
-test("renew works after the CAs have expired, and keeps keys, edits and each holder's validity", async (t) => {
+test("cert renew works after the CAs have expired, and keeps private keys, edited configs and validity periods", async (t) => {
   const site = new Site(t);
   await site.run("init DIR m1=a");
   await site.run("cert issue DIR alice --validity 7d");
@@ -248,7 +248,7 @@ test("renew works after the CAs have expired, and keeps keys, edits and each hol
   assert.match(site.read("admin/env"), /ETCDCTL_ENDPOINTS='https:\/\/a:2379'/);
 });
 
-test("revoke covers earlier certificates, outlasts a renewal, and replaces the administrator's key", async (t) => {
+test("cert revoke also revokes a user's earlier certificates, stays in effect after cert renew, and replaces the admin key", async (t) => {
   const site = new Site(t);
   await site.run("init DIR m1=a m2=b");
   await site.run("cert issue DIR alice");

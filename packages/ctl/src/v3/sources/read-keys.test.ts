@@ -77,13 +77,13 @@ test("every key of any prefix is read once, in order", async () => {
   );
 });
 
-test("the server does not count the whole rest of the range for each page", async () => {
+test("readKeys() does not make the server count all remaining keys of the range for each page", async () => {
   const { source, work } = fakeEtcd(numbered(1_000).map((name) => bytesOf(`/a/${name}`)));
   assert.equal((await collect(source.read(everything))).length, 1_000);
   assert.ok(work.counted < 30_000, `${work.counted} keys were counted; plain paging counts 500,000`);
 });
 
-test("a listing skips over the keys of large folders", async () => {
+test("listFolder() counts the keys of large subfolders without fetching them all", async () => {
   const names = ["a", "b"].flatMap((folder) => numbered(1_000).map((name) => `/${folder}/${name}`));
   const { source, work } = fakeEtcd(names.map(bytesOf), new Uint8Array());
 
@@ -95,7 +95,7 @@ test("a listing skips over the keys of large folders", async () => {
   assert.equal(work.sent, 32);
 });
 
-test("kine's keys get a version and a TTL, its own key is dropped, and an incomplete listing fails", async () => {
+test("kineSource() adds a version and a TTL to each key, omits kine's health key, and fails on an incomplete listing", async () => {
   const names = ["/bootstrap/ca", ...numbered(1_100).map((name) => `/registry/events/${name}`), "/registry/health"];
   const value = bytesOf('{"health":"true"}');
   const readPage = fakeOldKine(

@@ -41,19 +41,19 @@ for (let first = start; first < start + 10_000; first += schedulesPerTest) {
 
 const mutants: readonly { title: string; mutation: Mutation; seed: number; alarm: RegExp }[] = [
   {
-    title: "a vote that is not persisted elects two leaders, and that is noticed",
+    title: "the checker detects an election safety violation if votes are not persisted",
     mutation: "forget-vote",
     seed: 11,
     alarm: /election safety/,
   },
   {
-    title: "a term that is not persisted elects two leaders, and that is noticed",
+    title: "the checker detects an election safety or log matching violation if terms are not persisted",
     mutation: "forget-term",
     seed: 1,
     alarm: /election safety|log matching/,
   },
   {
-    title: "entries that are acknowledged and not persisted are missed",
+    title: "the checker detects lost entries if acknowledged entries are not persisted",
     mutation: "forget-entries",
     seed: 4,
     alarm: /entries were lost|leader completeness|state machine safety/,

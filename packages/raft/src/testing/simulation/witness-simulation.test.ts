@@ -24,7 +24,7 @@ test("schedules with a witness keep every safety property, and use the witness",
   assert.ok(holds > schedules, `${holds} holds`);
 });
 
-test("a rolled-back record violates safety, and the checker detects it", async (t) => {
+test("a rolled-back witness record violates safety, and the checker detects it", async (t) => {
   const alarm = /election safety|leader completeness|state machine safety|log matching|linearizable reads/;
   const shows = (seed: number) => {
     try {

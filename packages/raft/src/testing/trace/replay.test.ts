@@ -11,7 +11,7 @@ const traces = readdirSync(testdata, { recursive: true, encoding: "utf8" }).filt
 const differencesIn = (text: string) => replayTrace(text).filter(({ passed }) => !passed);
 
 for (const name of traces.sort()) {
-  test(`${name} prints what was recorded`, () => {
+  test(`replaying ${name} produces the recorded output`, () => {
     const text = readFileSync(`${testdata}${name}`, "utf8");
     assert.ok(replayTrace(text).length > 0);
     assert.equal(differencesIn(text).map(diffOf).join("\n"), "");
@@ -45,7 +45,7 @@ test("an unknown command prints an error", () => {
   assert.equal(replayTrace("wait 1\n----\nunknown command\n")[0]?.passed, true);
 });
 
-test("comments, continued lines and output with blank lines are understood", () => {
+test("a trace can contain comments, continued lines and expected output with blank lines", () => {
   const [one, ...more] = replayTrace("# nothing\nwait \\\n  1\n----\n----\na\n\nb\n----\n----\n");
   assert.equal(more.length, 0);
   assert.equal(one?.directive, "wait  1");

@@ -31,7 +31,7 @@ for (const [kind, sealingKey] of [
   ["plain", undefined],
   ["encrypted", key],
 ] as const) {
-  test(`${kind}: every truncation, every changed byte and a new name are detected`, async () => {
+  test(`${kind}: SealedStore reports an object as damaged if it is truncated, has any byte changed, or was renamed`, async () => {
     const inner = new MemoryObjectStore();
     const store = new SealedStore(inner, { keys: sealingKey ? [sealingKey] : [] });
     await store.put("a", content);
@@ -59,7 +59,7 @@ test("an encrypted object is rejected if it was altered and given a matching che
   await assert.rejects(new SealedStore(inner, { keys: [key] }).get("a"), /authentication failed/);
 });
 
-test("a wrong, missing or unneeded key is distinguished from corruption", async () => {
+test("a wrong, missing or unneeded encryption key fails with wrongKey, not as corruption", async () => {
   const inner = new MemoryObjectStore();
   await new SealedStore(inner, { keys: [key] }).put("encrypted", content);
   await new SealedStore(inner, { keys: [] }).put("plain", content);

@@ -95,7 +95,7 @@ test("the region is that of the URL, the environment or the profile, also with a
   assert.deepEqual([await regionWith(), await regionWith("&region=of-url")], ["of-variable", "of-url"]);
 });
 
-test("uploads ask for the server-side encryption of the URL", async (t) => {
+test("uploads send the server-side encryption headers that the URL's sse parameters select", async (t) => {
   const { address, requests } = await listen(
     t,
     createServer((_request, response) => response.end()),
@@ -143,7 +143,7 @@ test("a proxy is used only if the URL says so, and gets its credentials", async 
   );
 });
 
-test("HTTPS goes through one tunnel, in which the certificate is verified", async (t) => {
+test("HTTPS requests through a proxy share one CONNECT tunnel, and verify the S3 server's certificate", async (t) => {
   const { address, bundle } = await secureServer(t);
   const tunnels: string[] = [];
   const server = createServer().on("connect", ({ url, headers }, client) => {
@@ -162,7 +162,7 @@ test("HTTPS goes through one tunnel, in which the certificate is verified", asyn
   assert.deepEqual([await read(store), await read(store), tunnels], ["content", "content", [address]]);
 });
 
-test("NO_PROXY exempts domains, addresses, ports and CIDR blocks, and a bad address hides its password", () => {
+test("NO_PROXY exempts domains, addresses, ports and CIDR blocks, and the error for an invalid proxy omits its password", () => {
   const choose = proxyOfEnvironment({ HTTPS_PROXY: "p:1", no_proxy: ".a.test, B.test:9000,10.0.0.0/8 ::1" });
   const isDirect = (host: string) => choose(new URL(`https://${host}`)) === undefined;
   assert.ok(["a.test", "x.a.test", "b.test:9000", "10.1.2.3", "[::1]"].every(isDirect));

@@ -22,7 +22,7 @@ test("a byte order mark and line endings are not part of the password, but space
   assert.equal(await read(`${"x".repeat(72)}\n`), "x".repeat(72));
 });
 
-test("a file without a usable password is refused", async () => {
+test("a password file is rejected if it is blank, has several lines, exceeds 72 bytes or is in Latin-1", async () => {
   await assert.rejects(read("\ufeff \r\n"), /is empty/);
   await assert.rejects(read("root\nsecret\n"), /several lines/);
   await assert.rejects(read("ä".repeat(37)), /longer than 72 bytes/);

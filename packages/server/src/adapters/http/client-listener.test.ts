@@ -63,7 +63,7 @@ test("close() leaves a handed-over connection open, with or without TLS", async 
     sockets.push(socket);
     assert.equal(await greeting(socket), "hello");
     await listener.close();
-    // The listener is closed. By the time that is observed, the other connection would have seen its own close.
+    // A new connection fails now. If close() had also closed `socket`, that would be visible by the time of this failure.
     assert.equal(await greeting(dial(port)), "");
     assert.equal(socket.destroyed || socket.readableEnded, false);
     socket.destroy();
@@ -84,7 +84,7 @@ test("connections over the descriptor limit are closed at once, and accepted aga
   await listener.close();
 });
 
-test("running out of descriptors on accept is logged, and does not crash the process", async () => {
+test("the listener keeps accepting connections after an EMFILE error", async () => {
   const { listener, port } = await open();
   const handles = (process as unknown as { _getActiveHandles(): unknown[] })._getActiveHandles();
   const server = handles.find((one) => one instanceof Server && listenerPort(one) === port) as Server;

@@ -39,14 +39,14 @@ function latin1(bytes: Uint8Array): string {
 
 const ordinary = "PUT /v2/keys/a%20b?x=1&y HTTP/1.1\r\nHost: x\r\nX-Any:  a b \t\r\nContent-Length: 7\r\n\r\nvalue=1";
 
-test("an ordinary request is read: target, headers without the space around them, body", () => {
+test("an ordinary request is parsed into method, path, query, trimmed headers and body", () => {
   const request = read(ordinary)!;
   const { method, path, query, headers, body } = request;
   assert.deepEqual([method, path, query, latin1(body)], ["PUT", "/v2/keys/a%20b", "x=1&y", "value=1"]);
   assert.deepEqual(headers, { host: "x", "x-any": "a b", "content-length": "7" });
 });
 
-test("a length may have spaces and tabs around it", () => {
+test("a Content-Length value may have spaces and tabs around it", () => {
   const send = (length: string) => read(`PUT / HTTP/1.1\r\nHost: x\r\nContent-Length:${length}\r\n\r\n12345`);
   for (const length of ["5", " 5 ", "\t5\t", " \t5\t "]) assert.equal(send(length)?.headers["content-length"], "5");
   for (const length of ["5\t5", "5,", "\v5", ""]) assert.equal(send(length), undefined);

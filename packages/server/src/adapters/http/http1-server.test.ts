@@ -325,7 +325,7 @@ test("close() waits no longer than its grace period", async () => {
   await closed;
 });
 
-test("one connection serves requests of every form in sequence", async () => {
+test("one connection serves requests without a body, with Content-Length and with chunked encoding in sequence", async () => {
   const server = await start(echo);
   const { socket, closed } = raw(server.port, "GET /a HTTP/1.1\r\nHost: x\r\n\r\n");
   const more = [

@@ -53,7 +53,7 @@ after(() => {
 
 const client = new NodeWebClient({ proxy: "" });
 
-test("a form is sent, and status, headers and body come back", async () => {
+test("ask() sends a URL-encoded form, and returns the status, headers and body", async () => {
   const { status, headers, body } = await client.ask({
     method: "PUT",
     url: urlOf("/here?a=b"),
@@ -63,7 +63,7 @@ test("a form is sent, and status, headers and body come back", async () => {
   assert.equal((await client.ask({ method: "GET", url: urlOf("/missing") })).status, 404);
 });
 
-test("redirects keep the method and the form, and a redirect loop ends", async () => {
+test("redirects keep the method and the form, and a redirect loop fails after 10 redirects", async () => {
   const { body } = await client.ask({ method: "PUT", url: urlOf("/away"), form: { value: "1" } });
   assert.equal(body, "PUT /here value=1");
   await assert.rejects(client.ask({ method: "GET", url: urlOf("/circle") }), { message: "stopped after 10 redirects" });

@@ -54,7 +54,7 @@ function ask(session: ClientHttp2Session, { path = "/", method = "GET", body }: 
     });
     stream.on("error", reject);
     stream.on("end", () => {
-      // Node adds a symbol of its own, which entries leave out.
+      // Node adds a symbol-keyed property to the headers, which Object.entries() omits.
       const { ":status": status, date, ...headers } = Object.fromEntries(Object.entries(response));
       assert.ok(date);
       resolve({ status: Number(status), headers, body: said });
@@ -80,7 +80,7 @@ const tell = (request: HttpRequest) => {
   return JSON.stringify([method, path, query, headers["host"], headers["x-told"], tls, String(request.body)]);
 };
 
-describe("a page is the same over HTTP/2 and HTTP/1.1:", () => {
+describe("the response is the same over HTTP/2 and HTTP/1.1:", () => {
   const pages: readonly (readonly [string, Asked, HttpHandler])[] = [
     ["a text", {}, (request) => ({ status: 200, headers: text, body: tell(request) })],
     [
@@ -140,7 +140,7 @@ test("a handler is notified when its request is cancelled, and the connection st
   assert.equal((await ask(session, { path: "/next" })).body, "/next");
 });
 
-test("requests over the limit are refused, so that clients retry", async () => {
+test("an HTTP/2 request over the connection limit is rejected with REFUSED_STREAM", async () => {
   let respond = () => {};
   const { session } = await start(
     () =>

@@ -13,7 +13,7 @@ const slow = [
 ] as const;
 
 for (const [what, text, afterMs] of slow)
-  test(`a connection to the peer port that never ends ${what} is dropped`, async () => {
+  test(`a connection to the peer port that never finishes sending ${what} is closed after a timeout`, async () => {
     const clock = new FakeClock();
     const where = { host: "127.0.0.1", port: 0 };
     const listener = await PeerListener.open({ where, tls: undefined, clock, log: silentLogger });
@@ -81,7 +81,7 @@ test("pipelined requests leave no stale deadline that would end a later request"
   await listener.close();
 });
 
-test("data written to a stream is sent before the writer continues", async (t) => {
+test("each write to a peer stream is flushed immediately, as one HTTP chunk", async (t) => {
   const where = { host: "127.0.0.1", port: 0 };
   const listener = await PeerListener.open({ where, tls: undefined, clock: new FakeClock(), log: silentLogger });
   const none = { status: 404, headers: {}, body: new Uint8Array(0) };

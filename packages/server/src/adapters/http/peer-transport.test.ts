@@ -189,10 +189,10 @@ test("a peer counts as down once its connections have closed and its address ref
   assert.equal(gone[0], 2n);
 });
 
-test("a Go member is identified by its probes, and gets etcd's database file without a format header", async () => {
+test("a Go member is identified by its probes, and is sent snapshots without the format header", async () => {
   const [a, b] = await Promise.all([openEnd(1n), openEnd(2n)]);
   const taken: (string | undefined)[] = [];
-  // A Go member responds to probes without this project's header, and accepts every message.
+  // A Go member responds to probes without the etcd-ts header, and accepts every message.
   b.listener.serve({
     onStream: () => ({ refusal: { status: 404, headers: {}, body: new Uint8Array(0) } }),
     onRequest: async () => ({ status: 200, headers: {}, body: new TextEncoder().encode('{"OK":true}') }),

@@ -89,7 +89,7 @@ test("a rejection with a chunked body is reported too", async () => {
   assert.equal(Buffer.from(end.refusal?.body ?? []).toString(), "gone");
 });
 
-test("a body with different framing is read as well", async () => {
+test("a response with Content-Length instead of chunked encoding is read to its end", async () => {
   const { text, end } = await hear((socket) => socket.end("HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello"));
   assert.equal(text, "hello");
   assert.deepEqual(end, {});

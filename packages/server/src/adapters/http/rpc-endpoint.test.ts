@@ -29,7 +29,7 @@ const read: readonly (readonly [string, Partial<typeof options>, string, string]
   ["unix:///tmp/etcd.sock", {}, "localhost", "http"],
 ];
 for (const [text, more, authority, scheme] of read) {
-  test(`${text} ${JSON.stringify(more)}`, () => {
+  test(`rpcEndpoint() resolves ${text} with ${JSON.stringify(more)} to ${scheme}://${authority}`, () => {
     const endpoint = rpcEndpoint(text, { ...options, ...more });
     assert.deepEqual([endpoint.authority, endpoint.scheme], [authority, scheme]);
   });
@@ -40,7 +40,7 @@ for (const [text, message] of [
   ["http://m1:2379/path", 'invalid endpoint "http://m1:2379/path"'],
   ["ftp://m1:2379", 'invalid endpoint "ftp://m1:2379"'],
 ] as const) {
-  test(`refused: ${text}`, () => assert.throws(() => rpcEndpoint(text, options), { message }));
+  test(`rpcEndpoint() rejects ${text}`, () => assert.throws(() => rpcEndpoint(text, options), { message }));
 }
 
 test("an unreadable CA file fails before any request is sent", () =>

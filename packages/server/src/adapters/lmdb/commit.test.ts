@@ -4,7 +4,7 @@ import { type Commit, committed } from "./commit.ts";
 
 const listFault = "MDB_BAD_TXN: Transaction must abort: reserved freelist had a data entry with zero-size, last id 7";
 
-/** Returns a commit that resolves as lmdb's does: with the failure, or undefined. */
+/** Returns a commit promise like lmdb's: it resolves if there is no fault, and otherwise rejects with the fault in `commitError`. */
 function commitOf(fault: string | undefined): Commit {
   if (fault === undefined) return Promise.resolve(true);
   const commitError = Promise.reject(new Error(fault));
@@ -28,7 +28,7 @@ test("a commit that fails because of LMDB's free list is retried once", async ()
   assert.deepEqual(await tried([listFault, listFault]), { writes: 2, cause: listFault });
 });
 
-test("a commit that fails for any other reason is final", async () => {
+test("a commit that succeeds or fails with an I/O error is not retried", async () => {
   assert.deepEqual(await tried(["Input/output error", undefined]), { writes: 1, cause: "Input/output error" });
   assert.deepEqual(await tried([undefined]), { writes: 1, cause: undefined });
 });

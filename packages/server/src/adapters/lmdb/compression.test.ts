@@ -35,7 +35,7 @@ test("decompress() returns what was compressed, for patterns of every length, an
   assert.ok(compressedCount > 50);
 });
 
-test("compress() leaves random, small and very large payloads alone", () => {
+test("compress() returns undefined for random, small and very large payloads", () => {
   const random = new SeededRandom(1);
   assert.equal(compress(Uint8Array.from({ length: 4096 }, () => random.below(256))), undefined);
   assert.equal(compress(Uint8Array.from({ length: 4096 }, () => random.below(40))), undefined);

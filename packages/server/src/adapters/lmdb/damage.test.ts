@@ -98,7 +98,7 @@ test("a flipped bit in a page header, a node or a value is reported or harmless"
   assert.ok(reported > 40, `only ${reported} flips hit something in use`);
 });
 
-test("a truncated file is reported", async () => {
+test("a truncated data file throws StoreCorruptionError, unless only unneeded pages are missing", async () => {
   for (const size of [0, 100, pageBytes, 2 * pageBytes, 3 * pageBytes + 1, last.file.length / 2]) {
     assert.equal(await outcomeOf(last.file.subarray(0, size), `${size} bytes`), "reported");
   }
@@ -125,7 +125,7 @@ test("a power cut before the meta page is written leaves the previous commit, wh
   }
 });
 
-test("a page write that the disk lost after fsync never lets stale records through", async () => {
+test("a page write that the disk lost after fsync is reported as corruption or is harmless, and never returns stale records", async () => {
   const outcomes: Outcome[] = [];
   for (let page = 2; page < last.file.length / pageBytes; page++) {
     const file = withLostPages((one) => one === page);
@@ -134,7 +134,7 @@ test("a page write that the disk lost after fsync never lets stale records throu
   assert.ok(outcomes.includes("reported") && !outcomes.includes("previous"));
 });
 
-test("a stale page with intact records is found by the manifest", async () => {
+test("a stale record with a valid checksum is detected because its bucket no longer matches the manifest", async () => {
   const path = join(root, "stale");
   const backend = LmdbBackend.open(path);
   const files: Buffer[] = [];

@@ -23,7 +23,7 @@ async function filledStore(context: TestContext, random: SeededRandom): Promise<
 const readAll = (records: FileRecords) => keys.map((key) => records.read(key)?.slice());
 const contentOf = (backend: LmdbBackend) => keys.map((key) => backend.get(buckets.key, key)?.slice());
 
-test("records of every layout are read as LMDB reads them, through later commits and a defragmentation", async (context) => {
+test("FileRecords reads the same records as LMDB, and is unaffected by later commits and a defragmentation", async (context) => {
   for (const seed of [1, 2, 3]) {
     const random = new SeededRandom(seed);
     const backend = await filledStore(context, random);

@@ -30,7 +30,7 @@ function countKeys(view: Pick<BackendView, "slice">): number {
   return view.slice(buckets.key, { start: new Uint8Array(0), limit: Number.POSITIVE_INFINITY }).length;
 }
 
-test("records of every size come back unchanged, and a scan without values still knows their sizes", async () => {
+test("records of up to 3 MiB round-trip, and a scan that omits values still reports their sizes", async () => {
   const backend = open("sizes");
   const sizes = [0, 1, 511, 512, 1950, 2000, 2100, 3900, 4000, 4070, 4096, 6000, 7000, 8200, 65_500, 99_000];
   const records = sizes.flatMap((size) => [
@@ -60,7 +60,7 @@ test("records of every size come back unchanged, and a scan without values still
   await backend.close();
 });
 
-test("text is compressed only from the threshold on", async () => {
+test("text values are compressed only once the store reaches compressionFromBytes", async () => {
   const sizeWith = async (compressionFromBytes: number) => {
     const backend = LmdbBackend.open(join(root, `from-${compressionFromBytes}`), undefined, {
       ...alwaysLarge,
@@ -75,7 +75,7 @@ test("text is compressed only from the threshold on", async () => {
   assert.ok((await sizeWith(0)) < 0.6 * (await sizeWith(1e9)));
 });
 
-test("a damaged overflow header is found after the start, before a delete can free the wrong pages", async () => {
+test("a corrupt overflow page header fails the first commit with a delete, and the file stays unchanged", async () => {
   const backend = open("header");
   backend.put(buckets.key, keyOf(1), recordOf(noise.subarray(100, 9000)));
   await backend.commit();
@@ -185,7 +185,7 @@ async function* pairsOf(value: number, { fails = false } = {}): AsyncGenerator<B
   if (fails) throw new Error("cut off");
 }
 
-test("a received store survives a restart, and is read before it replaces the content", async () => {
+test("a received replacement store survives a restart, and install() lets prepare() read it before it replaces the content", async () => {
   const first = open("received");
   first.put(buckets.key, keyOf(1), Uint8Array.of(1));
   await first.commit();

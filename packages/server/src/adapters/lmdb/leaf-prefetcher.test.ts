@@ -31,7 +31,7 @@ async function storeOf(t: TestContext, valueBytes: number) {
   return { backend, file: dataFileOf(generationPath(path, 1)) };
 }
 
-/** Scans the outlines in slices. Returns the keys that were visited before their leaf was read, and the counts of reads and pages. */
+/** Scans without values, 100 keys at a time. Counts the keys visited before their leaf was read, the reads, and the distinct pages. */
 function scanOutlines(t: TestContext, backend: LmdbBackend) {
   const { read } = PageFile.prototype;
   const loadedKeys = new Set<string>();
@@ -59,11 +59,11 @@ test("a scan without values loads each leaf once, before it visits the leaf's re
   assert.ok(pages > 200 && reads < 1.1 * pages, `${reads} reads of ${pages} pages`);
 });
 
-test("a store of small values is left to the kernel's readahead", async (t) => {
+test("a scan of a store with small values prefetches no pages", async (t) => {
   assert.equal(scanOutlines(t, (await storeOf(t, 100)).backend).reads, 0);
 });
 
-test("loadLeaves survives a damaged or missing file", async (t) => {
+test("loadLeaves() returns undefined for a truncated or missing file", async (t) => {
   const { backend, file } = await storeOf(t, 4096);
   await backend.close();
   const load = () => loadLeaves(file, { pageBytes, database: buckets.key, key: keyOf(0) });

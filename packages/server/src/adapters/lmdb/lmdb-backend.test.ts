@@ -44,7 +44,7 @@ test("a nearly empty LmdbBackend fits into a quota of 13 pages, regardless of it
   assert.ok(backend.sizeBytes - backend.spareBytes < 12 * 4096, `${backend.sizeBytes} bytes`);
 });
 
-test("LmdbBackend shrinks its file by defragmentation and leaves one generation behind", async () => {
+test("LmdbBackend shrinks its file by defragmentation and keeps only the new generation's directory", async () => {
   const { backend, path } = await open();
   const keyOf = (n: number) => Uint8Array.of(n >> 8, n & 255);
   for (let n = 0; n < 2000; n++) backend.put(buckets.key, keyOf(n), new Uint8Array(1000));

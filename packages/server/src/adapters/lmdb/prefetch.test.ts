@@ -11,7 +11,7 @@ import { ColdReads } from "./prefetch.ts";
 import { pageBytes } from "./record-format.ts";
 import { generationPath } from "./store-directory.ts";
 
-test("pages are loaded first only in a store that exceeds the cache, from a slow read until many are fast", () => {
+test("ColdReads prefetches only in a store that exceeds the cache, from a slow read until 32 reads were fast", () => {
   for (const isLarge of [false, true]) {
     let nowMs = 0;
     const reads = new ColdReads({ exceedsCache: () => isLarge, nowMs: () => nowMs });
@@ -25,7 +25,7 @@ test("pages are loaded first only in a store that exceeds the cache, from a slow
   }
 });
 
-test("loadPages finds the heads and bodies that LMDB wrote, and survives a damaged or missing file", async (t) => {
+test("loadPages() finds a key in the key and key.body databases, and returns 0 for a truncated or missing file", async (t) => {
   const path = mkdtempSync(join(tmpdir(), "lmdb-cold-"));
   t.after(() => rmSync(path, { recursive: true, force: true }));
   const keyOf = (n: number) => Uint8Array.of(2, n >> 8, n);

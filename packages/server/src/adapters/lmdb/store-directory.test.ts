@@ -85,7 +85,7 @@ function intercept(t: TestContext, before: (name: string, path: string) => void,
   }
 }
 
-test("a store of format 1 is migrated whole, and replaced by a file that stops older releases", async () => {
+test("a store of format 1 is migrated completely, and a marker file keeps older releases from opening it", async () => {
   for (const commits of [0, 1, 2, 9]) {
     const { path, content } = await writeFormat1(commits);
     assert.equal(await contentAt(path), content);
@@ -137,7 +137,7 @@ test("a migration that runs out of space leaves the store of format 1 as it was"
   assert.equal(await contentAt(path), content);
 });
 
-test("a truncated store of format 1 is reported and kept", async () => {
+test("a truncated store of format 1 throws StoreCorruptionError, and is not deleted", async () => {
   const { path, file } = await writeFormat1(5);
   truncateSync(file, 20_000);
   assert.throws(() => LmdbBackend.open(path), StoreCorruptionError);

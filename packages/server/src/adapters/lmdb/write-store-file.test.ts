@@ -75,7 +75,7 @@ test("a bulk-written file has all records, and accepts later changes", async () 
   );
 });
 
-test("no branch has a single child, which LMDB could not delete from", async () => {
+test("every branch page has at least two children, which LMDB needs in order to delete keys", async () => {
   for (let count = 1; count < 260; count += 37) {
     const all = Array.from({ length: count }, (_, at) => {
       const key = new Uint8Array([1200, 1978, 700][at % 3]!);

@@ -124,7 +124,7 @@ for (const isDuringWrite of [false, true])
     assert.deepEqual([await finish(), lost], [["ten\ntwo\nsix\n", "één\n"], []]);
   });
 
-test("lines are counted if a truncated file has no copy", async (t) => {
+test("lines are reported as lost if the file is truncated without having been copied", async (t) => {
   const { path, file, lost, finish } = openLog(t);
   file.append("one\ntwo\n");
   writeFileSync(`${path}.1`, "an earlier file\n");
@@ -133,7 +133,7 @@ test("lines are counted if a truncated file has no copy", async (t) => {
   assert.deepEqual(lost, [2]);
 });
 
-test("lost lines are counted if the copy lacks more than the buffered tail", async (t) => {
+test("if the copytruncate copy lacks more lines than are buffered in memory, the rest are reported as lost", async (t) => {
   const { path, file, lost, finish } = openLog(t);
   const line = `${"x".repeat(999)}\n`;
   for (let batch = 0; batch < 60; batch++) file.append(line.repeat(100));

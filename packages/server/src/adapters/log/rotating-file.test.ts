@@ -155,7 +155,7 @@ test("the next file and the compressed backup have the mode of the rotated file"
   );
 });
 
-test("a new log with rotation is private, and its directory is created", () => {
+test("a new log with rotation has mode 0600, and its directory is created", () => {
   const path = join(dir, "new/etcd.log");
   new PinoLogger({ level: "info", format: "json", outputs: [path], rotation: plain }).close();
 

@@ -63,7 +63,7 @@ test("labels are sorted by name, with the bucket label last", async () => {
   for (const line of series) assert.match(line, /^\w+\{method="Put",service="KV",type="unary"(,le="[^"]+")?\} /);
 });
 
-test("one name with two types or two sources is a bug", () => {
+test("registering one metric name with two types or two callbacks throws", () => {
   const metrics = new PromMetrics({ process: false });
   metrics.counter({ name: "n", help });
   assert.throws(() => metrics.gauge({ name: "n", help }), /n is a counter, not a gauge/);

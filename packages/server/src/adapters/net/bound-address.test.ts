@@ -31,7 +31,7 @@ async function answer(where: { host: string; port: number } | { path: string }):
 }
 
 for (const host of ["", "0.0.0.0", "::"])
-  test(`on ${JSON.stringify(host)}, clients of IPv4 and of IPv6 are served`, async () => {
+  test(`a listener on ${JSON.stringify(host)} accepts both IPv4 and IPv6 clients`, async () => {
     const server = create();
     await listenOn(server, { host, port: 0 });
     const { port } = server.address() as AddressInfo;

@@ -17,7 +17,7 @@ function hostBy(...routes: readonly string[]): string | undefined {
   return defaultHost(file);
 }
 
-test("the default host is the address of the interface with the cheapest default route", () => {
+test("the default host is the address of the interface whose default route has the lowest metric", () => {
   const via = (name: string, metric: number) => `${name}\t00000000\t010A0A0A\t0003\t0\t0\t${metric}\t00000000`;
   assert.equal(hostBy(via("none0", 200), via(loopback, 100)), "127.0.0.1");
   assert.equal(hostBy(via("none0", 100), via(loopback, 200)), undefined);

@@ -24,11 +24,11 @@ test("a new connection evicts the oldest idle one, else the oldest active one, a
   assert.deepEqual(closedBy(["pinned", "pinned"]), [2]);
 });
 
-test("stalled requests do not make new connections evict each other", () => {
+test("if nearly all connections are active, a new one evicts the oldest active connection instead of the only idle one", () => {
   assert.deepEqual(closedBy(["active", "active", "active", "active", "active", "idle"]), [0]);
 });
 
-test("the shares leave descriptors for files under every limit", () => {
+test("connectionShares() reserves a third of the descriptor limit, or at least 150 descriptors, for files", () => {
   for (const descriptors of [128, 200, 256, 300, 512, 1024, 4096, 65_536, 1_048_576]) {
     const { clients, peers, metrics } = connectionShares(descriptors);
     assert.ok(descriptors - clients - peers - metrics >= Math.min(150, descriptors / 3), `with ${descriptors}`);

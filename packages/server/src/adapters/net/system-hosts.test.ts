@@ -49,7 +49,7 @@ async function addresses(hosts: SystemHosts, host: string): Promise<string[]> {
   return (await hosts.addresses(host)).map(({ address }) => address);
 }
 
-test("the hosts file comes first, IPv4 before IPv6, whatever the order of its lines", async () => {
+test("names in the hosts file resolve without a DNS query, with IPv4 addresses before IPv6 addresses", async () => {
   const text =
     "::1 localhost ip6-localhost\n127.0.0.1\tLocalhost # home\n10.0.0.1  m1.example.com. m1\nnonsense\n#1.1.1.1 m1\n";
   const { hosts, asked } = machine({ hosts: text });

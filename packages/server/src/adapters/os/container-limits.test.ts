@@ -17,7 +17,7 @@ test("cgroup v1: a container finds its limit at the mount point, whatever its gr
   assert.equal(limitOf("5:cpu:/x\n4:memory:/docker/abc\n0::/\n", { "/memory/memory.limit_in_bytes": "2000\n" }), 2000);
 });
 
-test("without a limit, or without cgroups, the result is infinite", () => {
+test("the memory limit is Infinity if the cgroup has no limit, or if there are no cgroups", () => {
   assert.equal(limitOf("4:memory:/\n", { "/memory/memory.limit_in_bytes": "9223372036854771712\n" }), Infinity);
   assert.equal(limitOf("", {}), Infinity);
 });

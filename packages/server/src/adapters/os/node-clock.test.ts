@@ -29,7 +29,7 @@ test("a cancelled timer does not fire, and a timer set for years does not fire e
   assert.equal(ran, 0);
 });
 
-test("end-of-turn work runs in order, after the current turn, with two immediates for all", async () => {
+test("end-of-turn work runs in order, after the current turn, and 100 callbacks share two setImmediate() calls", async () => {
   const clock = new NodeClock();
   const order: string[] = [];
   const countImmediates = () => process.getActiveResourcesInfo().filter((kind) => kind === "Immediate").length;
@@ -42,7 +42,7 @@ test("end-of-turn work runs in order, after the current turn, with two immediate
   assert.deepEqual(order, ["turn", ...Array.from({ length: 100 }, (_, i) => `${i}`)]);
 });
 
-test("responses are flushed after the end-of-turn callbacks and their promises, before the next turn", async () => {
+test("afterTurn() callbacks run after the end-of-turn callbacks and their promises, and before the next turn", async () => {
   const clock = new NodeClock();
   const order: string[] = [];
   clock.endOfTurn(() => {
@@ -60,7 +60,7 @@ test("responses are flushed after the end-of-turn callbacks and their promises, 
   assert.deepEqual(order, ["end of turn", "answered", "sent", "sent, too", "next turn"]);
 });
 
-test("responses written while input is read are flushed at the end of that turn", async () => {
+test("an afterTurn() callback runs after that turn's end-of-turn callbacks, even if it was registered first", async () => {
   const clock = new NodeClock();
   const order: string[] = [];
   clock.afterTurn(() => order.push("sent"));

@@ -19,6 +19,6 @@ test("64-bit numbers differ and fill their range", () => {
   assert.ok(drawn.some((value) => value >= 2n ** 63n));
 });
 
-test("an unsupported bound is a programming error", () => {
+test("below() throws for a bound that is not an integer from 1 to 2^32", () => {
   for (const bound of [0, -1, 1.5, 2 ** 33]) assert.throws(() => new NodeRandom().below(bound));
 });

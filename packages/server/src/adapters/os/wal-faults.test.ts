@@ -26,7 +26,7 @@ const isExhaustive = process.env["WAL_FAULTS"] === "all";
 const root = mkdtempSync(join(tmpdir(), "etcd-wal-faults-"));
 let files: FaultyFiles;
 let directories = 0;
-/** A start waits for a lock without a limit, so one that was leaked would hang the test. */
+/** Fails on the warning about a locked directory: startup waits for the lock forever, so a leaked lock would hang the test. */
 const log = {
   ...silentLogger,
   warn: (message: string) => assert.doesNotMatch(message, /^waiting for another process/),
@@ -205,7 +205,7 @@ const damages: Record<string, Damage> = {
 };
 
 for (const [what, damage] of Object.entries(damages)) {
-  test(`${what} of any file is harmless, or is refused with the file and the repair`, async () => {
+  test(`${what} of any WAL or snapshot file is harmless, or fails with an error that names the path and the repair`, async () => {
     const { host, names } = await writtenHost();
     const random = new SeededRandom(5);
     const refused = new Set<string>();
@@ -235,7 +235,7 @@ test("--force-new-cluster starts on a truncated log, and the member restarts wit
   const path = join(host.dataDir, names.findLast((name) => name.endsWith(".wal"))!);
   writeFileSync(path, readFileSync(path).subarray(0, 100));
   assert.match(String(await run(host, { puts: 0 })), /expected synced records up to offset/);
-  // These are in the store.
+  // Expect only the first 12 writes: they are in the store, whereas later ones may be lost with the truncated segment.
   host.acknowledged.length = 12;
   assert.equal(await run(host, { puts: 1, options: { forceNewCluster: true } }), undefined);
   assert.equal(await run(host, { puts: 1 }), undefined);

@@ -5,7 +5,7 @@ import { compress, decompress } from "./compression.ts";
 
 const text = new Uint8Array(Buffer.alloc(8192, "a pod and its status"));
 
-test("any data is restored, and never grows", () => {
+test("compression round-trips any data, and its output is never larger than its input", () => {
   const pattern = fc.uint8Array({ minLength: 1, maxLength: 3000, size: "max" });
   fc.assert(
     fc.property(pattern, fc.nat(6000), (bytes, size) => {
@@ -21,7 +21,7 @@ test("redundant data is stored compressed", () => {
   assert.ok(compress(text).length < text.length / 10);
 });
 
-test("corrupt data is returned for the caller's hash to reject", () => {
+test("decompress() returns corrupt input unchanged instead of throwing, so that the caller's hash check rejects it", () => {
   const stored = Buffer.from(compress(text));
   const hugeSize = Buffer.concat([Buffer.of(255, 255, 255, 255), stored.subarray(4)]);
   for (const corrupt of [stored.subarray(0, 2), stored.subarray(0, 12), hugeSize, Buffer.from(stored).fill(255, 4)])

@@ -70,7 +70,7 @@ testBoth(
 );
 
 testBoth(
-  "a deadline cancels the handler, and a request that is too large is counted without reaching one",
+  "a deadline cancels the handler, and an oversized request is counted as failed without reaching a handler",
   async (context, start) => {
     const { seen, dial, next } = await serve(context, start);
     const { call } = await dial({ clock: new ClockWithoutTimers() });
@@ -105,7 +105,7 @@ testBoth("a response in pieces has backpressure, and its writer may reuse its me
 });
 
 testBoth(
-  "a stream keeps the order of its messages across a pause, and holds the half-close behind them",
+  "a stream keeps the order of its messages across a pause, and delivers the half-close after them",
   async (context, start) => {
     const { seen, dial, next } = await serve(context, start);
     const { stream, got } = (await dial()).open();
@@ -129,7 +129,7 @@ testBoth(
 );
 
 testBoth(
-  "a client that does not read applies backpressure only to its own stream, and is shed above the budget",
+  "a client that does not read applies backpressure only to its own stream, which is cancelled when it exceeds the memory budget",
   async (context, start) => {
     const { seen, dial, next } = await serve(context, start, { connectionBytes: 4 * mebibyte });
     const client = await dial();

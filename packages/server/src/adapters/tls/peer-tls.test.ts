@@ -105,7 +105,7 @@ async function asks(from: Member, to: Pick<Member, "address">, scheme = "https")
   return [requested, streamed];
 }
 
-/** On an accepted connection, the test endpoint opens the stream and then closes it. */
+/** The statuses on an accepted connection: the test endpoint returns 200 for a request, and refuses a stream with 404. */
 const reached = ["200", "404"];
 const expired = "tls: failed to verify certificate: x509: certificate has expired or is not yet valid";
 const unknown = "tls: failed to verify certificate: x509: certificate signed by unknown authority";
@@ -140,7 +140,7 @@ test("every certificate in --peer-trusted-ca-file is a trust anchor for outgoing
   assert.deepEqual(await asks(strict, two), [unknown, unknown]);
 });
 
-test("no data is sent to a server that is not a member", async () => {
+test("no data is sent to a server whose certificate is from an untrusted CA", async () => {
   const stranger = await (await Authority.create("CN=stranger")).issue("CN=stranger", { hosts: ["127.0.0.1"] });
   let heard = 0;
   const server = createServer(stranger, (socket) => {

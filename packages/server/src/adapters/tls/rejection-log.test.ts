@@ -24,7 +24,7 @@ test("repeated rejections of one source are logged once, and their count after a
   assert.deepEqual(said.slice(3), [["rejected", { source: "10.0.0.1", "rejected-before": 99 }]]);
 });
 
-test("at most a thousand sources are logged per minute, and the others are counted in the next line", () => {
+test("at most 1,024 sources are logged per minute, and the others are counted in the next line", () => {
   const { clock, said, reject } = open();
   for (let i = 0; i < 5_000; i++) reject(`source ${i}`);
   assert.equal(said.length, 1_024);

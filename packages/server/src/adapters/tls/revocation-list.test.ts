@@ -24,7 +24,7 @@ function revoked(content: string | Uint8Array): string[] {
 const toPem = (der: Uint8Array) =>
   `-----BEGIN X509 CRL-----\n${Buffer.from(der).toString("base64")}\n-----END X509 CRL-----\n`;
 
-/** An element whose length takes as many bytes as it needs. */
+/** Encodes a DER element: its tag, its length in the shortest form, and its content. */
 function element(tag: number, ...parts: readonly Uint8Array[]): Buffer {
   const content = Buffer.concat(parts);
   const length = Buffer.from(
@@ -39,7 +39,7 @@ function element(tag: number, ...parts: readonly Uint8Array[]): Buffer {
 }
 
 for (const count of [0, 1, 2, 3, 5, 10, 100, 5_000])
-  test(`a list of ${count} is read whole, in DER and in PEM`, () => {
+  test(`a revocation list with ${count} serial numbers is read completely, in DER and in PEM`, () => {
     const serials = Array.from({ length: count }, (_, i) => (0x80 + i * 7).toString(16).padStart(6, "0"));
     const time = element(0x17, Buffer.from("200101000000Z"));
     const entries = serials.map((serial) => element(0x30, element(0x02, Buffer.from(serial, "hex")), time));

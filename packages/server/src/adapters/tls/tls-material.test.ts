@@ -97,7 +97,7 @@ test("two CAs with the same name are both trusted, even if certificates have no 
   }
 });
 
-test("a certificate may have the same name as its CA", async () => {
+test("a client certificate with the same subject as its CA is accepted only if that CA signed it", async () => {
   const local = await Authority.create("CN=localhost");
   assert.equal(await isAdmitted([local.cert], await local.issue("CN=localhost")), true);
   assert.equal(
@@ -227,7 +227,7 @@ test("files are checked once a second, not for every connection", async () => {
   assert.equal(material.refresh(), false);
 });
 
-test("a certificate that expires while the member runs is logged once", async () => {
+test("the expiry of a certificate while the member runs is logged once", async () => {
   const { material, clock, told } = await start(configOf());
   const messagesAfter = (years: number) => {
     clock.jumpWall(years * 366 * 24 * 3_600_000);

@@ -34,7 +34,7 @@ test("a folder inside the data directory is refused", async () => {
   (await openWitnessStore("file:///data-witness", { ownDirs: ["/data"] })).close();
 });
 
-test("old versions are deleted, and an object that lacks a file is damaged", async (t) => {
+test("the files of old versions are deleted, and a read fails as damaged if a file of the current version is missing", async (t) => {
   const root = scratch(t);
   const store = await open(root);
   await store.swap("a", first);
@@ -83,11 +83,11 @@ function readInProcess(root: string, setUp = ""): string {
   return execFileSync(process.execPath, ["--input-type=module", "-e", program], options);
 }
 
-test("a process exits while a call hangs", async (t) => {
+test("a process can exit while a read of the witness folder hangs", async (t) => {
   assert.match(readInProcess(await hungFolder(t)), /no response within 2 s/);
 });
 
-test("a process that cannot start a child accesses the folder itself", async (t) => {
+test("a process that cannot spawn a child process reads the witness folder directly", async (t) => {
   const root = scratch(t);
   await (await open(root)).swap("a", first);
   assert.equal(readInProcess(root, `process.execPath = "${root}/missing";`), "1\n");

@@ -34,13 +34,13 @@ function createWriter(onFailure: AuditFailurePolicy) {
   return { disk, metrics, pass, writer: new AuditWriter({ sink, onFailure, clock, metrics, log: silentLogger }) };
 }
 
-test("the lines of one task share a write, which precedes their responses", async () => {
+test("audit lines that are added together go into one write, which completes before add() resolves", async () => {
   const { disk, writer } = createWriter("refuse");
   const seen = await Promise.all(["a\n", "b\n"].map((line) => writer.add(line).then(() => [...disk.writes])));
   assert.deepEqual(seen, [["a\nb\n"], ["a\nb\n"]]);
 });
 
-test("a short outage only delays the response", async () => {
+test("a disk that is full for 100 ms delays the response, but does not fail the request", async () => {
   const { disk, writer, pass } = createWriter("refuse");
   disk.isFull = true;
   const response = writer.add("a\n").then((refusal) => [refusal, ...disk.writes]);
@@ -50,7 +50,7 @@ test("a short outage only delays the response", async () => {
   assert.deepEqual(await response, [undefined, "a\n"]);
 });
 
-test("refuse: a write without its line is not acknowledged, later ones are refused, and no line is lost", async () => {
+test("with the refuse policy, a request fails if its line cannot be written, later ones are rejected, and no line is lost", async () => {
   const { disk, writer, metrics, pass } = createWriter("refuse");
   disk.isFull = true;
   const response = writer.add("a\n");
@@ -63,7 +63,7 @@ test("refuse: a write without its line is not acknowledged, later ones are refus
   assert.deepEqual([writer.refusal, disk.writes], [undefined, ["a\n"]]);
 });
 
-test("continue: requests are served, and lines beyond the queue are counted", async () => {
+test("with the continue policy, requests succeed on a full disk, and lines that overflow the queue count as dropped", async () => {
   const { disk, writer, metrics, pass } = createWriter("continue");
   disk.isFull = true;
   for (const line of ["x".repeat(16 * 1024 * 1024), "lost\n"]) assert.equal(await writer.add(line), undefined);

@@ -28,7 +28,7 @@ test("the text of any key has no control character, and can be turned back into 
   );
 });
 
-test("text stays readable, and a long key is cut off", () => {
+test("keyText() leaves printable Unicode unescaped, and truncates a long key to 4,096 bytes", () => {
   assert.equal(keyText(encoder.encode("/ключ/é😀")), "/ключ/é😀");
   assert.equal(keyText(encoder.encode("k".repeat(5_000))), `${"k".repeat(4_096)}\\...`);
 });

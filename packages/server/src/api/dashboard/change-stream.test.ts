@@ -94,7 +94,7 @@ test("the changes of one revision are sent in one batch, up to a size limit", as
   ]);
 });
 
-test("compacted changes are omitted", async (t) => {
+test("a stream that starts at a compacted revision reports that changes were omitted, and sends the remaining ones", async (t) => {
   const store = new WatchFixture();
   for (const change of ["a=1", "a=2", "a=3", "a=4"]) store.write(change);
   store.history.compact(4);
@@ -103,7 +103,7 @@ test("compacted changes are omitted", async (t) => {
   assert.deepEqual(await told(), ["4 put a=3", "5 put a=4"]);
 });
 
-test("streams end when the member stops, whether they are waiting or pausing", async (t) => {
+test("endAll() ends open and later streams, whether they wait for a change or pause between batches", async (t) => {
   const store = new WatchFixture();
   const { next, news, streams, hasBegun } = follow(t, store);
   await hasBegun;

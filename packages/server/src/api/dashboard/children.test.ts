@@ -34,7 +34,7 @@ function children(keys: readonly string[], { prefix = "", separator = "/", after
 
 const keys = ["a", "a-b", "a/", "a/1", "a/2/3", "a/2/4", "b", "/c/d"];
 
-test("children are names up to the separator, each with a summary of its subtree", () => {
+test("childrenOf() lists names up to the next separator, each with the number of keys below it", () => {
   assert.deepEqual(children(keys, {}), ["/ 1", "a 1 key", "a-b 1 key", "a/ 4 key", "b 1 key"]);
   assert.deepEqual(children(keys, { prefix: "a/" }), [" 1 key", "1 1 key", "2/ 2"]);
   assert.deepEqual(children(keys, { prefix: "a/", after: "" }), ["1 1 key", "2/ 2"]);
@@ -43,7 +43,7 @@ test("children are names up to the separator, each with a summary of its subtree
   assert.deepEqual(children(keys, { prefix: "x" }), []);
 });
 
-test("the slices together equal the full listing, and every key is counted once", () => {
+test("paging through childrenOf() gives the same names as one full listing, and counts every key once", () => {
   const letters = fc.constantFrom("a", "/", "\xff");
   const key = fc.string({ unit: letters, minLength: 1, maxLength: 6 });
   const separators = fc.constantFrom("/", "//", "\xff", "");

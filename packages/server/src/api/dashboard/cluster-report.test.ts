@@ -5,7 +5,7 @@ import { formatId } from "../../state/membership/index.ts";
 import { clusterReport } from "./cluster-report.ts";
 import { type MemberReport, reportOf } from "./member-report.ts";
 
-test("the age of a report is not shown as lag, and the leader's index is the highest", async () => {
+test("an outdated member report is not shown as replication lag, and no member's index is shown above the leader's", async () => {
   const cluster = await FakeCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   await cluster.pass(500);

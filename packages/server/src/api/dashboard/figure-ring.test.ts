@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { FigureRing } from "./figure-ring.ts";
 
-test("a ring keeps the last steps, and fills in skipped ones", () => {
+test("FigureRing keeps the most recent steps, and fills skipped steps with the next sample", () => {
   const pauses = fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 30 });
   fc.assert(
     fc.property(fc.nat(50), pauses, (begin, steps) => {

@@ -20,7 +20,7 @@ function start() {
   return { clock, slow, add };
 }
 
-test("the slowest requests of each minute are kept, for any sequence of requests", () => {
+test("the ten slowest requests of a minute are kept, slowest first", () => {
   const { slow, add } = start();
   for (let tookMs = 1; tookMs <= 100; tookMs++) add(KV.Put.path, put(`k${tookMs}`), (tookMs * 37) % 101);
   assert.deepEqual(
@@ -47,7 +47,7 @@ test("slow requests are dropped after 15 minutes", () => {
   );
 });
 
-test("a request is identified by a copy of its first key, and waiting in a queue does not count as slow", () => {
+test("a slow request is recorded with a copy of its first key, and a Lock call is never recorded as slow", () => {
   const { slow, add } = start();
   const message = put("a");
   add(KV.Put.path, message, 9);

@@ -62,7 +62,7 @@ test("every API message round-trips through JSON", () => {
   }
 });
 
-test("the parser accepts the same input as JSON.parse()", () => {
+test("the gateway's JSON parser accepts the same input as JSON.parse()", () => {
   const isTaken = (parse: () => unknown) => {
     try {
       parse();

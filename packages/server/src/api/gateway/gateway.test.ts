@@ -56,7 +56,7 @@ test("keys are written and read as base64, and with encoding=utf8 as text", asyn
   assert.equal((await json("/v3beta/kv/range", { key: "Yg==" })).body.kvs[0].value, "/w==");
 });
 
-test("calls are counted as if they came over gRPC", async () => {
+test("gateway calls are reported to the metrics observer with their gRPC method and status code", async () => {
   const { json, ended } = await fixture();
   await json("/v3/kv/put", { key: "YQ==", value: "w7w=" });
   await json("/v3/kv/put", { key: "YQ==", lease: "777" });
@@ -77,7 +77,7 @@ test("errors carry the API's text and code, and HTTP's status", async () => {
   assert.deepEqual([status, body.code], [400, 3]);
 });
 
-test("a watch sends one line per message until its client disconnects, and leaks no watcher", async () => {
+test("a watch sends one line per message until its client disconnects", async () => {
   const { host, post, json } = await fixture();
   const gone = new AbortController();
   const { body } = await post(
@@ -149,7 +149,7 @@ test("a very large revision is one line of a watch, written in small pieces", as
   await reading;
 });
 
-test("a call that ends sends one response and closes", async () => {
+test("a keepalive with one request sends one response, and then ends the stream", async () => {
   const { host, post, json } = await fixture();
   await json("/v3/lease/grant", { ID: "7", TTL: 60 });
   const { body } = await post("/v3/lease/keepalive", '{"ID":7}');
@@ -163,14 +163,14 @@ test("a call that ends sends one response and closes", async () => {
   assert.equal(JSON.parse(text).result.TTL, "60");
 });
 
-test("other paths and HTTP methods are not handled", async () => {
+test("the gateway does not handle an unknown path, and returns 405 for GET", async () => {
   const { gateway } = await fixture();
   const ask = (method: string, path: string) => gateway({ method, path } as HttpRequest);
   assert.equal(ask("POST", "/v3/kv/nope"), undefined);
   assert.equal(((await ask("GET", "/v3/kv/range")) as HttpResponse).status, 405);
 });
 
-test("a stream is opened by the requests before the first that is malformed", async () => {
+test("a stream serves the requests before the first malformed one, and returns 400 if the very first is malformed", async () => {
   const { host, post } = await fixture();
   const respond = async (body: string) => {
     const { status, body: pieces } = await post("/v3/lease/keepalive", body);

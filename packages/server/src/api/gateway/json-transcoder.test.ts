@@ -23,7 +23,7 @@ const txn = fc
   .tuple(flat, flat)
   .map(([inner, outer]) => txnOf([ResponseOp.create({ responseTxn: txnOf(inner) }), ...outer]));
 
-test("however a response is cut into pieces, its JSON equals that of the whole", () => {
+test("JsonTranscoder produces the same JSON as encoding the whole response, however its input is split", () => {
   const forms = fc.constantFrom("base64", "utf8");
   const property = fc.property(txn, fc.constantFrom(997, 65_536, 1e6), forms, (message, step, form) => {
     const bytes = TxnResponse.encode(message);

@@ -99,13 +99,13 @@ test("enumerations are read by name and by number", () => {
   assert.equal(read(RangeRequest, '{"sort_order":2}').sortOrder, SortOrder.DESCEND);
 });
 
-test("names that an enumeration does not have are left out, as unknown fields are", () => {
+test("unknown enum names are ignored, as unknown fields are", () => {
   assert.equal(read(RangeRequest, '{"sort_order":"SIDEWAYS"}').sortOrder, SortOrder.NONE);
   const { filters } = read(WatchCreateRequest, '{"filters":["NOPE","NODELETE"]}');
   assert.deepEqual(filters, [FilterType.NODELETE]);
 });
 
-test("members of a oneof are set even to their defaults", () => {
+test("a oneof member that is given with its default value counts as set", () => {
   const { compare } = read(TxnRequest, '{"compare":[{"target":"CREATE","key":"YQ==","create_revision":"0"}]}');
   assert.deepEqual([compare[0]?.target, compare[0]?.createRevision], [CompareTarget.CREATE, 0]);
 });
@@ -125,7 +125,7 @@ const refused: readonly [text: string, message: RegExp][] = [
 ];
 
 for (const [text, message] of refused) {
-  test(`${text} is refused with the field's name`, () => {
+  test(`the body ${text} is rejected with an error that says which value is invalid`, () => {
     assert.throws(
       () => read(PutRequest, text),
       (error) => error instanceof JsonFieldError && message.test(error.message),
@@ -139,13 +139,13 @@ test("invalid JSON is rejected as a syntax error", () => {
   }
 });
 
-test("deep nesting is rejected in linear time", () => {
+test("a transaction that is nested 20 levels deep is accepted, and one of 2,000 levels is rejected", () => {
   const deep = (depth: number) => `${'{"success":[{"request_txn":'.repeat(depth)}{}${"}]}".repeat(depth)}`;
   assert.equal(read(TxnRequest, deep(20)).success.length, 1);
   assert.throws(() => read(TxnRequest, deep(2000)), /nested too deeply/);
 });
 
-test("several values of one body are read one after the other", () => {
+test("jsonValues() yields the concatenated JSON values of one body in order, up to a limit", () => {
   assert.deepEqual([...jsonValues('{"a":1}{"b":"}"} [3] 4', 10)], [{ a: 1 }, { b: "}" }, [3], 4]);
   assert.deepEqual([...jsonValues("{}{}{}", 2)], [{}, {}]);
   assert.deepEqual([...jsonValues(" \n ", 2)], []);

@@ -26,5 +26,5 @@ const cases: readonly (readonly [path: string, body: unknown, expected: boolean]
 ];
 
 for (const [path, body, expected] of cases)
-  test(`${path} with ${JSON.stringify(body)} ${expected ? "changes nothing" : "may change something"}`, () =>
+  test(`${path} with ${JSON.stringify(body)} ${expected ? "is classified as read-only" : "is classified as a write"}`, () =>
     assert.equal(readsOnly({ path, query: "", body: new TextEncoder().encode(JSON.stringify(body)) }), expected));

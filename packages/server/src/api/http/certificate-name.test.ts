@@ -15,7 +15,7 @@ test("a certificate without a SPIFFE ID keeps its common name, unless that looks
   assert.equal(certificateName({ commonName: id }, true), "");
 });
 
-test("several URIs or a malformed ID identify nobody, whatever the common name is", () => {
+test("several URIs or a malformed ID give an empty user name, even if the certificate has a common name", () => {
   const paths = [
     "",
     "/",

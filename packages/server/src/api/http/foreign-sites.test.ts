@@ -45,34 +45,34 @@ async function status({
 const evil = "http://evil.example";
 const german = { "accept-language": "de" };
 const cases: readonly (readonly [title: string, asked: Asked, status: number])[] = [
-  ["a program, which names no origin", { headers: {} }, 200],
-  ["a page of another site that posts", { headers: { origin: evil } }, 403],
-  ["a page without an origin of its own", { headers: { origin: "null" } }, 403],
-  ["a page of another site that reads, and is shown nothing", { headers: { origin: evil }, method: "GET" }, 200],
-  ["a page of another site that --cors names", { headers: { origin: evil }, cors: [evil] }, 200],
-  ["a page of any site with --cors *", { headers: { origin: evil }, cors: ["*"] }, 200],
-  ["a page of this machine", { headers: { origin: "http://localhost:5173", host: "10.0.0.1:2379" } }, 200],
-  ["a page of the same host at another port", { headers: { origin: "http://10.0.0.1", host: "10.0.0.1:2379" } }, 200],
+  ["a non-browser request without an Origin header", { headers: {} }, 200],
+  ["a cross-site POST", { headers: { origin: evil } }, 403],
+  ["a POST with Origin: null", { headers: { origin: "null" } }, 403],
+  ["a cross-site GET", { headers: { origin: evil }, method: "GET" }, 200],
+  ["a POST from an origin that --cors lists", { headers: { origin: evil }, cors: [evil] }, 200],
+  ["a POST from any origin with --cors *", { headers: { origin: evil }, cors: ["*"] }, 200],
+  ["a POST from a page on localhost", { headers: { origin: "http://localhost:5173", host: "10.0.0.1:2379" } }, 200],
+  ["a POST from another port of the same host", { headers: { origin: "http://10.0.0.1", host: "10.0.0.1:2379" } }, 200],
   [
-    "a page of the same origin by the browser's word, behind a proxy that changes the host",
+    "a POST with Sec-Fetch-Site: same-origin, behind a proxy that changes the Host header",
     { headers: { origin: "https://etcd.example", host: "10.0.0.1", "sec-fetch-site": "same-origin" } },
     200,
   ],
-  ["DNS rebinding", { headers: { origin: evil, host: "evil.example:2379" } }, 421],
-  ["DNS rebinding, and reads", { headers: { ...german, host: "evil.example" }, method: "GET" }, 421],
-  ["a program that uses such a name", { headers: { host: "evil.example" } }, 200],
+  ["a POST with DNS rebinding", { headers: { origin: evil, host: "evil.example:2379" } }, 421],
+  ["a GET with DNS rebinding", { headers: { ...german, host: "evil.example" }, method: "GET" }, 421],
+  ["a non-browser request with an unknown host name", { headers: { host: "evil.example" } }, 200],
   ["a browser that uses a member's name", { headers: { ...german, host: "m1.example.com:2379" } }, 200],
-  ["a browser that uses an address", { headers: { ...german, host: "[::1]:2379" }, from: "[::1]:9" }, 200],
-  ["a browser that uses a name of this network", { headers: { ...german, host: "etcd.home.arpa" } }, 200],
+  ["a browser that uses an IP address", { headers: { ...german, host: "[::1]:2379" }, from: "[::1]:9" }, 200],
+  ["a browser that uses a name under home.arpa", { headers: { ...german, host: "etcd.home.arpa" } }, 200],
   ["a browser on another machine", { headers: { ...german, host: "etcd.example" }, from: "10.0.0.2:9" }, 200],
   ["a browser over TLS", { headers: { ...german, host: "etcd.example" }, tls: true }, 200],
   [
-    "a browser, where --host-whitelist decides",
+    "a browser with any host name, if that check is left to --host-whitelist",
     { headers: { ...german, host: "evil.example" }, takesAllHosts: true },
     200,
   ],
 ];
 
 for (const [title, asked, expected] of cases)
-  test(`${expected === 200 ? "answered" : "refused"}: ${title}`, async () =>
+  test(`the cross-site check ${expected === 200 ? "allows" : "rejects"} ${title}`, async () =>
     assert.equal(await status(asked), expected));

@@ -22,21 +22,21 @@ function request(init: { method?: string; query?: string; body?: string; type?: 
 }
 
 const forms = [
-  { name: "takes the body before the query", init: { body: "a=1", query: "a=2&b=3" }, values: { a: "1", b: "3" } },
-  { name: "takes the first of a name given twice", init: { query: "a=1&a=2" }, values: { a: "1" } },
+  { name: "prefers the body to the query", init: { body: "a=1", query: "a=2&b=3" }, values: { a: "1", b: "3" } },
+  { name: "uses the first value of a repeated name", init: { query: "a=1&a=2" }, values: { a: "1" } },
   { name: "decodes names and values", init: { body: "a+b=%C3%A9+%3D&c" }, values: { "a b": "é =", c: "" } },
-  { name: "leaves a body of another type alone", init: { body: "a=1", type: "text/plain" }, values: {} },
-  { name: "leaves the body of a GET alone", init: { method: "GET", body: "a=1", query: "b=2" }, values: { b: "2" } },
-  { name: "reads bytes that are no UTF-8", init: { body: "a=%FFx" }, values: { a: "\ufffdx" } },
+  { name: "ignores a body of another content type", init: { body: "a=1", type: "text/plain" }, values: {} },
+  { name: "ignores the body of a GET", init: { method: "GET", body: "a=1", query: "b=2" }, values: { b: "2" } },
+  { name: "replaces invalid UTF-8 with U+FFFD", init: { body: "a=%FFx" }, values: { a: "\ufffdx" } },
   {
-    name: "leaves a broken pair out",
+    name: "skips and reports a pair with an invalid escape",
     init: { body: "a=%zz&b=2" },
     values: { b: "2" },
     error: 'invalid URL escape "%zz"',
   },
-  { name: "minds a cut escape", init: { query: "a=%2" }, values: {}, error: 'invalid URL escape "%2"' },
+  { name: "reports a truncated escape", init: { query: "a=%2" }, values: {}, error: 'invalid URL escape "%2"' },
   {
-    name: "minds semicolons",
+    name: "skips and reports a pair that contains a semicolon",
     init: { query: "a=1;b=2&c=3" },
     values: { c: "3" },
     error: "invalid semicolon separator in query",

@@ -22,7 +22,7 @@ for (const [dialect, expected] of sets) {
   });
 }
 
-test("each dialect shows the same tree in its own format", async () => {
+test("a tree that was written through 0.4 is returned in the flat format of 0.2", async () => {
   const { ask, member } = serveDialect("0.4");
   await ask("PUT /v2/keys/d/a", { form: "value=1" });
   const flat = serveDialect("0.2");
@@ -33,7 +33,7 @@ test("each dialect shows the same tree in its own format", async () => {
 });
 
 for (const dialect of ["0.2", "0.3", "0.4"] as const) {
-  test(`a follower of ${dialect} redirects writes to the leader, and reads only on request`, async () => {
+  test(`a follower of ${dialect} redirects writes and consistent reads to the leader, and serves other reads itself`, async () => {
     const { ask, member } = serveDialect(dialect);
     const leader = { id: 7n, name: "m1", peerUrls: ["http://p:2"], clientUrls: ["http://c:2/"] };
     const own = member.members();
@@ -56,7 +56,7 @@ for (const dialect of ["0.2", "0.3", "0.4"] as const) {
     assert.equal(await textOf(await ask("GET /v2/machines")), "http://c:2/, http://c:1");
   });
 
-  test(`a member of ${dialect} without a leader reports that`, async () => {
+  test(`a member of ${dialect} without a leader returns error 300 for a write, and 301 for /v2/leader`, async () => {
     const { ask, member } = serveDialect(dialect);
     member.leader = undefined;
     const write = await ask("PUT /v2/keys/a", { form: "value=1" });
@@ -91,7 +91,7 @@ test("0.2 names the root in the error for a write to it, but not in the error fo
   for (const line of ["DELETE /v2/keys/", "DELETE /v1/keys/"]) assert.equal(await causeOf(line, ""), undefined, line);
 });
 
-test("0.4 administers machines on its peer port", async () => {
+test("0.4 lists, shows and removes machines at /v2/admin/machines on its peer port", async () => {
   const { peer, member } = serveDialect("0.4");
   const machine = '{"name":"m0","state":"leader","clientURL":"http://c:1","peerURL":"http://p:1"}';
   assert.equal(await textOf(await askHandler(peer, "GET /v2/admin/machines")), `[${machine}]\n`);

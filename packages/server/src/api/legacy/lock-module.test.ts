@@ -70,7 +70,7 @@ test("a client that disconnects or times out leaves the queue and leaks no watch
   assert.equal(member.store.stats.watchers, 0);
 });
 
-test("an election passes from leader to leader", async () => {
+test("the next candidate becomes leader when the current leader resigns", async () => {
   const { ask } = serveDialect("0.3");
   await ask("PUT /mod/v2/leader/c", { form: "ttl=300&name=one" });
   const second = pending(ask("PUT /mod/v2/leader/c", { form: "ttl=300&name=two" }));
@@ -120,7 +120,7 @@ test("a lock whose last renewal failed is not reported as held", async () => {
   assert.match(await textOf(response), /^300: Raft Internal Error/);
 });
 
-test("a renewal that fails unexpectedly ends the wait, not the process", async () => {
+test("a waiter whose renewal throws an unexpected error gets a 500 response, and the process does not crash", async () => {
   const served = serveDialect("0.3");
   const { ask, member } = served;
   await ask("POST /mod/v2/lock/l", { form: "ttl=1000&value=a" });

@@ -62,7 +62,7 @@ const refused = [
   ["no name", { ...wish, name: "" }, 500, /must include name/],
   ["a name with a slash", { ...wish, name: "a/b" }, 500, /must include name/],
   ["no address", { ...wish, raftURL: undefined }, 500, /must include name/],
-  ["an address that is none", { ...wish, raftURL: "file:///etc" }, 500, /must include name/],
+  ["an invalid address", { ...wish, raftURL: "file:///etc" }, 500, /must include name/],
 ] as const;
 
 for (const [what, fields, status, text] of refused) {
@@ -172,7 +172,7 @@ test("a standby redirects all clients to the leader, and reports when there is n
 });
 
 for (const dialect of ["0.2", "0.3", "0.4"] as const) {
-  test(`a machine of ${dialect} is removed by DELETE /remove/NAME, and by nothing else there`, async () => {
+  test(`a machine of ${dialect} is removed by DELETE /remove/NAME, but not by a GET or for an unknown name`, async () => {
     const { peer, member } = joining(dialect);
     assert.equal((await askHandler(peer, "GET /remove/m0")).status, 405);
     assert.equal((await askHandler(peer, "DELETE /remove/nobody")).status, 200);

@@ -16,7 +16,7 @@ function request(parts: readonly string[]): HttpRequest {
   };
 }
 
-test("fields of a multipart body are found, files are not", () => {
+test("anyFormValues() returns the named fields of a multipart body, ignores files, and prefers query parameters", () => {
   const values = anyFormValues(
     request([
       'Content-Type: text/plain\r\nContent-Disposition: form-data; name="v"\r\n\r\none\r\ntwo',

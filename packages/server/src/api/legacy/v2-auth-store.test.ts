@@ -15,7 +15,7 @@ async function run({ ask }: ServedDialect, steps: readonly Step[]): Promise<void
 
 const kv = (read: string[] | null, write: string[] | null): unknown => ({ kv: { read, write } });
 
-test("roles are created, updated and deleted, and every invalid request has its error", async () => {
+test("roles are created, updated and deleted, and invalid requests get the expected status and message", async () => {
   const shown = '{"role":"r","permissions":{"kv":{"read":["/a"],"write":null}}}';
   const granted = '{"role":"r","permissions":{"kv":{"read":["/a","/b"],"write":[]}}}';
   const revoked = '{"role":"r","permissions":{"kv":{"read":["/b"],"write":[]}}}';
@@ -79,7 +79,7 @@ test("users are created, updated and deleted, and passwords are never returned",
   ]);
 });
 
-test("enabling auth requires root, and creates a guest role with full access", async () => {
+test("enabling auth requires a root user to exist, and guests can still write keys afterwards", async () => {
   const served = serveDialect("3.4");
   await run(served, [
     ["DELETE /v2/auth/enable", undefined, 409, '{"message":"auth: already disabled"}'],
@@ -92,7 +92,7 @@ test("enabling auth requires root, and creates a guest role with full access", a
   assert.equal((await served.ask("PUT /v2/keys/a", { form: "value=x" })).status, 201);
 });
 
-test("a failed proposal is an internal error for every operation", async () => {
+test("a failed proposal returns 500 when creating a user, and when creating or deleting a role", async () => {
   const served = serveDialect("3.4");
   served.member.propose = () => Promise.reject(etcdError("timeout"));
   const error = '{"message":"Internal Server Error"}';

@@ -62,7 +62,7 @@ for (const dialect of ["0.2", "0.3", "0.4", "2.3", "3.4"] as const) {
   });
 }
 
-test("a request that the member cannot serve now is an internal error and changes nothing", async () => {
+test("a write whose proposal times out returns 500 with error code 300", async () => {
   const { ask, member } = serveDialect("3.4");
   member.propose = () => Promise.reject(etcdError("timeout"));
   const response = await ask("PUT /v2/keys/a", { form: "value=x" });
@@ -72,7 +72,7 @@ test("a request that the member cannot serve now is an internal error and change
   assert.equal(await textOf(response), expected);
 });
 
-test("a bug in the member is not converted into a response", async () => {
+test("an unexpected exception in the member is rethrown, not converted into a response", async () => {
   const { ask, member } = serveDialect("3.4");
   member.propose = () => Promise.reject(new TypeError("bug"));
   await assert.rejects(ask("PUT /v2/keys/a", { form: "value=x" }), TypeError);

@@ -81,7 +81,7 @@ async function messagesOf(cluster: FakeCluster): Promise<string> {
   return findings.map(({ message }) => message).join("\n");
 }
 
-test("members could not rejoin if clients must authenticate and peers cannot", async () => {
+test("the doctor reports that members could not rejoin if client certificates are required but peers cannot authenticate", async () => {
   const peerAuth = { ...openAuth, hasClientCertAuth: true };
 
   assert.match(await messagesOf(await startJoined({ peerAuth })), /^m1, m2, m3 could not rejoin.*--join-token-file/);
@@ -89,12 +89,12 @@ test("members could not rejoin if clients must authenticate and peers cannot", a
   assert.equal(await messagesOf(await startJoined({ peerAuth, join: undefined })), "");
 });
 
-test("a member could not rejoin if its list names only itself", async () => {
+test("the doctor reports that a member could not rejoin if its --join list names only itself", async () => {
   const cluster = await startJoined({ join: { urls: ["http://m1:2380"], bootstrapExpect: 1 } });
   assert.match(await messagesOf(cluster), /^m1 could not rejoin.*--join leads to no other member[^\n]*$/);
 });
 
-test("a member could not rejoin with a token that the others lack", async () => {
+test("the doctor reports a missing join token file, and a join token that the other members do not accept", async () => {
   const cluster = await startJoined({ peerAuth: { ...openAuth, tokenFile: "etc/token" } });
   const write = ({ disk }: ClusterHost, text: string) =>
     cluster.finish(replaceTextFile(disk, { path: "etc/token", text }));

@@ -7,7 +7,7 @@ import { createClusterVersionGauge, declareVersionMetrics } from "./version-metr
 const put = { grpc_type: "unary", grpc_service: "etcdserverpb.KV", grpc_method: "Put" };
 const options = { service: "etcdserverpb.KV", method: "Put", type: "unary" } as const;
 
-test("every code of a method is exported from the start, at zero", () => {
+test("grpc_server_handled_total is exported as 0 for a method's status codes before its first call", () => {
   const metrics = new RecordedMetrics();
   createGrpcMethodMetrics(metrics, { ...options, extensive: false });
   for (const grpc_code of ["OK", "Canceled", "Unknown", "OutOfRange", "Unauthenticated"])

@@ -111,7 +111,7 @@ test("/health can exclude alarms, and can check only this member", async () => {
   assert.deepEqual(asked, [true, false]);
 });
 
-test("/health is counted", async () => {
+test("/health requests increment the success and failure counters", async () => {
   const { handler, metrics } = start({ member: { hasLeader: () => false } });
   await handler(requestOf("/health"));
   await handler(requestOf("/health?serializable=true"));
@@ -182,7 +182,7 @@ test("/livez and /readyz report their checks", async () => {
   await expect("/readyz/non_learner/x", { status: 404, body: "404 page not found\n" });
 });
 
-test("/readyz has the check witness only while one is in use", async () => {
+test("/readyz includes the witness check only while a witness is in use", async () => {
   const witness = { isInUse: false, whyNotReady: () => Promise.resolve("not released") };
   const given = { member: { witness } };
   await expect("/readyz", { status: 200, body: "ok\n", given });
@@ -307,7 +307,7 @@ test("the host whitelist applies to requests without TLS", async () => {
   assert.equal(headersOf(refusal)["Access-Control-Allow-Origin"], undefined);
 });
 
-test("a certificate's common name is never used as the gateway's user", async () => {
+test("with refusesCommonNames, the gateway returns 400 for a client certificate that has a common name", async () => {
   const status = async (path: string, cn: string, refuses = true) =>
     (await withAccessControl(() => ok, { ...open, refusesCommonNames: () => refuses })(requestOf(path, { cn }))).status;
   assert.deepEqual(
@@ -322,7 +322,7 @@ test("a certificate's common name is never used as the gateway's user", async ()
   );
 });
 
-test("headers are also added to asynchronous responses", async () => {
+test("CORS headers are also added to asynchronous responses", async () => {
   const handler = withAccessControl(() => Promise.resolve(ok), open);
   assert.equal(headersOf(await handler(requestOf("/")))["Access-Control-Allow-Origin"], "*");
 });

@@ -35,7 +35,7 @@ const refusals: readonly [target: string, status: number, text: string][] = [
   ["/debug/pprof/nonsense", 404, "Unknown profile\n"],
 ];
 for (const [target, status, text] of refusals)
-  test(`refused: ${target}`, async () => {
+  test(`${target} returns ${status} with an explanation`, async () => {
     const response = await fixture()(target);
     assert.deepEqual([response?.status, response?.body], [status, text]);
   });

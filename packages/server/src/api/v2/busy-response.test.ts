@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { PasswordsBusyError } from "../../ports/index.ts";
 import { withBusyResponse } from "./busy-response.ts";
 
-test("a client is asked to retry when the queue of password checks is full", async () => {
+test("a request gets a 503 response when the queue of password checks is full", async () => {
   const response = await withBusyResponse(() => Promise.reject(new PasswordsBusyError("too many passwords to check")))({
     method: "GET",
     path: "/",

@@ -62,7 +62,7 @@ test("a token that is not used expires", async () => {
   assert.equal(await refusal({ token }), "invalidAuthToken");
 });
 
-test("a password that changed while it was checked is checked again", async () => {
+test("a login fails if the user's password is changed while the old one is being verified", async () => {
   let change: (() => Promise<unknown>) | undefined;
   const passwords = {
     ...plainPasswords,
@@ -112,7 +112,7 @@ async function filesIn({ disk }: FakeHost, dir: string): Promise<string> {
   return found;
 }
 
-test("a plaintext password from a member before 3.5 is hashed here, before the next backend commit", async () => {
+test("a plaintext password from a member before 3.5 is hashed on apply, and the next backend commit waits for the hash", async () => {
   const host = new FakeHost();
   const finish: (() => void)[] = [];
   host.passwords = {
@@ -181,7 +181,7 @@ test("a verified certificate's common name identifies a user if configured, but 
   assert.equal(await distrusting.refusal({ tls: certified("root") }), "userEmpty");
 });
 
-test("a token is read from `token` or `authorization`, without a Bearer prefix", async () => {
+test("a token is read from `token` or `authorization`, and a Bearer prefix is ignored", async () => {
   const { root, refusal } = await fixture();
   const as = (name: string, value: string) => refusal({ metadata: Metadata.of([[name, value]]) });
   assert.equal(await as("authorization", root), undefined);

@@ -44,7 +44,7 @@ test("every method allows exactly the callers in the access table", async () => 
   }
 });
 
-test("every method of the API is in the table", () => {
+test("every method of the API is in the access table", () => {
   const listed = new Set(accessTable.map(({ method }) => method.path));
   assert.deepEqual(
     allMethods.map(({ path }) => path).filter((path) => !listed.has(path)),

@@ -31,7 +31,7 @@ test("a token from an entry that this member has not applied yet is checked afte
   assert.deepEqual(tokens.requesterOf("bbbbbbbbbbbbbbbb.10"), { username: "v", authRevision: 3 });
 });
 
-test("a token with an index far in the future causes no wait", async () => {
+test("a token with an index far in the future is rejected after one linearizable read, without waiting for that index", async () => {
   const { reads, tokens } = fixture();
   const learning = tokens.learn("bbbbbbbbbbbbbbbb.999999999999999");
   reads[0]!();

@@ -7,7 +7,7 @@ import { respondToDelete } from "./delete-response.ts";
 import { LongReads } from "./long-reads.ts";
 import type { V3Router } from "./unary.ts";
 
-test("a response with many previous key-values is sent in pieces, with the bytes of the whole one", () => {
+test("a response with many previous key-values is sent in pieces that together equal its full encoding", () => {
   const prevKvs = Array.from({ length: 5000 }, (_, at) => new Uint8Array(1 + (at % 400)).fill(at));
   const response = { header: ResponseHeader.create({ revision: 7 }), deleted: prevKvs.length, prevKvs };
   const turns: (() => void)[] = [];

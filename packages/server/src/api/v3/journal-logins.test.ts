@@ -45,7 +45,7 @@ async function fixture() {
   };
 }
 
-test("a token works on every server, and neither it nor a substitute can be read from the tables", async () => {
+test("a token works on every server, and the journal's tables hold only its hash, which is not accepted as a token", async () => {
   const { first, second, pass, logIn, userOf, tables } = await fixture();
   const token = await logIn();
   await pass(200);
@@ -57,7 +57,7 @@ test("a token works on every server, and neither it nor a substitute can be read
   assert.equal(userOf(second, `${digest}.${index}`), undefined);
 });
 
-test("while a server of 0.3.0 is live, logins are recorded in the form that it reads", async () => {
+test("while a server of 0.3.0 is live, tokens are stored unhashed so that it can read them", async () => {
   const { cluster, second, pass, logIn, userOf, tables } = await fixture();
   const info = JSON.stringify({ name: "old", version: "3.7.1", extensions: [], appliedIndex: 0 });
   cluster.journal.tables.servers.push({ id: 5n, session: 5n, info, expiresMs: cluster.clock.nowMs() + 2_000 });

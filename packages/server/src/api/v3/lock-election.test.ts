@@ -167,7 +167,7 @@ const losses: Record<string, (parts: Awaited<ReturnType<typeof fixture>>) => Pro
 
 for (const [loss, lose] of Object.entries(losses)) {
   for (const role of ["lock waiter", "candidate"]) {
-    test(`a ${role} whose ${loss} does not win`, async () => {
+    test(`a ${role} whose ${loss} fails with mutexSessionExpired`, async () => {
       const parts = await fixture();
       const { host, calls, caller, ask, settle, grant, lock } = parts;
       await grant(1n);

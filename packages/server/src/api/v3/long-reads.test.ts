@@ -29,7 +29,7 @@ test("reads get one slice per turn each, in request order", () => {
   assert.deepEqual(seen, ["a1", "b1", "a2", "b2"]);
 });
 
-test("while writes arrive, a list is throttled and a snapshot is not, but it takes one slice per turn", () => {
+test("while writes arrive, a range read is throttled, and a snapshot still gets one slice per turn", () => {
   const slicesIn = (kind: "reading" | "snapshots") => {
     const turns: (() => void)[] = [];
     let nowMs = 0;

@@ -41,7 +41,7 @@ async function fixture(version: string) {
   return { host, member, ask };
 }
 
-test("alarm responses have the header and wording of 3.7, or the form of 3.4", async () => {
+test("an Alarm response has a header in 3.7 but not in 3.4, whose alarm text in Status ends with a space", async () => {
   for (const [version, hasHeader, end] of [
     ["3.7.1", true, ""],
     ["3.4.23", false, " "],
@@ -58,7 +58,7 @@ test("alarm responses have the header and wording of 3.7, or the form of 3.4", a
   }
 });
 
-test("the status of a member of 3.4 has the fields of 3.4", async () => {
+test("Status includes storageVersion and downgradeInfo in 3.7, but not in 3.4", async () => {
   for (const version of ["3.7.1", "3.4.23"]) {
     const { host, member, ask } = await fixture(version);
     await host.until(() => member.membership.clusterVersion !== undefined);

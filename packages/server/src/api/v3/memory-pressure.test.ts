@@ -61,7 +61,7 @@ function outcomesOf(...pending: Promise<unknown>[]): string[] {
 }
 
 for (const share of [0.75, 0.9]) {
-  test(`at ${share} of the limit, requests wait for a burst to end, and fail if the pressure persists`, async () => {
+  test(`at ${share} of the memory limit, requests wait until usage drops, and fail if it stays high`, async () => {
     const { pass, call, watch, use } = await fixture();
     const load = () =>
       outcomesOf(call(KV.Put, { key, value: new Uint8Array(400_000) }), call(KV.Range, everything), watch());
@@ -115,7 +115,7 @@ test("a write that is cancelled while it waits is never executed; one cancelled 
   );
 });
 
-test("a call that waits while authentication is enabled is authorized afterwards", async () => {
+test("a rate-limited call without a token is rejected if authentication is enabled while it waits", async () => {
   const { cluster, pass, call } = await fixture();
   await cluster.finish(call(Auth.UserAdd, { name: "root", password: "secret" }));
   await cluster.finish(call(Auth.UserGrantRole, { user: "root", role: "root" }));

@@ -135,7 +135,7 @@ for (const { name, values } of stores) {
   });
 }
 
-test("a page of two megabytes reads each record once, and none when it keeps being requested", (t) => {
+test("a 2 MB range reads each record from the backend once per request, and is served from the cache on the third request", (t) => {
   const values = Array.from({ length: 500 }, (_, i) => new Uint8Array(4096).fill(i));
   const { backend, run } = fixture(values);
   const cold = fixture([], openStore(backend));
@@ -171,7 +171,7 @@ test("RangeStream refuses the orders and filters that etcd's does", () => {
   }
 });
 
-test("an I/O thread gets only a sample of a range that is far too large for it", () => {
+test("a range whose first 32 records show that it is too large for an I/O thread is served without that thread", () => {
   const { backend } = fixture(Array.from({ length: 2000 }, () => bytes("v")));
   const sharing = { staged: () => undefined, open: () => ({ file: "", close() {} }) };
   const { run } = fixture([], openStore(Object.assign(backend, { sharing })));

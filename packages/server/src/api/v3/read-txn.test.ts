@@ -83,7 +83,7 @@ test("a long read-only transaction is read over many event loop turns, and retur
   );
 });
 
-test("concurrent long transactions are limited, and a cancelled one frees its slot", () => {
+test("cancelling one of eight concurrent long transactions does not keep the other seven from completing", () => {
   const { call, run } = fixture(3000);
   const calls = Array.from({ length: 8 }, call);
   calls[0]!.cancel();

@@ -110,7 +110,7 @@ test("a snapshot is a consistent view of the store, reports the remaining bytes,
   assert.deepEqual(views, { opened: 1, closed: 1 });
 });
 
-test("a store from before 3.6 has no storage version", async () => {
+test("snapshot responses have no storage version if the cluster version is below 3.6", async () => {
   const { begin, settle } = fixture("3.5.0");
   const client = begin();
   await takeAll(client, settle);

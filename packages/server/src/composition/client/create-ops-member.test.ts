@@ -23,7 +23,7 @@ test("a serializable health read accesses the store, and reports a read failure"
   assert.equal(await works.read({ serializable: true }), undefined);
 });
 
-test("a member between two leaders is not reported as leaderless, unless that lasts", async () => {
+test("hasLeader() waits up to 250 ms for a new leader before it returns false", async () => {
   const clock = new FakeClock();
   const member = { ports: { clock }, leaderId: 0n };
   const lasting = viewOf(member).hasLeader();

@@ -32,7 +32,7 @@ type Ask = (path: string, body?: object, headers?: Readonly<Record<string, strin
 const put = (ask: Ask, key: string, headers = pageHeaders) =>
   ask("/dashboard/api/v3/kv/put?encoding=utf8", { key, value: "v" }, headers);
 
-test("the dashboard loads everything from below its own URL", async (t) => {
+test("/dashboard redirects to /dashboard/, and its API serves keys, cluster status, history, watchers and slow requests", async (t) => {
   const { ask, url } = await serve(t);
   const redirect = await fetch(`${url}/dashboard`, { redirect: "manual" });
   assert.deepEqual([redirect.status, redirect.headers.get("location")], [302, "dashboard/"]);
@@ -82,7 +82,7 @@ test("a data key that is older than every waiter is shown as blocking the lock",
   assert.deepEqual([atob(held.holder.key), held.holder.isForeign, held.waiting], ["jobs/7", undefined, []]);
 });
 
-test("a search continues where its previous step ended", async (t) => {
+test("a key search is case-insensitive, and continues from the cursor of its previous page", async (t) => {
   const { ask } = await serve(t);
   const keys = Array.from({ length: 250 }, (_, at) => btoa(`a/${1000 + at}/Web`));
   for (const part of [keys.slice(0, 125), keys.slice(125), [btoa("a/db"), btoa("b/web")]])
@@ -93,7 +93,7 @@ test("a search continues where its previous step ended", async (t) => {
   assert.deepEqual([[...first.keys, ...second.keys], second.next], [keys, null]);
 });
 
-test("a request that cannot be served returns the reason", async (t) => {
+test("the dashboard API returns 400 for an invalid parameter, and 404 for an unknown path or member", async (t) => {
   const { ask } = await serve(t);
   for (const [path, status] of [
     ["children?limit=0", 400],
@@ -113,14 +113,14 @@ test("a request that cannot be served returns the reason", async (t) => {
     assert.equal((await ask(`/dashboard/api/${path}`)).status, status, path);
 });
 
-test("every write below the dashboard's URL requires the dashboard's header", async (t) => {
+test("a write through the dashboard API without the X-Etcd-Dashboard header is rejected with 403", async (t) => {
   const { ask } = await serve(t);
   const simple = { "Content-Type": "text/plain" };
   assert.equal((await put(ask, "a", simple as never)).status, 403);
   assert.equal((await ask("/dashboard/api/children")).json.length, 0);
 });
 
-test("a page of another site can neither write nor read, unless --cors names it", async (t) => {
+test("a cross-site write is rejected with 403, unless --cors lists its origin", async (t) => {
   const headers = { Origin: "http://evil.example", "Content-Type": "text/plain" };
   const { ask } = await serve(t);
   const { ask: askOpen } = await serve(t, { cors: "http://evil.example" });
@@ -154,7 +154,7 @@ test("the dashboard's path is not served when the dashboard is disabled", async 
     assert.equal((await ask(path)).status, 404, path);
 });
 
-test("browsing keys counts toward rate limits, also without users", async (t) => {
+test("browsing keys counts toward rate limits, even with authentication disabled", async (t) => {
   const { ask } = await serve(t);
   await put(ask, "a-key-that-takes-long-to-pay-off");
   await ask("/dashboard/api/v3/rate-limit/set", { name: "default", read_bytes: 1 });

@@ -29,7 +29,7 @@ function start() {
   return { clock, history, run };
 }
 
-test("a page opened after an incident shows it, at a resolution of five seconds", () => {
+test("the last hour's history shows a burst of puts from ten minutes ago, at a resolution of five seconds", () => {
   const { clock, history, run } = start();
   run(600, 0);
   run(60, 10);

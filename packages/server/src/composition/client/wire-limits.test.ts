@@ -35,6 +35,6 @@ test("the server's pings are at least a second apart", () => {
   assert.equal(grpcLimitsOf({ ...flags, keepAlive }).keepaliveIntervalMs, 1000);
 });
 
-test("an HTTP body may hold the largest request in base64", () => {
+test("the HTTP body limit is large enough for the largest gRPC message in Base64", () => {
   assert.equal(http1LimitsOf(flags).bodyBytesMax, Math.ceil((2 * 1024 * 1024 * 4) / 3));
 });

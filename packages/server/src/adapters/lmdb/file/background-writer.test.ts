@@ -20,7 +20,7 @@ function slowFile() {
   return { file: file as unknown as DiskFile, syncs, written };
 }
 
-test("writing waits for a slow sync, whose failure is reported though a later one would succeed", async () => {
+test("BackgroundWriter pauses while an fsync is pending, and finish() reports its failure without another fsync", async () => {
   const { file, syncs, written } = slowFile();
   const writer = new BackgroundWriter(file, { position: 8, assertSpace: async () => {} });
   const chunk = new Uint8Array(8 * 1024 * 1024);

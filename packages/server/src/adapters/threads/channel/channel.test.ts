@@ -62,7 +62,7 @@ test("records of any size arrive whole and in order, however small the ring", as
   }
 });
 
-test("a borrowed payload may be reused while its record is queued", async () => {
+test("the caller of sendLent() may overwrite the payload while the record is still queued", async () => {
   const { near, received } = pairOf(256);
   const payload = new Uint8Array(1000);
   for (const value of [1, 2, 3]) near.sendLent(recordOf(value, payload.fill(value)));
@@ -76,7 +76,7 @@ test("a small view that waits for room is copied, so that it does not keep its b
   near.send(recordOf(0, new Uint8Array(1000)));
   near.send(recordOf(1, large.subarray(0, 10)));
 
-  // Only a copy is unaffected by this.
+  // Overwrite the buffer: the payload keeps its bytes only if it was copied.
   large.fill(0);
   while (received.length < 2) await nextTurn();
   assert.deepEqual(received[1]?.payload, new Uint8Array(10).fill(7));

@@ -8,7 +8,7 @@ const table = {
   thread: { end: integers("first", "second", "third"), name: json<{ names: readonly string[] }>() },
 };
 
-test("each layout carries its fields through a ring, and scopes may share the name of a kind", () => {
+test("records of each layout round-trip through a ring, even if two scopes use the same name for a kind", () => {
   const codec = new RecordCodec(table);
   const ring = new Ring(Ring.allocate(1024));
   const records: RecordOf<typeof table>[] = [

@@ -24,7 +24,7 @@ function trafficAt(wallMs: number) {
   return { traffic, observer, connect };
 }
 
-test("a sample has the traffic since the last one, and ranks connections by their unary calls", () => {
+test("a sample has the traffic since the last one, and ranks connections by the size of their unary responses", () => {
   const { traffic, observer, connect } = trafficAt(0);
   const light = connect({ answerBytes: 10 });
   const heavy = connect({ answerBytes: 1e6 });
@@ -36,7 +36,7 @@ test("a sample has the traffic since the last one, and ranks connections by thei
   assert.deepEqual(traffic.takeSample(), { messageCount: 0, sizeBytes: 0, busiest: [] });
 });
 
-test("only grpc-go from 1.23 on is moved", () => {
+test("only connections from grpc-go 1.23 or later can be moved to another thread", () => {
   const { traffic, connect } = trafficAt(0);
   const agents = ["grpc-go/1.23.0", "kube grpc-go/1.100.2", "grpc-go/1.7.5", "grpc-java-netty/1.60.0", "curl/8", ""];
 

@@ -12,7 +12,7 @@ const smallGets: LoadSample = { ...idle, mainShare: 0.9, messagesPerSecond: 40_0
 const repeat = (sample: LoadSample, count: number) => Array.from({ length: count }, () => sample);
 const decide = (count: number, samples: LoadSample[]) => decideThreadCount({ samples, count, countMax: 6 });
 
-test("an ordinary day starts no thread, even if the main thread is starved or busy with other work", () => {
+test("light client traffic starts no thread, even if the main thread is starved or busy with other work", () => {
   assert.equal(decide(0, repeat(ordinaryDay, 60)), 0);
   assert.equal(decide(0, repeat({ ...ordinaryDay, mainShare: 1 }, 60)), 0);
 });
@@ -21,14 +21,14 @@ test("heavy traffic starts no thread while the main thread keeps up", () => {
   assert.equal(decide(0, repeat({ ...lists, mainShare: 0.6 }, 60)), 0);
 });
 
-test("three seconds of lists or of small requests start two threads, and shorter bursts do not", () => {
+test("three seconds of heavy load from large ranges or small gets start two threads, and shorter bursts do not", () => {
   assert.equal(decide(0, [idle, ...repeat(lists, 3)]), 2);
   assert.equal(decide(0, repeat(smallGets, 3)), 2);
   assert.equal(decide(0, repeat(lists, 2)), 0);
   assert.equal(decide(0, [lists, lists, ordinaryDay, lists, lists]), 0);
 });
 
-test("busy threads double up to the limit, and a busy main thread alone adds none", () => {
+test("busy I/O threads double their number up to the limit, and a busy main thread alone adds no more", () => {
   assert.equal(decide(2, repeat({ ...lists, threadsShare: 1.5 }, 3)), 4);
   assert.equal(decide(4, repeat({ ...lists, threadsShare: 4 }, 3)), 6);
   assert.equal(decide(6, repeat({ ...lists, threadsShare: 6 }, 60)), 6);
@@ -43,7 +43,7 @@ test("a minute of low load halves the threads, and the last two retire together"
   assert.equal(decide(2, [...repeat(idle, 30), lists, ...repeat(idle, 29)]), 2);
 });
 
-test("the last threads stay while the main thread could not take their work easily", () => {
+test("the last two threads retire only if their load plus the main thread's is low", () => {
   assert.equal(decide(2, repeat({ ...lists, mainShare: 0.2, threadsShare: 0.3 }, 60)), 2);
   assert.equal(decide(2, repeat({ ...lists, mainShare: 0.1, threadsShare: 0.2 }, 60)), 0);
 });

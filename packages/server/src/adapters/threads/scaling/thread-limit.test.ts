@@ -4,7 +4,7 @@ import { silentLogger } from "../../../ports/index.ts";
 import { canTransferSockets } from "../main-side/thread-program.ts";
 import { ioThreadLimit } from "./thread-limit.ts";
 
-test("auto allows half of the cores, and none on a small machine or where Node cannot transfer sockets", () => {
+test("the auto thread limit is half the cores, at most 8, and 0 on a small machine or if Node cannot transfer sockets", () => {
   const warnings: string[] = [];
   const log = { ...silentLogger, warn: (message: string) => void warnings.push(message) };
   const limitOf = (wanted: number | "auto", { cores, gib }: { cores: number; gib: number }) =>
@@ -23,7 +23,7 @@ test("auto allows half of the cores, and none on a small machine or where Node c
   assert.equal(warnings.length, canTransferSockets() ? 0 : 1);
 });
 
-test("auto allows no threads under a low limit on open files", () => {
+test("the auto limit allows no I/O threads under a low limit on open files", () => {
   const limitAt = (descriptors: number) =>
     ioThreadLimit("auto", { memoryBytes: 2 ** 34, log: silentLogger, cores: 8, descriptors });
 

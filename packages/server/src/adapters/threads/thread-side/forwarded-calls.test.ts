@@ -34,7 +34,7 @@ test("large responses are sent round robin, one time slice per event loop turn",
   assert.deepEqual([written.join(""), confirmations], ["aababb", 2]);
 });
 
-test("a small watch event gets memory of its own, because it may wait for a client that does not read", () => {
+test("a small stream message is copied to a buffer of its own size, because a slow client may keep it queued", () => {
   const queued: Uint8Array[] = [];
   const send = (message: Uint8Array) => queued.push(message) > 0;
   const call = { send, sendFramed: send, onWritable() {} } as unknown as StreamCall;
