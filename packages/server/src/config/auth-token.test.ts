@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseAuthToken } from "./auth-token.ts";
 
-test("the token types are parsed as in etcd", () => {
+test("--auth-token accepts simple, jwt with its options, and an empty value, as in etcd", () => {
   assert.deepEqual(parseAuthToken("simple"), { ok: true, value: { kind: "simple" } });
   assert.deepEqual(parseAuthToken("simple,any=option"), { ok: true, value: { kind: "simple" } });
   assert.deepEqual(parseAuthToken(""), { ok: true, value: { kind: "none" } });

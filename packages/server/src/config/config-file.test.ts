@@ -36,7 +36,7 @@ test("with a config file, flags and environment variables are ignored with a war
   ]);
 });
 
-test("the file can be named by an environment variable", () => {
+test("ETCD_CONFIG_FILE selects the config file", () => {
   const result = parseConfig({
     argv: [],
     env: { ETCD_CONFIG_FILE: "/x" },
@@ -48,12 +48,12 @@ test("the file can be named by an environment variable", () => {
   assert.equal(result.config.name, "read-x");
 });
 
-test("durations are nanoseconds or Go's text", () => {
+test("a duration in the config file is a number of nanoseconds or a Go duration such as 90s", () => {
   assert.equal(accepted("watch-progress-notify-interval: 600000000000").config.watchProgressNotifyIntervalMs, 600_000);
   assert.equal(accepted("watch-progress-notify-interval: 90s").config.watchProgressNotifyIntervalMs, 90_000);
 });
 
-test("clients may be distinguished by common name, as in etcd's file", () => {
+test("client-transport-security.allowed-cn sets the allowed common names of client certificates", () => {
   const text = "client-transport-security:\n  trusted-ca-file: ca\n  allowed-cn: [a, b]\n";
   assert.deepEqual(accepted(text).config.clientTls.allowedCommonNames, ["a", "b"]);
 });
@@ -68,7 +68,7 @@ test("an empty file and empty values leave the defaults", () => {
   assert.equal(accepted("wal-dir:\nclient-transport-security:\n").config.walDir, undefined);
 });
 
-test("integers beyond 2^53 are parsed exactly before they are clamped", () => {
+test("the largest int64 is accepted in the config file, and clamped to Number.MAX_SAFE_INTEGER", () => {
   assert.equal(accepted("quota-backend-bytes: 9223372036854775807").config.quotaBackendBytes, Number.MAX_SAFE_INTEGER);
 });
 
@@ -121,7 +121,7 @@ test("settings of older releases map to their current names, or are reported as 
   );
 });
 
-test("settings of another program are reported and ignored", () => {
+test("unknown settings, such as those of another program, are ignored with a warning", () => {
   const { config, warnings } = accepted("name: m1\nmember-name-prefix: x\nbackup: {every: 1h}\n");
   assert.equal(config.name, "m1");
   for (const key of ["member-name-prefix", "backup"])
@@ -137,7 +137,7 @@ for (const text of [
   "peer-transport-security: {ca-file: ca, trusted-ca-file: ca}",
   "cert-file: c\nclient-transport-security: {cert-file: c, key-file: k}",
 ])
-  test(`an unknown key that adds no protection is a warning: ${JSON.stringify(text)}`, () =>
+  test(`an unknown key is only a warning if ignoring it does not weaken security: ${JSON.stringify(text)}`, () =>
     assert.match(accepted(text).warnings.join("\n"), /^unknown setting .* has no effect$/m));
 
 test("repeated keys, separators, merge keys and upper-case keys are interpreted as in etcd", () => {
@@ -153,7 +153,7 @@ test("etcd's alternative spellings of log levels, log outputs and the tracing ad
   assert.equal(tracing?.address, "a:1");
 });
 
-test("a file needs no advertised client URL, and with reuse-port a wildcard serves the other addresses of its port", () => {
+test("a config file needs no advertised client URL, and with reuse-port a wildcard replaces the other listeners on its port", () => {
   const text = "listen-client-urls: http://0.0.0.0:1,http://127.0.0.1:1,http://127.0.0.1:2,http://[::]:1\n";
   const bound = (more: string) => accepted(text + more).config.listenClientUrls.map(({ address }) => address);
 
@@ -195,13 +195,13 @@ const refusals: readonly (readonly [string, RegExp])[] = [
   ["name: a\n---\nauth-token: jwt", /settings follow a "---" separator/],
 ];
 for (const [text, error] of refusals)
-  test(`refused: ${JSON.stringify(text)}`, () => {
+  test(`the config file is refused: ${JSON.stringify(text)}`, () => {
     const result = load(text);
     assert.ok("ok" in result && !result.ok);
     assert.match(result.error, error);
   });
 
-test("sections cannot nest deeper than the flag table allows", () => {
+test("a nested section in place of a setting's value is refused, with the setting's full path", () => {
   const deep = `${"discovery-config: {client: {secure: {cert: {".repeat(1)}}}}}`;
   const parsed = parseConfigFile(deep, { parseYaml, warn() {} });
   assert.ok(!parsed.ok);

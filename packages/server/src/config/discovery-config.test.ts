@@ -24,7 +24,7 @@ test("DNS discovery replaces the default of --initial-cluster", () => {
   assert.deepEqual([discovery, initialCluster], [{ kind: "srv", domain: "example.com", serviceName: "prod" }, ""]);
 });
 
-test("v2 discovery: 3.4 falls back to a proxy by default, and 3.7 does not support it", () => {
+test("v2 discovery: the fallback to a proxy is on by default under --compat 3.4, and off under 3.7", () => {
   const url = "http://127.0.0.1:2379/v2/keys/meeting";
   const v2 = { kind: "v2", url, proxy: "", fallsBack: false, peers: [] };
   assert.deepEqual(accepted(`--discovery ${url}`).discovery, v2);
@@ -33,7 +33,7 @@ test("v2 discovery: 3.4 falls back to a proxy by default, and 3.7 does not suppo
   assert.deepEqual(exit.discovery, { ...v2, proxy: "http://p:1" });
 });
 
-test("v3 discovery: endpoints sorted, times in milliseconds, a password after the user's name", () => {
+test("v3 discovery: endpoints are sorted, durations become milliseconds, and --discovery-user may include the password", () => {
   const flags =
     "--discovery-token t --discovery-endpoints b:1,a:1 --discovery-user root:se:cret --discovery-dial-timeout 1m";
   const { discovery } = accepted(flags);
@@ -89,7 +89,7 @@ const refusals: readonly (readonly [string, string])[] = [
   ["--discovery-srv-name prod", "--discovery-srv-name needs --discovery-srv"],
 ];
 for (const [argv, error] of refusals) {
-  test(`refused: ${argv}`, () => {
+  test(`the discovery flags are refused: ${argv}`, () => {
     const result = parse(argv);
     assert.ok("ok" in result && !result.ok);
     assert.equal(result.error, error);

@@ -35,7 +35,7 @@ test("endpoints may have schemes, and values may follow a space or an equals sig
   assert.deepEqual([config.retryDelayMs, config.insecureDiscovery], [5000, true]);
 });
 
-test("flags may precede the command", () => {
+test("gateway flags may precede the start subcommand", () => {
   const start = (...words: string[]) => assert.deepEqual(parse(...words), parse("start", "--endpoints=m1:1"));
   start("--endpoints=m1:1", "start");
   start("--endpoints", "m1:1", "start");
@@ -74,7 +74,7 @@ const refused: readonly [words: string[], error: string][] = [
 for (const [words, error] of refused)
   test(`etcd gateway ${words.join(" ")} is refused`, () => assert.equal(parse(...words), error));
 
-test("without a command, and with --help, the flags are shown", () => {
+test("etcd gateway shows its help if it has no subcommand or is given --help", () => {
   assert.equal(parse(), "help");
   assert.equal(parse("start", "--help"), "help");
 });

@@ -9,7 +9,7 @@ const byPassword = "--initial-root-password-file=root.txt";
 const https = ["--listen-client-urls=https://127.0.0.1:1", "--advertise-client-urls=https://127.0.0.1:1"];
 const mutualTls = [...https, "--cert-file=c", "--key-file=k", "--client-cert-auth"];
 
-/** Returns the root user of a command line, or its error. */
+/** Parses a command line, and returns its `initialRoot` settings or the error. */
 function read(argv: string[], file = ""): unknown {
   const result = parseConfig({ argv, env: {}, readFile: () => Buffer.from(file), parseYaml, build });
   if ("error" in result) return result.error;
@@ -17,7 +17,7 @@ function read(argv: string[], file = ""): unknown {
   return result.config.initialRoot;
 }
 
-test("root gets a certificate, a password or both, from flags or the config file", () => {
+test("flags or the config file set up the initial root user with certificate authentication, a password or both", () => {
   assert.equal(read([]), undefined);
   assert.deepEqual(read([byCertificate, ...mutualTls]), { passwordFile: undefined });
   assert.deepEqual(read([byPassword]), { passwordFile: "root.txt" });
@@ -35,10 +35,10 @@ test("settings with which root could not log in are refused", () => {
   assert.match(String(read([byCertificate, ...mutualTls, ...onlyWorkloads])), /none as root/);
 });
 
-test("a misspelled key does not leave the cluster without authentication", () => {
+test("a misspelled initial-root-password-file in the config file is an error, because ignoring it would disable authentication", () => {
   assert.match(String(read(["--config-file=f"], "initial-root-pasword-file: password.txt")), /less protected/);
 });
 
-test("a replica ignores the flags, because it has the users of its primary", () => {
+test("a replica ignores --initial-root-password-file, because it has the users of its primary", () => {
   assert.equal(read([byPassword, "--replica-of=file:///archive"]), undefined);
 });

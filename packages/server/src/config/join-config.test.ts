@@ -19,13 +19,13 @@ test("joining is off by default, also with empty environment variables", () => {
   assert.equal(configOf([], { ETCD_JOIN: "", ETCD_BOOTSTRAP_EXPECT: "" }).join, undefined);
 });
 
-test("the flags set the peers to join and the expected bootstrap size", () => {
+test("--join sets the sorted peer URLs, and ETCD_BOOTSTRAP_EXPECT the expected number of initial members", () => {
   const urls = ["http://a:2380", "http://b:2380"];
   assert.deepEqual(configOf([join]).join, { urls, bootstrapExpect: 0 });
   assert.deepEqual(configOf([join], { ETCD_BOOTSTRAP_EXPECT: "3" }).join, { urls, bootstrapExpect: 3 });
 });
 
-test("contradictory flags are errors", () => {
+test("--join and --bootstrap-expect are refused with invalid values or conflicting flags", () => {
   const cases: [string[], RegExp][] = [
     [["--bootstrap-expect=3"], /needs --join/],
     [[join, "--bootstrap-expect=4"], /all initial members/],
@@ -40,7 +40,7 @@ test("contradictory flags are errors", () => {
   }
 });
 
-test("peer mTLS counts only if every peer listener verifies certificates", () => {
+test("peerAuth.hasMutualTls is true only if every peer listener verifies certificates", () => {
   const tls = ["--peer-cert-file=c", "--peer-key-file=k"];
   const hasMutualTls = (...argv: string[]) => configOf([...tls, ...argv]).peerAuth.hasMutualTls;
   const secure = "--listen-peer-urls=https://127.0.0.1:1";

@@ -17,14 +17,14 @@ function accepted(line: string, env: Readonly<Record<string, string>> = {}): Ser
   return result.config;
 }
 
-test("every flag in the help is also parsed", () => {
+test("every flag that --help lists is in the parser's flag table", () => {
   for (const row of flagGroups.flatMap(({ rows }) => rows)) assert.equal(flagRows.get(row.name), row, row.name);
 });
 
 const plain = ["-n n0 -d n0", "-s 127.0.0.1:7002 -c 127.0.0.1:4002 -C 127.0.0.1:7001 -n n2", "--compat 0.4 -name m0"];
 
 for (const line of plain) {
-  test(`data is not discarded by ${line}`, () => {
+  test(`${line} keeps the existing data and uses the default cluster size settings`, () => {
     const { forgetsData, legacyCluster } = accepted(line);
     assert.equal(forgetsData, false);
     assert.deepEqual(legacyCluster, { activeSize: 9, removeDelayMs: 1_800_000, syncIntervalMs: 5_000 });
@@ -55,7 +55,7 @@ test("the cluster size flags of releases before 2.0 are parsed, with times in se
   assert.ok("error" in parse("--compat 0.4 -cluster-remove-delay soon"));
 });
 
-test("-C and -peers name peers to join, whose scheme follows from the certificate", () => {
+test("-C and -peers name peers to join, over https if a peer certificate is set, and ETCD_PEERS is ignored under 3.7", () => {
   assert.deepEqual(accepted("-n n2 -C 127.0.0.1:7001,10.0.0.1:7001").discovery, {
     kind: "peers",
     urls: ["http://127.0.0.1:7001", "http://10.0.0.1:7001"],

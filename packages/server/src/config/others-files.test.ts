@@ -16,7 +16,7 @@ function started(argv: readonly string[], env: Environment = {}) {
 const gates = ["--feature-gates=InitialCorruptCheck=true", "--watch-progress-notify-interval=5s"];
 const experiments = ["--experimental-initial-corrupt-check=true", "--experimental-watch-progress-notify-interval=5s"];
 for (const [release, checks] of Object.entries({ "1.34": gates, "1.33": experiments }))
-  test(`the static pod of kubeadm ${release}`, () => testKubeadm(checks));
+  test(`the flags of kubeadm ${release}'s static pod are accepted without warnings`, () => testKubeadm(checks));
 
 function testKubeadm(checks: readonly string[]): void {
   const pki = "/etc/kubernetes/pki/etcd";
@@ -49,7 +49,7 @@ test("Debian's unit works: name and data directory from environment variables, p
   assert.equal(started([], { ...unit, ...added }).config.listenClientUrls[0]!.host, "0.0.0.0");
 });
 
-test("Kubespray's etcd.env", () => {
+test("Kubespray's etcd.env is accepted, with a warning only for ETCD_PROXY", () => {
   const address = "https://10.0.0.1";
   const tls = (side: string) => ({
     [`ETCD_${side}TRUSTED_CA_FILE`]: "/etc/ssl/etcd/ssl/ca.pem",

@@ -60,11 +60,11 @@ test("without flags the defaults are etcd's", () => {
   assert.deepEqual([config.cors, config.hostWhitelist], [[], []]);
 });
 
-test("the request size limit cannot exceed the size of one WAL record", () => {
+test("--max-request-bytes is capped at 128 MiB, so that a request fits in one WAL record", () => {
   assert.equal(accepted("--max-request-bytes 1000000000").maxRequestBytes, 2 ** 27);
 });
 
-test("origins have the form that browsers send, with or without a port", () => {
+test("--cors accepts origins with or without a port, and drops a default port as browsers do", () => {
   const origins = "http://one.example, https://two.example:8443";
   assert.deepEqual(accepted(["--cors", "http://one.example:80"]).cors, ["http://one.example"]);
   const expected = ["http://one.example", "https://two.example:8443"];
@@ -261,7 +261,7 @@ test("errors of Go's flag package exit with code 2 and the usage, and all others
   assert.deepEqual(exit("--election-timeout 100"), [1, false]);
 });
 
-test("an unsupported flag is rejected only if ignoring it would break a guarantee, and never at its default", () => {
+test("only --proxy and --experimental-enable-v2v3 are marked as not available in the flag table", () => {
   const later = [...flagRows.values()].filter((row) => row.status === "later");
   assert.deepEqual(
     later.map(({ name }) => name),
@@ -269,7 +269,7 @@ test("an unsupported flag is rejected only if ignoring it would break a guarante
   );
 });
 
-test("a flag for a missing feature does not prevent startup, and one warning names the feature", () => {
+test("a flag that has no effect in this server is accepted with one warning, or with none at its default value", () => {
   const inert = [...flagRows.values()].filter((row) => row.status === "inert" && !row.isOld && !row.hasOwnWarning);
   for (const row of inert) {
     const values: Record<string, string> = { switch: row.value === "true" ? "false" : "true", duration: "7s" };
@@ -387,7 +387,7 @@ test("--version under --compat shows the emulated release, in any flag order", (
   }
 });
 
-test("a custom --name changes the default of --initial-cluster, but custom addresses do not", () => {
+test("the default of --initial-cluster follows --name and the advertised peer URLs, but only if --name is set", () => {
   assert.equal(accepted("--name m1").initialCluster, "m1=http://localhost:2380");
   const own = accepted("--name m1 --initial-advertise-peer-urls http://b:1,http://a:1");
   assert.equal(own.initialCluster, "m1=http://a:1,m1=http://b:1");
@@ -403,7 +403,7 @@ test("a member on 0.0.0.0 with default advertised URLs advertises this host's ad
   assert.equal(result.config.initialCluster, "default=http://10.0.0.7:12380");
 });
 
-test("retention is hours, a duration, or revisions", () => {
+test("--auto-compaction-retention is a number of hours, a duration, or in revision mode a number of revisions", () => {
   const retention = (text: string) => accepted(text).autoCompaction;
   assert.deepEqual(retention("--auto-compaction-retention 2"), { mode: "periodic", retentionMs: 7_200_000 });
   assert.deepEqual(retention("--auto-compaction-retention 30m"), { mode: "periodic", retentionMs: 1_800_000 });
@@ -419,7 +419,7 @@ test("--listen-client-urls with an empty value counts as set and keeps the defau
   assert.equal(config.listenClientUrls[0]!.text, "http://localhost:2379");
 });
 
-test("TLS flags are parsed separately for clients and peers", () => {
+test("the client TLS flags are parsed into clientTls", () => {
   const tls = accepted(
     "--cert-file c --key-file k --trusted-ca-file ca --client-cert-auth --client-crl-file r --client-cert-allowed-hostname a,b --client-cert-allowed-cn e --client-cert-file cc --client-key-file ck --tls-max-version TLS1.2 --cipher-suites TLS_RSA_WITH_AES_128_CBC_SHA --data-dir d",
   ).clientTls;
@@ -449,7 +449,7 @@ test("a cipher suite that OpenSSL no longer supports is dropped with a warning",
   assert.ok(warningsOf(argv).some((line) => line.startsWith("ignoring cipher suite TLS_ECDHE_RSA_WITH_3DES")));
 });
 
-test("arbitrary arguments give a result, never an exception", () => {
+test("parseConfig() returns a result for arbitrary arguments, and never throws", () => {
   const names = [...flagRows.keys(), "help", "config-file", "foo"];
   const flag = fc.tuple(
     fc.constantFrom("-", "--"),
@@ -491,7 +491,7 @@ test("a flag, its environment variable and its config file setting are equivalen
   );
 });
 
-test("name servers are IP addresses, with or without a port", () => {
+test("--name-servers accepts only IP addresses, with or without a port", () => {
   const servers = ["10.0.0.1", "10.0.0.1:5353", "[fd00::1]:53", "[fd00::1]", "fd00::1"];
   assert.deepEqual(accepted(`--name-servers ${servers.join(",")}`).nameServers, servers);
   for (const bad of ["ns1.example.com", "10.0.0:53", "10.0.0.1:x", "[10.0.0.1", ":53"])

@@ -32,7 +32,7 @@ test("by default, a config file's paths are relative to the working directory, a
   assert.deepEqual(pathsOf("etcd.yaml", optIn + settings), unchanged);
 });
 
-test("with the opt-in, relative paths and the default data directory start at the file's folder", () => {
+test("with paths-relative-to-config-file, relative paths and the default data directory start at the file's folder", () => {
   assert.deepEqual(pathsOf("../a/etcd.yaml", optIn + settings), [
     "../a/m1.etcd",
     "/var/wal",
@@ -43,7 +43,7 @@ test("with the opt-in, relative paths and the default data directory start at th
   ]);
 });
 
-test("a folder with a comma is an error only where it would split a list", () => {
+test("a comma in the config file's folder is an error only if a comma-separated list of paths is relative to that folder", () => {
   assert.equal(pathsOf("/a,b/etcd.yaml", `${optIn}data-dir: data`)[0], "/a,b/data");
   assert.match(JSON.stringify(parse("/a,b/etcd.yaml", optIn + settings)), /cannot be relative to \/a,b\//);
 });

@@ -42,7 +42,7 @@ async function startCluster(morePorts: FakeCluster["morePorts"] = () => ({})): P
   return await cluster.found(1);
 }
 
-test("the kinds and the snapshot records of earlier releases are still there", () => {
+test("the extension kinds of earlier releases are still registered, and snapshots include only data-scoped records", () => {
   for (const kind of ["quota", "replica", "write-bytes"]) assert.ok(extensionKinds.includes(kind), kind);
   assert.deepEqual(
     snapshotPrefixesOf(extensions).filter((prefix) => /^(quota|replica|shared|own)/.test(prefix)),
@@ -50,7 +50,7 @@ test("the kinds and the snapshot records of earlier releases are still there", (
   );
 });
 
-test("two extensions cannot share a kind or a record", () => {
+test("two extensions cannot have the same entry kind or overlapping key prefixes", () => {
   const base: Extension = { kinds: ["a"], keyPrefix: "a/", scope: "data", open: () => ({ apply() {}, reload() {} }) };
   const open = (other: Partial<Extension>) => () => new Extensions([base, { ...base, ...other }], {} as CoreState);
   assert.throws(open({ keyPrefix: "b/" }), /one extension/);
@@ -68,14 +68,14 @@ test("a setting survives a restart, and an invalid value changes nothing", async
   assert.deepEqual(valuesOf(await cluster.run(host)), ["a", "b"]);
 });
 
-test("a setting is not proposed while a member lacks its kind", async () => {
+test("a replicated setting is refused while a member cannot apply entries of its kind", async () => {
   const cluster = new FakeCluster();
   cluster.morePorts = () => ({ extensions });
   await cluster.found(3);
   await assert.rejects(set(cluster, own, "a"), /cannot apply own entries/);
 });
 
-test("a restored cluster and a replica take the settings of the data, but not those of the cluster", async () => {
+test("a restored cluster and a replica inherit data-scoped settings, but not cluster-scoped ones", async () => {
   const archive = new MemoryArchive();
   archive.extensions = extensions;
   const schedule = { intervalMs: 100, snapshotIntervalMs: 1_000, retentionMs: 1e9 };

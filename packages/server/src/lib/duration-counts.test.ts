@@ -17,7 +17,7 @@ test("quantileMs() is within 25 % of the true duration", () => {
   );
 });
 
-test("out-of-range durations count in the last bucket, and empty counts give no value", () => {
+test("out-of-range durations count in the first or last bucket, and the quantile of no durations is NaN", () => {
   const counted = new DurationCounts();
   assert.ok(Number.isNaN(quantileMs(counted.counts, 0.5)));
   for (const seconds of [-1, 0, 1e12]) counted.add(seconds);

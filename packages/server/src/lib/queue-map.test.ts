@@ -45,7 +45,7 @@ test("a queue map behaves like a Map", () => {
   );
 });
 
-test("a queue map grows beyond its first buckets", () => {
+test("a queue map finds all of 5,000 entries, more than its initial number of buckets", () => {
   const map = new QueueMap<Entry>();
   for (let i = 0; i < 5_000; i++) map.add({ id: BigInt(i), name: String(i) });
   for (let i = 0; i < 5_000; i++) assert.equal(map.get(BigInt(i))?.name, String(i));

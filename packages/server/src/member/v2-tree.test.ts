@@ -33,7 +33,7 @@ function stateOf({ v2 }: Member): unknown {
   return state;
 }
 
-test("nodes, indexes and history are the same after the process was killed", async () => {
+test("v2 nodes, indexes and history are unchanged after a kill and after a graceful restart", async () => {
   const host = new BareHost();
   const member = await host.start();
   for (let at = 0; at < 5; at++) await write(host, member, { path: `/a/${at}`, val: "early" });
@@ -77,7 +77,7 @@ test("a power cut at any disk write loses no acknowledged write", async () => {
   assert.ok(cuts >= 4, `${cuts} cuts`);
 });
 
-test("a restart changes a TTL by at most an election timeout", async () => {
+test("after a restart, a v2 key expires no earlier than its TTL, and at most an election timeout later", async () => {
   const host = new BareHost();
   const member = await host.start();
   const endMs = host.clock.wallMs() + 4_000;
@@ -150,7 +150,7 @@ test("a member that installed a peer's snapshot also has the v2 tree in its snap
   assert.match(found.nodes, /"\/1\/b\/9"/);
 });
 
-test("a request with an unknown method is rejected, and the next one is served", async () => {
+test("a v2 request with an unknown method is rejected, and the next one is served", async () => {
   const host = new BareHost();
   const member = await host.start();
   await assert.rejects(write(host, member, { path: "/a", method: "JUMP" }), /unknown method/);
@@ -158,7 +158,7 @@ test("a request with an unknown method is rejected, and the next one is served",
   assert.equal(read(member, "/a").event?.node.value, "x");
 });
 
-test("the last member can be removed: it responds and stops, and stops again after a restart", async () => {
+test("the last member can be removed, and after a restart it logs that it has been permanently removed", async () => {
   const host = new BareHost();
   const member = await host.start({ strictReconfigCheck: false });
   const removed = member.cluster.changes.remove(member.memberId);

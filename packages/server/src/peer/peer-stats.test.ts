@@ -80,14 +80,14 @@ test("a rejected or unsent append records no latency", () => {
   assert.deepEqual([successCount, failCount, latencyMs.minimum], [0, 1, 2 ** 63]);
 });
 
-test("an unresponsive follower uses bounded memory", () => {
+test("at most 1,024 unacknowledged appends are tracked for a follower", () => {
   const { stats } = fixture();
   for (let i = 0; i < 5_000; i++) stats.sending(append(self, other, { index: i }));
   stats.received(answer(5_000));
   assert.equal(stats.followers[0]!.successCount, 1_024);
 });
 
-test("a member that was removed is not counted any more", () => {
+test("after forget(), a member has no follower statistics, even if messages are still exchanged", () => {
   const { stats } = fixture();
   stats.forget(other);
   stats.sending(append(self, other));

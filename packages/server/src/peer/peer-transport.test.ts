@@ -85,7 +85,7 @@ test("version and attribute entries are converted to the format of each Go relea
   assert.deepEqual(network.releaseOf(2n), { version: "3.7.1", isOurs: true });
 });
 
-/** A peer that sends no release header, and whose probe responses are released one by one. */
+/** A peer that sends no release header, and whose pending probes `respond` completes one at a time. */
 function probedFixture() {
   const probes: ((isOurs: boolean) => void)[] = [];
   const request: PeerConnector["request"] = () =>
@@ -106,7 +106,7 @@ const v2Write = Request.encode(Request.create({ id: 7n, method: "PUT", path: "/1
 const authEnable = wrapInternalRequest({ headerId: 8n, field: "authEnable", raw: new Uint8Array(0) });
 
 for (const version of ["3.7.1", "3.4.23"]) {
-  test(`the first release, which reports ${version} as etcd does, gets v2 writes unwrapped and no auth change`, async () => {
+  test(`a peer on the first etcd-ts release that reports ${version} is found by a probe, and gets plain v2 writes but no auth change`, async () => {
     const { network, connect, send, respond } = probedFixture();
     const { read } = connect({ "x-server-version": version });
     for (const data of [v2Write, authEnable]) send(entry(toHex(data)));

@@ -29,7 +29,7 @@ const fitting: readonly (readonly [string, string, { addresses?: string[]; hosts
   ["a name, although the addresses are others", "10.0.0.1", { addresses: ["10.0.0.3"], hosts: ["m1.example.com"] }],
 ];
 for (const [name, remote, names] of fitting)
-  test(`matches: ${name}`, async () => assert.equal(await mismatch(remote, names), undefined));
+  test(`the peer certificate matches: ${name}`, async () => assert.equal(await mismatch(remote, names), undefined));
 
 const refused: readonly (readonly [string, string, { addresses?: string[]; hosts?: string[] }, string])[] = [
   [
@@ -58,7 +58,7 @@ const refused: readonly (readonly [string, string, { addresses?: string[]; hosts
   ],
 ];
 for (const [name, remote, names, reason] of refused)
-  test(`refused: ${name}`, async () => assert.equal(await mismatch(remote, names), reason));
+  test(`the peer certificate is refused: ${name}`, async () => assert.equal(await mismatch(remote, names), reason));
 
 test("a certificate with thousands of names causes a bounded number of DNS lookups", async () => {
   let asked = 0;

@@ -127,7 +127,7 @@ test("a run of entries is encoded once for all followers", () => {
   assert.notEqual(entries.encode(message.entries.slice(0, 1)), bytes);
 });
 
-test("malformed stream data is an error, not a hang or a crash", () => {
+test("an unknown frame type or an oversized length throws StreamFormatError", () => {
   const decoder = () => new AppendDecoder({ local: 1n, remote: 2n });
   assert.throws(() => decoder().push(Uint8Array.of(9), []), StreamFormatError);
   const huge = new Uint8Array(9).fill(0xff);
@@ -136,7 +136,7 @@ test("malformed stream data is an error, not a hang or a crash", () => {
   assert.throws(() => new MessageDecoder().push(new Uint8Array(8).fill(0x7f), []), StreamFormatError);
 });
 
-test("random bytes make a decoder throw only its own errors", () => {
+test("for random bytes, a decoder throws no error other than StreamFormatError or DecodeError", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       for (const decoder of [new AppendDecoder({ local: 1n, remote: 2n }), new MessageDecoder()]) {
@@ -150,7 +150,7 @@ test("random bytes make a decoder throw only its own errors", () => {
   );
 });
 
-test("eight-byte numbers go up to the largest safe integer", () => {
+test("writeUint64() and takeUint64() round-trip values up to Number.MAX_SAFE_INTEGER", () => {
   for (const value of [0, 1, 255, 2 ** 32 - 1, 2 ** 32, Number.MAX_SAFE_INTEGER]) {
     const bytes = new Uint8Array(8);
     writeUint64(bytes, 0, value);

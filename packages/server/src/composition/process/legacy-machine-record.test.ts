@@ -8,7 +8,7 @@ import { type V2Result, V2Store } from "../../state/v2/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { recordLegacyMachine } from "./legacy-machine-record.ts";
 
-test("a member starts even if clients have written a value at the path of the machine list", async () => {
+test("recordLegacyMachine() does not retry if a client has written a value at the path of the machine list", async () => {
   const v2 = V2Store.open({ backend: new MemoryBackend() });
   v2.apply(Request.create({ method: "PUT", path: "/1/_etcd", val: "x" }));
   let proposed = 0;
@@ -16,7 +16,7 @@ test("a member starts even if clients have written a value at the path of the ma
     v2,
     options: { name: "m0", advertisePeerUrls: ["http://p:1"], advertiseClientUrls: ["http://c:1"] },
     failure: undefined,
-    // Stops what would otherwise loop forever.
+    // Ends an endless retry loop, so that the test fails instead of hanging.
     get stopping() {
       return proposed > 10;
     },

@@ -13,7 +13,7 @@ function clientsOf(urls: string, ...flags: string[]) {
   return securityFacts(result.config, false).clients;
 }
 
-test("only listeners that other machines can reach are reported", () => {
+test("securityFacts() reports only the client listeners that other hosts can reach", () => {
   assert.deepEqual(clientsOf("http://localhost:1,http://127.0.0.9:1,http://[::1]:1,unix://socket:1"), []);
   assert.equal(clientsOf("http://0.0.0.0:1,http://[::]:2,http://10.0.0.1:3,http://[fd00::1]:4").length, 4);
 });

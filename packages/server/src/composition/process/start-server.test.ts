@@ -23,7 +23,7 @@ const config = () => {
   return { ...parsed.config, listenPeerUrls: [] };
 };
 
-test("a member that is removed after publishing itself but before serving clients fails to start, with the reason", async () => {
+test("startServer() rejects with RemovedError if the member is removed after publishing itself but before serving clients", async () => {
   const { clock: real, random, network, connectionClock } = new EmbeddedWorld();
   let isWaiting = true;
   // A removed member waits briefly before it stops; here that delay is zero.

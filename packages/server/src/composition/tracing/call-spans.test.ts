@@ -27,7 +27,7 @@ function fixture({ samplesPerMillion = 1_000_000 } = {}) {
 const put = services.KV.Put.path;
 const putMessage = PutRequest.encode(PutRequest.create({ key: encode("a"), value: encode("secret") }));
 
-test("a call produces a span with a child for its work, and without the written values", () => {
+test("a Put produces an RPC span and a child span, which records the key but not the value", () => {
   const { clock, spans, observer, call } = fixture();
   const handled = call(putMessage);
   clock.advance(5);
@@ -51,7 +51,7 @@ test("a caller's sampled trace is continued, and other calls are sampled at rand
   assert.equal(hex(spans[1]!.parentId), "b7ad6b7169203331");
 });
 
-test("a transaction is described by the first key of each part", () => {
+test("a transaction's span records the first key and the length of its compare and operation lists", () => {
   const { spans, observer, call } = fixture();
   const request = TxnRequest.create({
     compare: [Compare.create({ key: encode("cmp_key") })],
@@ -90,7 +90,7 @@ test("a watch's span lasts as long as its stream", () => {
   assert.equal(spans[1]?.attributes["rpc.response.status_code"], "CANCELLED");
 });
 
-test("a request that does not decode has no inner span", () => {
+test("a request that cannot be decoded produces an RPC span with the error, and no child span", () => {
   const { spans, observer, call } = fixture();
   observer.onCallHandled(put, 13, call(Uint8Array.of(0xff)));
   assert.deepEqual(

@@ -63,7 +63,7 @@ function fixture({ isAway = false, log = silentLogger as Logger } = {}) {
   return { clock, received, exporter, tries: () => triesCount };
 }
 
-test("spans from the same few seconds are exported in one batch", async () => {
+test("spans are buffered, and exported in one batch after 5 s", async () => {
   const { clock, received, exporter } = fixture();
   exporter.add(span);
   exporter.add(span);
@@ -74,7 +74,7 @@ test("spans from the same few seconds are exported in one batch", async () => {
   assert.deepEqual(received, [encodeSpans(resource, [span, span])]);
 });
 
-test("an unreachable collector is logged once, and blocks nothing", async () => {
+test("an unreachable collector is logged once and retried once per 5 s, even if the span buffer is full", async () => {
   const lines: string[] = [];
   const { clock, exporter, tries } = fixture({
     isAway: true,

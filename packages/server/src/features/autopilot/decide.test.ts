@@ -32,7 +32,7 @@ function decided(...args: Parameters<typeof clusterOf>): string {
   return action === undefined ? "nothing" : `${action.type} ${"id" in action ? action.id : ""}`.trim();
 }
 
-test("no action is taken in a cluster that has enabled none, in any state", () => {
+test("with the default settings, the autopilot ignores slow disks, dead members and manually added learners", () => {
   const members = [
     { fsyncMs: 500 },
     { fasterDiskMs: 1e9 },
@@ -80,7 +80,7 @@ test("a dead member is removed after the timeout, never below the minimum or wit
   assert.equal(decided([{}, {}, {}, { healthyMs: undefined }], { settings }), "nothing");
 });
 
-test("flags become the settings only when all responding voters agree, and stale settings cause no action", () => {
+test("autopilot flags are stored as settings only when all responding voters agree, and outdated settings remove no member", () => {
   const asking = { flags: removing };
   assert.equal(decided([asking, asking, {}, dead]), "nothing");
   assert.equal(decided([asking, asking, asking, dead, { isLearner: true }]), "store-settings");
@@ -91,7 +91,7 @@ test("flags become the settings only when all responding voters agree, and stale
   assert.equal(decided([off, off, joined], { settings: removing, canStoreSettings: false }), "promote 3");
 });
 
-test("leadership moves to the highest priority that has been healthy for 15 s, unless an operator chose the leader", () => {
+test("leadership moves to the highest-priority voter that has been healthy for 15 s, unless an operator chose the leader", () => {
   assert.equal(decided([{}, { priority: 2 }, { priority: 3 }]), "transfer-leadership 3");
   assert.equal(decided([{}, { priority: 2 }, { priority: 3, healthyMs: 14_999 }]), "transfer-leadership 2");
   assert.equal(decided([{ priority: 3 }, { priority: 3 }, {}]), "nothing");
@@ -108,7 +108,7 @@ test("a member that keeps losing the leadership it was given waits twice as long
   assert.equal(after(2_000, 600_000), "transfer-leadership 2");
 });
 
-test("a leader of priority 0 transfers leadership immediately, but not to a member that has just started", () => {
+test("a leader of priority 0 transfers leadership at once, but not to a voter that just started, has priority 0 or failed transfers", () => {
   const last = { priority: 0 };
   const fresh = { healthyMs: 0 };
   assert.equal(decided([last, fresh, { priority: 5, healthyMs: 9_000, connectedMs: 9_000 }]), "transfer-leadership 2");
@@ -136,7 +136,7 @@ test("members leave only if the rest keeps a quorum: those that are down first, 
   assert.equal(decided([leaving]), "nothing");
 });
 
-test("no action costs the healthy voters their majority, or goes to an unhealthy member", () => {
+test("no autopilot action leaves the healthy voters without a majority, or promotes or transfers leadership to an unhealthy member", () => {
   const member = fc
     .record({
       state: fc.constantFrom<Partial<MemberHealth>>({}, {}, { healthyMs: 0 }, { healthyMs: undefined }, down, dead),

@@ -108,9 +108,9 @@ const refused: readonly (readonly [string, readonly string[], RegExp])[] = [
     ["http://nobody:1"],
     /^cannot join the cluster through http:\/\/nobody:1: http:\/\/nobody:1: connect ECONNREFUSED$/,
   ],
-  ["the peers are only itself", ["http://c:1"], /^cannot join the cluster through http:\/\/c:1: that is this machine$/],
-  ["the peer stands by", ["http://standby:1"], /http:\/\/standby:1 is not an etcd peer URL, or that machine/],
-  ["the peer is something else", ["http://other:1"], /http:\/\/other:1 is not an etcd peer URL$/],
+  ["the only peer is the member itself", ["http://c:1"], /^cannot join the cluster through http:\/\/c:1: that is this machine$/],
+  ["the peer is a standby", ["http://standby:1"], /http:\/\/standby:1 is not an etcd peer URL, or that machine/],
+  ["the peer is not etcd", ["http://other:1"], /http:\/\/other:1 is not an etcd peer URL$/],
 ];
 
 for (const [when, peers, line] of refused) {

@@ -64,7 +64,7 @@ test("a registration has a TTL of one week, and is renewed long before it expire
   assert.equal(service.nodes.size, 0);
 });
 
-test("a machine reports an initialized cluster in which no other peer is registered", async () => {
+test("discovery fails if the cluster is initialized but no other machine is registered", async () => {
   const service = new FakeService();
   await discoveryOf(service, "a").peers();
   const line = "Discovery found an initialized cluster but no reachable peers are registered.";

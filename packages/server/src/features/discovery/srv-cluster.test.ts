@@ -32,14 +32,14 @@ function ask(dns: DnsResolver, more: { advertise?: string; serviceName?: string 
 
 const three = [3, 1, 2].map((i) => ({ host: `m${i}.example.com.`, port: 2380 }));
 
-test("the record that resolves to an advertised address is this member, the others are numbered", async () => {
+test("the SRV record that resolves to an advertised address gets this member's name, and the others get numbers as names", async () => {
   assert.equal(
     await ask(dnsOf({ "_etcd-server._tcp.example.com": three })),
     "infra1=http://m1.example.com:2380,0=http://m2.example.com:2380,1=http://m3.example.com:2380",
   );
 });
 
-test("records of the TLS service come first and give https URLs", async () => {
+test("SRV records of _etcd-server-ssl give https URLs", async () => {
   const dns = dnsOf({ "_etcd-server-ssl._tcp.example.com": three.slice(1) });
   assert.equal(
     await ask(dns, { advertise: "https://m1.example.com:2380" }),
@@ -47,7 +47,7 @@ test("records of the TLS service come first and give https URLs", async () => {
   );
 });
 
-test("the service name is a suffix of both services", async () => {
+test("--discovery-srv-name is appended to both _etcd-server-ssl and _etcd-server in the SRV queries", async () => {
   const asked: string[] = [];
   const dns = dnsOf({});
   const services = (name: string) => {
@@ -71,7 +71,7 @@ const refusals: readonly (readonly [string, () => Promise<string>, string])[] = 
       "error querying DNS SRV records for _etcd-server lookup _etcd-server._tcp.example.com: no such host",
   ],
   [
-    "this member is not among them",
+    "this member has no SRV record",
     () => ask(dnsOf({ "_etcd-server._tcp.example.com": three.filter(({ host }) => host !== "m1.example.com.") })),
     'cannot find local etcd member "infra1" in SRV records',
   ],
@@ -89,4 +89,4 @@ const refusals: readonly (readonly [string, () => Promise<string>, string])[] = 
       "error querying DNS SRV records for _etcd-server lookup _etcd-server._tcp.example.com: no such host",
   ],
 ];
-for (const [name, run, message] of refusals) test(`refused: ${name}`, () => assert.rejects(run(), { message }));
+for (const [name, run, message] of refusals) test(`SRV error: ${name}`, () => assert.rejects(run(), { message }));

@@ -126,7 +126,7 @@ test("StandBy keeps its own polling interval if the cluster's is invalid", async
   }
 });
 
-test("the standby file is read back as written, or not at all", async () => {
+test("the standby file is read back as written, also after a power loss, until it is removed", async () => {
   const disk = new FakeDisk({ random: new SeededRandom(1) });
   assert.equal(await readStandbyFile(disk, "/d"), undefined);
   const info = { Running: true, Cluster: [machine("a", "leader")], SyncInterval: 5 };

@@ -18,7 +18,7 @@ class FakeService implements WebClient {
   readonly #nodes = new Map<string, Node>();
   #index = 10;
   #waiting: (() => void)[] = [];
-  /** The number of upcoming requests that get no response. With `lose`, they still take effect. */
+  /** The number of upcoming requests that fail without effect. `lost` counts writes that take effect but get no response. */
   failures = 0;
   lost = 0;
   override: ((url: string) => WebResponse | undefined) | undefined;
@@ -116,7 +116,7 @@ test("initial members wait for each other and all get the same list, in order of
   assert.ok(fixture.service.asked.some((line) => line.startsWith("GET ?wait=true&recursive=true&waitIndex=")));
 });
 
-test("a key is the member ID in hexadecimal below the URL, ignoring a trailing slash", async () => {
+test("a member registers under its hexadecimal ID below the discovery URL, whose trailing slash is ignored", async () => {
   const fixture = new Fixture("1");
   const joining = fixture.join(0xbeefn, { url: `${base}/`, entry: "m=http://10.0.0.1:2380" });
   await fixture.settle(joining);
@@ -162,7 +162,7 @@ test("a registration whose response was lost is found on retry", async () => {
   assert.equal(await joining, entryOf(1n));
 });
 
-test("a registered member is rejected with an empty disk, but resumes an interrupted discovery", async () => {
+test("an already registered member is rejected as a duplicate, unless it is resuming an interrupted discovery", async () => {
   const fixture = new Fixture("2");
   fixture.service.set("1", entryOf(1n));
   await assert.rejects(fixture.join(1n), { message: "discovery: found duplicate id" });
@@ -175,13 +175,13 @@ test("a registered member is rejected with an empty disk, but resumes an interru
 const page = { status: 200, headers: {}, body: "<html>" };
 const refusals: readonly (readonly [string, () => Promise<string>, string])[] = [
   ["no size", () => new Fixture().join(1n), "discovery: size key not found"],
-  ["a size that is no number", () => new Fixture("three").join(1n), "discovery: size key is bad"],
+  ["a size that is not a number", () => new Fixture("three").join(1n), "discovery: size key is bad"],
   ["a size below one", () => new Fixture("-1").join(1n), "discovery: size key is bad"],
   ["size zero", () => new Fixture("0").join(1n), "discovery: size key is bad"],
-  ["no URL", () => new Fixture("1").join(1n, { url: "::bad" }), 'parse "::bad": invalid discovery URL'],
+  ["an invalid discovery URL", () => new Fixture("1").join(1n, { url: "::bad" }), 'parse "::bad": invalid discovery URL'],
   ["no token", () => new Fixture("1").join(1n, { url: "http://s/" }), 'parse "http://s/": invalid discovery URL'],
   [
-    "some web page",
+    "an HTML response",
     () => {
       const fixture = new Fixture("1");
       fixture.service.override = () => page;
@@ -189,9 +189,9 @@ const refusals: readonly (readonly [string, () => Promise<string>, string])[] = 
     },
     "discovery: bad discovery endpoint",
   ],
-  ["an entry that is none", () => new Fixture("1").join(1n, { entry: "x=ftp://y" }), "discovery: invalid URL"],
+  ["an invalid peer URL", () => new Fixture("1").join(1n, { entry: "x=ftp://y" }), "discovery: invalid URL"],
 ];
-for (const [name, run, message] of refusals) test(`refused: ${name}`, () => assert.rejects(run(), { message }));
+for (const [name, run, message] of refusals) test(`v2 join fails: ${name}`, () => assert.rejects(run(), { message }));
 
 test("two initial members with the same name are rejected", async () => {
   const fixture = new Fixture("2");

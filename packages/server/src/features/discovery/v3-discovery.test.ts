@@ -99,7 +99,7 @@ test("initial members wait for each other and all get the same list, in order of
   assert.ok(fixture.keys.watches >= 2);
 });
 
-test("a key is the member ID in hexadecimal below the token, ignoring extra slashes", async () => {
+test("a member registers under its hexadecimal ID below the token, whose extra slashes are ignored", async () => {
   const fixture = await Fixture.of("1");
   await fixture.settle(fixture.join(0xbeefn, { token: "/t1/", entry: "m=http://10.0.0.1:2380" }));
   assert.equal(await fixture.keys.get(`${root}/members/beef`), "m=http://10.0.0.1:2380");
@@ -159,11 +159,11 @@ test("a member key with an invalid value is skipped", async () => {
 
 const refusals: readonly (readonly [string, string | undefined, string, string])[] = [
   ["no size", undefined, entryOf(1n), "discovery: size key not found"],
-  ["a size that is no number", "three", entryOf(1n), "discovery: size key is bad"],
+  ["a size that is not a number", "three", entryOf(1n), "discovery: size key is bad"],
   ["a size below one", "-1", entryOf(1n), "discovery: size key is bad"],
   ["size zero", "0", entryOf(1n), "discovery: size key is bad"],
-  ["an entry that is none", "1", "x=ftp://y", "discovery: invalid peer URL"],
+  ["an invalid peer URL", "1", "x=ftp://y", "discovery: invalid peer URL"],
 ];
 for (const [name, size, entry, message] of refusals) {
-  test(`refused: ${name}`, async () => assert.rejects((await Fixture.of(size)).join(1n, { entry }), { message }));
+  test(`v3 join fails: ${name}`, async () => assert.rejects((await Fixture.of(size)).join(1n, { entry }), { message }));
 }

@@ -48,7 +48,7 @@ test("a cluster survives the failures that it is reported to tolerate, and is ok
   );
 });
 
-test("two followers that cannot reach each other leave no margin, because they cannot elect a leader", () => {
+test("a cluster whose two followers cannot reach each other tolerates no failure, because they cannot elect a leader", () => {
   const { failuresTolerated, findings } = examine(member(1), member(2, link(3, { isConnected: false })), member(3));
   assert.equal(failuresTolerated, 0);
   assert.match(findings[0]!.message, /^m2 has no peer connection to m3/);
@@ -97,7 +97,7 @@ test("a URL supplied by a member is quoted as one word in a suggested command", 
   assert.equal(command, `etcdctl --endpoints 'http://a/$(id)'\\''' endpoint status`);
 });
 
-test("a witness adds to the margin only while it is ready", () => {
+test("a witness increases the number of tolerated failures only while it is ready", () => {
   const witness = (fields: Partial<witnesspb.WitnessReport> = {}) => ({
     witness: witnesspb.WitnessReport.create({ id: "7", isCounted: true, ...fields }),
   });
@@ -124,7 +124,7 @@ function resultAt(id: number, members: Member[], commitError = "") {
   return { endpoint: `given${id}:2379`, clusterId: 1n, memberId: BigInt(id), examination };
 }
 
-test("endpoints that do not respond are reported and leave no margin, although their members run", () => {
+test("endpoints that do not respond are reported and count as failures, although their members are running", () => {
   const blocked = [2, 3].map((id) => ({ endpoint: `m${id}:2379`, error: "reset" }));
   const { status, failuresTolerated, findings } = diagnoseEndpoints([resultAt(1, healthy), ...blocked]);
 
@@ -143,7 +143,7 @@ test("two leaders or two copies of a member are critical even if checks are skip
   }
 });
 
-test("an endpoint on the minority side neither hides the quorum nor receives a command", () => {
+test("an endpoint on the minority side of a partition causes no quorum finding, and advised commands use the majority's endpoint", () => {
   const minority = resultAt(
     3,
     [unreachable(1), unreachable(2), member(3, { isCurrent: false, leaderId: 0n })],
@@ -158,12 +158,12 @@ test("an endpoint on the minority side neither hides the quorum nor receives a c
   assert.match(findings[0]!.advice[0]!.loses, /history before revision 9/);
 });
 
-test("a cluster in which no commit could be tried is not ok", () => {
+test("the status is unknown if no endpoint could test a commit", () => {
   const examination = { members: healthy, finishedMs: 0 };
   assert.equal(diagnoseEndpoints([{ endpoint: "m1", memberId: 1n, examination }]).status, "unknown");
 });
 
-test("a recovery is advised only after a copy and a plan, and not while a holder of the witness or a majority is running", () => {
+test("quorum recovery is advised only after a backup and a plan, and not if another member holds the witness or a majority runs", () => {
   const leaderless = { isCurrent: false, leaderId: 0n, dataDir: "/var/my etcd" };
   const adviceFor = (members: Member[], access = plainAccess) =>
     diagnoseEndpoints([resultAt(1, members, "no leader")], { access }).findings[0]!.advice;
@@ -182,7 +182,7 @@ test("a recovery is advised only after a copy and a plan, and not while a holder
   assert.deepEqual(kindsFor(besideEmptiedHolder), ["saveSnapshot", "planRecovery"]);
 });
 
-test("a waiting server is shown once with its command and its loss, also if it is the only endpoint", () => {
+test("a server that waits for an operator gives one finding, with its command and a data loss warning, whichever endpoint reports it", () => {
   const waiting = doctorpb.Problem.create({ message: "it is a copy", command: "etcdutl rejoin", loses: "its data" });
   const endpoint = { endpoint: "m3:2379", error: "closed", waiting };
   const peer = resultAt(1, [member(1), member(2), { ...unreachable(3), waiting }]);
@@ -206,7 +206,7 @@ test("a learner that has caught up is no problem once the voters have reached th
   assert.deepEqual([0, 3, 5].map(statusAt), ["warning", "ok", "warning"]);
 });
 
-test("a waiting server is critical if it may have writes that the cluster lacks", () => {
+test("a server that waits for an operator is critical if it may have writes that the cluster lacks", () => {
   const statusOf = (loses: string) => {
     const waiting = waitingProblem({ code: "c", reason: "r", command: "etcdutl rejoin", loses });
     return diagnoseEndpoints([resultAt(1, [member(1)]), { endpoint: "m2:2379", error: "closed", waiting }]).status;
@@ -219,12 +219,12 @@ test("a member's own report is preferred to one that an earlier release has pass
   assert.equal(diagnoseEndpoints([resultAt(1, healthy), resultAt(3, own)]).members[2]!.ownVersion, "1.2.0");
 });
 
-test("an endpoint that belongs to no member is given the current member list for --join", () => {
+test("the finding for an endpoint that no member advertises suggests --join with the members' peer URLs", () => {
   const { findings } = diagnoseEndpoints([resultAt(1, [member(1)]), { endpoint: "new:2379", error: "refused" }]);
   assert.match(findings[0]!.message, /no member advertises it.*--join http:\/\/m1:2380\.$/);
 });
 
-test("if all endpoints wait, no command sets the data of every member aside", () => {
+test("if several endpoints all wait for an operator, the advice is recover-quorum on one member, not etcdutl rejoin on each", () => {
   const waiting = doctorpb.Problem.create({ message: "a rival recovery", command: "etcdutl rejoin", loses: "writes" });
   const results = ["a:2379", "b:2379"].map((endpoint) => ({ endpoint, error: "connection refused", waiting }));
 
@@ -256,7 +256,7 @@ test("a member of an earlier release is unchecked for security only if that is r
   assert.equal(examine(member(1)).status, "ok");
 });
 
-test("an expiring certificate comes with the renewal command, which says what to fill in", () => {
+test("the advice for an expiring certificate is etcdutl cert renew, with a comment that explains the DIR placeholder", () => {
   const certificates = [{ flag: "cert-file", file: "/server.crt", expiresMs: 1_000, error: "" }];
   const renewal = examine(member(1, { certificates })).findings[0]?.commands.at(-1);
   assert.match(renewal ?? "", /^etcdutl cert renew DIR {2}# only if .*Replace DIR with the folder/);

@@ -48,7 +48,7 @@ test("members with different cluster names do not bootstrap together", () => {
   assert.equal(kindOf(response("c", { clusterName: "staging" }), { clusterName: "staging" }), "bootstrap");
 });
 
-test("a call from a member blocks the bootstrap, unless that member is empty by now", () => {
+test("an incoming request from a cluster member blocks the bootstrap, unless that member now reports that it is empty", () => {
   const calledBy = (id: string) => ({ callers: [{ ...participant(id), clusterId: "1" }] });
   assert.equal(kindOf(response("c"), { callers: undefined }), "wait");
   assert.equal(kindOf(response("c"), calledBy("d")), "called");

@@ -7,7 +7,7 @@ import { jsonResponse, memberOf, type PeerStatus, participantOf, statusOf } from
 const peer = memberOf({ id: "2", name: "peer", peerUrls: ["http://home:2380"] });
 const run = (text: string) => parseIncarnation(text)!;
 
-/** Returns a guard that knows the peer's run `1,a`, and gets the statuses in `responses` by URL. */
+/** Returns a guard that knows the peer's incarnation `1,a`. Its status requests are served from `responses`, by URL. */
 function guarded() {
   const stored: (Incarnation | undefined)[] = [];
   const responses = new Map<string, PeerStatus>();
@@ -22,7 +22,7 @@ function guarded() {
     onRefused: (verdict) => void verdicts.push(verdict),
   });
 
-  /** Calls until the guard has decided, and returns its refusal. */
+  /** Repeats a peer request until the guard has decided, and returns the refusal, if any. */
   const call = async (incarnation: string, { host = "home", refused = "" } = {}) => {
     const headers = {
       "x-server-incarnation": incarnation,
@@ -38,7 +38,7 @@ function guarded() {
   return { tick, guard, stored, verdicts, responses, call };
 }
 
-test("a lineage is outdated if it is behind the known run or forks from it, but not if it is too far ahead to compare", () => {
+test("an incarnation is outdated if it is behind the known one or forks from it, but not if it is too far ahead to compare", () => {
   const known = run("2,b,a");
   const outdated = ["1,a", "2,b,a", "2,c,a", "3,c,b,a", "3,d,c,a", "99,e"].filter((text) =>
     isOutdated(run(text), known),
@@ -52,7 +52,7 @@ test("a peer without a valid incarnation is admitted, as Go etcd and earlier rel
   assert.equal(await call("x,y"), undefined);
 });
 
-test("an original that returns before its clone's address is committed keeps its place", async () => {
+test("an original member that returns before its clone's address is committed is admitted, and the clone is then refused", async () => {
   const { stored, call, tick } = guarded();
   assert.equal(await call("2,c,a", { host: "clone" }), undefined);
   tick(3);
@@ -64,7 +64,7 @@ test("an original that returns before its clone's address is committed keeps its
   assert.match((await call("2,c,a", { host: "clone" })) ?? "", /another process/);
 });
 
-test("an original that was only cut off displaces a clone of its running disk", async () => {
+test("an original member that was only partitioned is admitted once it responds, and a clone of its disk is then refused", async () => {
   const { call, responses } = guarded();
   assert.equal(await call("2,c,a", { host: "clone" }), undefined);
   assert.match((await call("1,a")) ?? "", /checking/, "a late request of an exited process proves nothing");
@@ -84,7 +84,7 @@ test("only an admitted peer can make this member quarantine itself", async () =>
   assert.equal(verdicts[0], "copy");
 });
 
-test("a brief run on the wrong volume does not lock the right one out, but a longer one does", async () => {
+test("after a brief run on the wrong volume the right volume is admitted, but after a longer run the other volume is refused", async () => {
   const { call, tick } = guarded();
   await call("2,c,a");
   tick(2);

@@ -30,7 +30,7 @@ test("a position conflicts with a summary if that log has a later term at its in
   );
 });
 
-test("a summary survives its text form, and malformed text is ignored", () => {
+test("a log summary round-trips through its text form, and malformed text parses to undefined", () => {
   fc.assert(
     fc.property(logs, (terms) => {
       assert.deepEqual(parseLogSummary(formatLogSummary(summaryOf(terms))), summaryOf(terms));

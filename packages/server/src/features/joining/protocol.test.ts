@@ -21,7 +21,7 @@ async function survey(hosts: Readonly<Record<string, string>>): Promise<string[]
   return responses.map(({ status }) => status?.self?.name ?? "down");
 }
 
-test("a name with several addresses represents all of them, including those that are down", async () => {
+test("surveyPeers() returns one response per address of a DNS name, or a single failure if all addresses are down", async () => {
   assert.deepEqual(await survey({ "192.0.2.1": "a", "192.0.2.2": "", "192.0.2.3": "c" }), ["a", "down", "c"]);
   assert.deepEqual(await survey({ "192.0.2.1": "", "192.0.2.2": "" }), ["down"]);
 });

@@ -30,7 +30,7 @@ test("a single server neither polls nor sends hints", () => {
   assert.equal(pollsDuring(500), 0);
 });
 
-test("a few servers send a hint with every batch, and poll only if they receive none", () => {
+test("with four servers, each sends hints even right after a change, and polls only if it cannot receive hints", () => {
   for (const hasHints of [true, false]) {
     const { schedule, pollsDuring } = scheduleOf(4, { hasHints });
     schedule.onChanged();
@@ -47,7 +47,7 @@ test("many servers together poll 2,000 times per second, however many they are",
   }
 });
 
-test("among many servers, hints resume before polling ends", () => {
+test("with five servers, a change switches from hints to polling, and hints resume before the polling ends", () => {
   const { schedule, pollsDuring } = scheduleOf(5);
   assert.equal(schedule.sendsHint, true);
   schedule.onChanged();

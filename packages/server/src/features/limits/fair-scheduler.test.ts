@@ -43,7 +43,7 @@ function fixture() {
   return { world, scheduler, turn, work, scan, runFor, workedMs };
 }
 
-test("a burst of short reads takes a millisecond per turn, and another connection does not wait behind it", () => {
+test("a burst of short reads is limited to 1 ms per event loop turn, and another connection does not wait behind it", () => {
   const { world, scheduler, turn, work, workedMs } = fixture();
   for (let i = 0; i < 1000; i++) scheduler.runShort("noisy", () => work("noisy"));
   scheduler.runShort("quiet", () => work("quiet"));
@@ -86,7 +86,7 @@ test("sustained scans get a quarter of the time while writes arrive, and all of 
   assert.equal(workedMs.get("noisy"), 1000);
 });
 
-test("slow slices get no more than a quarter of the time", () => {
+test("a scan with 8 ms slices also gets only a quarter of the time while writes arrive", () => {
   const { world, scan, runFor, workedMs } = fixture();
   Object.assign(world, { isWriting: true, sliceMs: 8 });
   scan("noisy");
@@ -95,8 +95,8 @@ test("slow slices get no more than a quarter of the time", () => {
   assert.ok(Math.abs(workedMs.get("noisy")! - 250) < 20, String([...workedMs]));
 });
 
-test("the bytes that scans leave to I/O threads count toward their share, with less weight on more cores", () => {
-  // Each slice takes 0.5 ms here, and 1.5 ms on a thread.
+test("bytes that a scan hands over to I/O threads count toward its share of the time, with less weight on more cores", () => {
+  // Each slice takes 0.5 ms on the main thread, and 1.5 ms on an I/O thread.
   for (const [cores, expectedMs] of [
     [2, 62],
     [6, 125],

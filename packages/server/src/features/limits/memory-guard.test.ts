@@ -42,7 +42,7 @@ test("garbage and mapped pages are released without rejecting any request", () =
   assert.deepEqual([use.garbage, use.mapped], [0, 0]);
 });
 
-test("large requests are held back first, then small ones, and both pass again once the memory is garbage", () => {
+test("as memory fills up, large requests are held back before small ones, and both pass again after garbage collection", () => {
   const { after } = fixture();
   assert.deepEqual(after({ live: 75 }), [true, false]);
   assert.deepEqual(after({ live: 85 }), [false, false]);
@@ -59,7 +59,7 @@ test("steady memory use does not trigger repeated garbage collections", () => {
   assert.equal(use.collections, 1);
 });
 
-test("recent garbage needs no full collection", () => {
+test("young-generation garbage is freed without a full garbage collection", () => {
   const { use, after } = fixture();
   assert.deepEqual(after({ young: 80 }), [true, true]);
   assert.deepEqual([use.young, use.collections], [0, 0]);
@@ -116,7 +116,7 @@ test("large writes beyond their budget wait in order and stop further uploads, w
   assert.deepEqual([...states(), takesUploads(guard)], ["admitted", "admitted", "admitted", "waiting", true]);
 });
 
-test("writes and reads wait for a burst of pressure to end, and are rejected if it persists", () => {
+test("writes and reads wait for brief memory pressure to end, and are rejected if it persists", () => {
   const { guard, after } = fixture();
   const { put } = writes(guard);
   const reads: unknown[] = [];
@@ -137,7 +137,7 @@ test("writes and reads wait for a burst of pressure to end, and are rejected if 
   assert.equal(put(mebibyte).state, "admitted");
 });
 
-test("releases, leases and v2 refreshes pass at any pressure", () => {
+test("deletes, lease grants and revokes, unlocks, resignations and v2 refreshes are admitted under memory pressure, but puts wait", () => {
   const { guard, after } = fixture();
   const { submit } = writes(guard);
   const { KV, Lease, Lock, Election } = services;

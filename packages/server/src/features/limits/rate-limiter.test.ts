@@ -59,7 +59,7 @@ function fixture() {
   return { clock, limiter, queue, rules, submit, check, set, passing };
 }
 
-test("a limit allows a burst of one second, and its delay is the time until the next token", () => {
+test("a rate limit allows a burst of one second's requests, and retryAfterMs is the time until the next token", () => {
   const { clock, check, set, passing } = fixture();
   set("alice", { writes: 4 });
   assert.deepEqual([passing("write", alice), passing("read", alice), passing("write", bob)], [4, 100, 100]);
@@ -136,7 +136,7 @@ test("waits end when the limit is deleted, and with Unavailable when the member 
   assert.deepEqual([first.afterMs, first.refusal, second.refusal?.code], [250, undefined, 14]);
 });
 
-test("reads that waited for bytes are released one response at a time", () => {
+test("reads that wait for the readBytes budget are admitted one by one, as it refills by the size of a response", () => {
   const { clock, limiter, submit, set } = fixture();
   set("alice", { readBytes: 1000 });
   for (let count = 0; count < 3; count++)
@@ -193,7 +193,7 @@ test("written bytes delay the next write until the budget has refilled, but not 
   assert.deepEqual([waiting.afterMs, waiting.refusal], [2000, undefined]);
 });
 
-test("an HTTP request that asks to wait also counts as a read", () => {
+test("an HTTP long poll counts against the limits on reads and read bytes", () => {
   const { limiter, check, set } = fixture();
   const pollOf = (client: Client): ClientRequest => ({ ...requestOf("watch", client), api: "http" });
   set("alice", { reads: 1 });
@@ -247,7 +247,7 @@ test("a client address is stripped of its port and brackets", () => {
   assert.deepEqual(remotes.map(clientAddressOf), ["10.0.0.1", "::1", "10.0.0.1", "fe80::1%eth0", "local", "local"]);
 });
 
-test("probes pass an exhausted limit, but cannot be used for large reads", () => {
+test("reads of a health check key bypass an exhausted limit, unless they are ranges or have returned large responses", () => {
   const { clock, limiter, check, set, passing } = fixture();
   const get = (key: string, rangeEnd = "") => {
     const encoder = new TextEncoder();
@@ -266,7 +266,7 @@ test("probes pass an exhausted limit, but cannot be used for large reads", () =>
   assert.ok(check(get("health")));
 });
 
-test("releases pass an exhausted limit, unless many of them release nothing", () => {
+test("deletes, lease revokes, unlocks and resignations bypass an exhausted limit, but only 50 deletes that match no key do", () => {
   const { limiter, check, set, passing } = fixture();
   const { KV, Lease, Lock, Election } = services;
   const call = ({ path }: { path: string }) => ({ ...requestOf("write", alice), method: path });

@@ -5,7 +5,7 @@ import { silentLogger } from "../../ports/index.ts";
 import { readRequest } from "./recovery-files.ts";
 import { RecoveryTrigger } from "./recovery-trigger.ts";
 
-/** Creates the file on a host, whose WAL is written `ageMs` later. `restart` resolves with the request of the next start. */
+/** Creates a recover-quorum file that is `ageMs` older than the WAL. `restart` resolves with the resulting recovery request. */
 function touch(cluster: BareCluster, { disk, name }: BareClusterHost, { text = "", ageMs = 0 } = {}) {
   const dataDir = `${name}.etcd`;
   const path = `${dataDir}/recover-quorum`;
@@ -24,17 +24,17 @@ function touch(cluster: BareCluster, { disk, name }: BareClusterHost, { text = "
   return { trigger, restart };
 }
 
-test("the file does not survive a start on an empty volume", async () => {
+test("a recover-quorum file on an empty volume is deleted at startup, and requests no recovery", async () => {
   const cluster = new BareCluster();
   assert.equal(await touch(cluster, cluster.add("empty")).restart(), undefined);
 });
 
-test("the file is ignored once the log has advanced", async () => {
+test("a recover-quorum file is ignored if the WAL was written a minute after it", async () => {
   const cluster = await BareCluster.start(1);
   assert.equal(await touch(cluster, cluster.hosts[0]!, { ageMs: 60_000 }).restart(), undefined);
 });
 
-test("a member with a quorum discards the file, and a leader that has just lost its quorum keeps it", async () => {
+test("a member with a quorum discards the recover-quorum file, and a leader that has just lost its quorum keeps it", async () => {
   const cluster = await BareCluster.start(2);
   const leader = cluster.leader!;
   const shutDown = async (text: string) => {

@@ -6,7 +6,7 @@ import { leavePath, requestLeave } from "../autopilot/index.ts";
 import { json, PeerAuth } from "../joining/index.ts";
 import { FakeCluster } from "../testing/index.ts";
 
-/** Starts members that need no credentials, or else a client certificate, which a peer without mTLS cannot show. */
+/** Starts `count` members. With `hasClientCertAuth` they require credentials, which the returned `leave` does not send. */
 async function start(count: number, { hasClientCertAuth = false } = {}) {
   const cluster = new FakeCluster();
   const config = { tokenFile: undefined, hasMutualTls: false, hasClientCertAuth };
@@ -20,7 +20,7 @@ async function start(count: number, { hasClientCertAuth = false } = {}) {
     cluster,
     leader,
     followers,
-    /** Asks an unreachable URL and one follower. */
+    /** Sends a leave request to an unreachable URL and one follower, and returns "left" or the error. */
     async leave(...members: string[]): Promise<string> {
       let outcome = "";
       requestLeave(ports, { urls: ["http://nowhere:2380", followers[0]!.url], members, token: "" }).then(
@@ -66,7 +66,7 @@ test("the last voter cannot leave, and malformed requests are refused", async ()
   assert.deepEqual(names(), ["m1", "m2"]);
 });
 
-test("a request is refused without the credentials that a join needs", async () => {
+test("a leave request is refused without the credentials that a join needs", async () => {
   const { followers, leave, names } = await start(3, { hasClientCertAuth: true });
   assert.match(await leave(followers[1]!.name), /peer mTLS or --join-token-file/);
   assert.deepEqual(names(), ["m1", "m2", "m3"]);

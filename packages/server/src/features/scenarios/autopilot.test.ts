@@ -90,7 +90,7 @@ test("a leader without flags promotes a learner that asks for it, but not while 
   assert.deepEqual([world.members, world.actions], ["m1 m2", ["promote"]]);
 });
 
-test("dead members are removed down to the minimum, and the settings outlive their leader and a member that lacks them", async () => {
+test("dead members are removed down to --min-voters, even by a new leader that was started without the autopilot flags", async () => {
   const world = await World.start(removing, removing, removing, removing, removing);
   await world.wait(6_000);
   assert.deepEqual(world.actions.splice(0), ["store-settings"]);
@@ -156,7 +156,7 @@ test("move-leader is respected for 10 minutes, also after the former leader has 
   assert.equal(world.leader, preferred);
 });
 
-test("priority 0 loses elections and handovers to any other voter, and leads only while it has to", async () => {
+test("a member of priority 0 becomes leader only if no other voter can, and later transfers leadership away", async () => {
   const world = await World.start({}, { leaderPriority: 0 }, {});
   const last = world.host(2);
   const neverLeads = () => assert.notEqual(world.leader, last);

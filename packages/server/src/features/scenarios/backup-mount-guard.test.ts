@@ -4,7 +4,7 @@ import { waitMs } from "../../lib/wait.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { FakeCluster, MemoryArchive } from "../testing/index.ts";
 
-/** Returns two members that have backed up to a share. */
+/** Starts two members, and waits until they have backed up to a file share. */
 async function setUp() {
   const archive = new MemoryArchive();
   const share = { url: "file:///share", pinFolder: (name: string) => `/share/${name}` };

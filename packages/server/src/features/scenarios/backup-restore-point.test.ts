@@ -39,7 +39,7 @@ async function fixture(snapshotIntervalMs = 100 * hourMs) {
     member,
     trueMs,
     settle,
-    /** Writes a key, and returns a true time between this write and the next. */
+    /** Writes a key, and returns a time between this write and the next, without the clock's offset. */
     async write() {
       await host.pass(10);
       await put(host, member, `key${member.store.currentRevision}`);
@@ -51,7 +51,7 @@ async function fixture(snapshotIntervalMs = 100 * hourMs) {
   };
 }
 
-test("a revision restores the last state that had it, and an index one exact state", async () => {
+test("a restore to a revision gives the last state with that revision, and a restore to an index gives exactly that state", async () => {
   const { host, archive, member, write, writeV2, settle } = await fixture();
   await write();
   const toIndex = member.appliedIndex;
@@ -78,7 +78,7 @@ test("the revision before a missing segment is restored with a warning", async (
   assert.match(archive.warnings.join(), /is missing.* at revision 2, if any, are left out/);
 });
 
-test("a time after the end of the archive gives the newest point with a warning", async () => {
+test("a restore to a time after the end of the archive gives the newest point with a warning", async () => {
   const { archive, write, settle } = await fixture();
   const toTimeMs = await write();
   await write().then(settle);
@@ -90,7 +90,7 @@ test("a time after the end of the archive gives the newest point with a warning"
 
 for (const offsetMs of [hourMs, -hourMs]) {
   for (const span of ["part of a segment", "segments", "snapshots"]) {
-    test(`a clock that is ${offsetMs > 0 ? "ahead" : "behind"} for ${span} moves no point outside that time`, async () => {
+    test(`a clock that is ${offsetMs > 0 ? "ahead" : "behind"} for ${span} affects only restores to times in that period`, async () => {
       const { host, archive, clock, write, settle } = await fixture(span === "snapshots" ? 500 : undefined);
       const before = await write();
       await write();

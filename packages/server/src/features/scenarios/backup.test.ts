@@ -75,7 +75,7 @@ test("every revision of a new cluster is restorable, also if the destination was
   await assert.rejects(archive.restore({ toRevision: 22 }), /does not reach revision 22.*--to-revision 21/);
 });
 
-test("a time restores the changes up to it, including v2 keys", async () => {
+test("a restore to a time includes the changes up to that time, also those to v2 keys", async () => {
   const { host, archive, start } = await fixture();
   const { member, write, settle } = await start();
   await write(3);
@@ -94,7 +94,7 @@ test("a time restores the changes up to it, including v2 keys", async () => {
   );
 });
 
-test("entries that memory has dropped during an outage are read from the WAL", async () => {
+test("entries that were dropped from the backup buffer during an outage are uploaded from the WAL", async () => {
   const { archive, destination, start } = await fixture(smallMemory);
   const { write, settle } = await start();
   await settle();
@@ -106,7 +106,7 @@ test("entries that memory has dropped during an outage are read from the WAL", a
   assert.equal((await archive.restore({ toRevision: 10 })).state.store.keyCount, 9);
 });
 
-test("once the WAL is trimmed too, a new snapshot ends the gap, and a restore into the gap is an error", async () => {
+test("if the WAL was trimmed during an outage, the backup resumes with a new snapshot, and a restore into the gap fails", async () => {
   const { archive, destination, start } = await fixture(smallMemory);
   const { write, settle } = await start({ walTuning: { segmentSizeBytes: 1024, segmentsKept: 1 }, maxWals: 1 });
   await write(2);
@@ -141,7 +141,7 @@ test("a graceful shutdown uploads the last changes, and a restart continues the 
   assert.equal((await archive.timelines()).length, 1);
 });
 
-test("retention keeps its whole window, and one chain however old it is", async () => {
+test("pruning keeps the whole retention window restorable, and always keeps the newest snapshot and segment", async () => {
   const { host, archive, start } = await fixture({ snapshotIntervalMs: 1_000, retentionMs: 3_000 });
   const { write, settle } = await start();
   for (let round = 0; round < 40; round++) await write(1).then(() => host.pass(200));
@@ -157,7 +157,7 @@ test("retention keeps its whole window, and one chain however old it is", async 
   assert.equal((await archive.restore()).state.store.keyCount, 40);
 });
 
-test("without retention, nothing is ever deleted", async () => {
+test("with unlimited retention, no archive object is deleted", async () => {
   const { host, archive, destination, start } = await fixture({
     snapshotIntervalMs: 500,
     retentionMs: Number.POSITIVE_INFINITY,
@@ -243,7 +243,7 @@ test("--force-new-cluster starts a timeline, from which earlier revisions are fo
   assert.equal((await archive.restore({ toRevision: 3 })).state.store.keyCount, 2);
 });
 
-test("a missing segment is named, together with the newest point before it", async () => {
+test("restore and verify fail with the name of a missing segment, and the newest restorable point before it", async () => {
   const { archive, start } = await fixture();
   const { write, settle } = await start();
   for (let i = 0; i < 3; i++) await write(1).then(settle);
@@ -255,7 +255,7 @@ test("a missing segment is named, together with the newest point before it", asy
   await assert.rejects(archive.verify(), namesIt);
 });
 
-test("a time after the last segment is an error if a later snapshot shows that segments are missing", async () => {
+test("a restore to a time after the last segment fails if a later snapshot shows that segments are missing", async () => {
   const { host, archive, start } = await fixture({ snapshotIntervalMs: 1_000 });
   const { write, settle } = await start();
   await write(1).then(settle);
@@ -267,7 +267,7 @@ test("a time after the last segment is an error if a later snapshot shows that s
   await assert.rejects(archive.restore({ toTimeMs }), /no object in .*segments\/ holds entries .*--to-revision 2$/);
 });
 
-test("a replay keeps up with the archived compactions", async () => {
+test("a restore applies the archived compactions, so the restored backend holds little history", async () => {
   const { host, archive, start } = await fixture();
   const { member, settle } = await start();
   for (let round = 0; round < 5; round++) {
@@ -344,7 +344,7 @@ test("a burst is uploaded before the interval ends, instead of overflowing the b
   assert.ok(member.backupStatus()!.newestRestorable!.revision > 50);
 });
 
-test("a restore goes past a damaged snapshot with a warning, and verify fails", async () => {
+test("if a snapshot part is missing, a restore falls back to an older snapshot with a warning, and verify fails", async () => {
   const { host, archive, start } = await fixture({ snapshotIntervalMs: 1_000 });
   const { write, settle } = await start();
   await write(2);
@@ -357,7 +357,7 @@ test("a restore goes past a damaged snapshot with a warning, and verify fails", 
   await assert.rejects(archive.verify(), /\.part is missing\nThe newest restorable point is revision 4 /);
 });
 
-test("verify notices a segment that replays to other data than the next snapshot holds", async () => {
+test("verify fails if replaying the segments gives a different hash than the next snapshot has", async () => {
   const { host, archive, start } = await fixture({ snapshotIntervalMs: 1_000 });
   const { write } = await start();
   await write(1);
@@ -367,7 +367,7 @@ test("verify notices a segment that replays to other data than the next snapshot
   await assert.rejects(archive.verify(), /\.checkpoint has hash \d+, but replaying the changes before it gives \d+/);
 });
 
-test("tokens and plaintext passwords are removed from entries", async () => {
+test("withoutSecrets() removes tokens from entries, and replaces plaintext passwords with hashes", async () => {
   const login = etcdserverpb.InternalAuthenticateRequest.encode({ name: "ann", password: "", simpleToken: "SECRET" });
   const user = AuthUserAddRequest.encode(AuthUserAddRequest.create({ name: "ann", password: "SECRET" }));
   const entries = [

@@ -36,7 +36,7 @@ test("while a quota exists, messages are accepted only from members that are kno
   assert.deepEqual(fence.filter(votes), votes);
 });
 
-test("a paused member is sent a snapshot only by the leader, after the last rule is gone, and not twice in a row", () => {
+test("a paused member is sent a snapshot only by the leader, after the last quota is deleted, and not again right away", () => {
   const { leader, state, clock, sent, fence } = fixture();
   fence.paused(4n);
   leader.isSelf = false;

@@ -57,7 +57,7 @@ for (const [log, Cluster] of Object.entries({ Raft: FakeCluster, "a journal": Fa
   });
 
   for (const stepsDone of [0, 1, 2, 3]) {
-    test(`on ${log}, the setup continues after all members crash with ${stepsDone} steps done`, async () => {
+    test(`on ${log}, the setup of the root user continues after all members crash with ${stepsDone} steps done`, async () => {
       const cluster = new Cluster();
       await start(cluster, [{}, {}, {}]);
       const members = cluster.hosts.map(memberOf);
@@ -73,7 +73,7 @@ for (const [log, Cluster] of Object.entries({ Raft: FakeCluster, "a journal": Fa
     });
   }
 
-  test(`on ${log}, a restart with another password undoes neither the first one nor auth disable`, async () => {
+  test(`on ${log}, a restart with another initial password keeps root's password, and does not undo auth disable`, async () => {
     const cluster = new Cluster();
     const host = cluster.add("m1");
     const first = await run(cluster, host, withHash("first"));
@@ -89,7 +89,7 @@ for (const [log, Cluster] of Object.entries({ Raft: FakeCluster, "a journal": Fa
 }
 
 for (const position of [0, 1, 2]) {
-  test(`member ${position + 1} waits for the others if only it lacks the flags, however slow they are`, async () => {
+  test(`member ${position + 1}, which alone lacks the initial root flags, serves only after slow peers enable authentication`, async () => {
     const cluster = new FakeCluster();
     const hashPassword = () => new Promise<string>((resolve) => cluster.clock.setTimer(20_000, () => resolve("slow")));
     await start(
@@ -100,13 +100,13 @@ for (const position of [0, 1, 2]) {
   });
 }
 
-test("one member with the flags is enough if all start together", async () => {
+test("one member with the initial root flags enables authentication for all members that start together", async () => {
   const cluster = new FakeCluster();
   await start(cluster, [undefined, {}, undefined]);
   await untilSecured(cluster);
 });
 
-test("a cluster that has served without authentication keeps doing so, even if it is empty", async () => {
+test("the initial root flags create no user in a cluster that has already served without authentication, even if it is empty", async () => {
   const cluster = new FakeCluster();
   await start(cluster, [undefined, undefined, undefined]);
   await cluster.until(() => cluster.hosts.map(memberOf).every(hasPublished));

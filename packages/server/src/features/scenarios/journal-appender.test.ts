@@ -1,4 +1,4 @@
-/** Appends through a database outage, inside a whole member on fakes. */
+/** Tests journal appends during a database outage, with a whole member that runs on fakes. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { trackedPut } from "../../member/testing/index.ts";

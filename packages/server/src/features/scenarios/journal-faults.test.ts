@@ -61,7 +61,7 @@ test("an idle leader that cannot write is replaced, and has no leader until it c
   await cluster.until(() => leader.leaderId === other.memberId);
 });
 
-test("a server of an existing cluster creates no journal", async () => {
+test("with --initial-cluster-state=existing, a server fails to start instead of creating a missing journal", async () => {
   const cluster = new FakeJournalCluster({ initialClusterState: "existing" });
   await assert.rejects(cluster.run(cluster.add("a")), /there is no journal/);
   assert.equal(cluster.journal.tables.head, undefined);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { doctorpb, reportpb } from "@etcd-ts/proto";
 import { FakeCluster } from "../testing/index.ts";
 
-test("a member serves several sections at once and the routes of release 1.1, and writes no log entry for them", async () => {
+test("a member serves several report sections in one request, and the separate routes of release 1.1, without a log entry", async () => {
   const cluster = await FakeCluster.start(1);
   const { member, url } = cluster.hosts[0]!;
   await cluster.finish(member!.published());

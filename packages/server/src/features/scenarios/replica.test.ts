@@ -108,7 +108,7 @@ const compact = (revision: number) => ["compaction", CompactionRequest.encode({ 
 const noSpace = (action: AlarmAction) =>
   ["alarm", AlarmRequest.encode({ action, memberId: 1n, alarm: AlarmType.NOSPACE })] as const;
 
-test("entries have the results that they had on the primary, whatever the replica's own members and alarms", async () => {
+test("a replica applies entries with the same results as the primary despite its own members and alarms, and rejects writes", async () => {
   const sites = new Sites();
   const primary = await sites.startPrimary();
   await sites.startReplica();
@@ -135,7 +135,7 @@ test("entries have the results that they had on the primary, whatever the replic
   await sites.agree(primary);
 });
 
-test("leases do not expire before the promotion, which needs force without the archive", async () => {
+test("a replica's leases expire only after its promotion, which needs --force if the archive is unreachable", async () => {
   const sites = new Sites();
   const primary = await sites.startPrimary();
   await sites.startReplica();
@@ -235,7 +235,7 @@ for (let seed = 1; seed <= Number(process.env["REPLICA_SEEDS"] ?? 2); seed++) {
   });
 }
 
-test("a replica that is ahead of its primary reports it, and loads no checkpoint that would lower its revision", async () => {
+test("a replica whose revision is ahead of its primary's reports the difference, and keeps running", async () => {
   const sites = new Sites();
   const primary = await sites.startPrimary();
   await sites.startReplica();

@@ -123,7 +123,7 @@ for (const subject of subjects) {
       assert.equal(find(tapOf(follower), "before")[0]!.index, before.index);
     });
 
-    test("applies a leader's task in its term, but not after a later term has begun", async (t) => {
+    test("delivers a proposal that is tied to the leader's term, but drops it if a later term has begun", async (t) => {
       const { cluster, leader, follower, other, tapOf, commit } = await start(t, subject);
       const { log } = tapOf(leader);
       const { term } = log.leader;

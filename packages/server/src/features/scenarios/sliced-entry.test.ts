@@ -48,7 +48,7 @@ async function hashOf(member: Member, revision = 0) {
   return [outcome.hashRevision, outcome.hash];
 }
 
-test("reads and hashes see the state before the entry, and a snapshot the state after it", async () => {
+test("while an entry is applied in slices, reads and hashKv() see the state before it, and a snapshot waits for the state after it", async () => {
   const cluster = await FakeCluster.start(1, options);
   const member = cluster.hosts[0]!.member!;
   await fill(cluster, member);
@@ -65,7 +65,7 @@ test("reads and hashes see the state before the entry, and a snapshot the state 
 });
 
 for (const log of ["Raft", "a journal"]) {
-  test(`on ${log}, the keys of a lease are never those from the middle of an entry`, async () => {
+  test(`on ${log}, timeToLive() never returns a lease's keys from the middle of a sliced entry`, async () => {
     const cluster = await (log === "Raft" ? FakeCluster.start(3, options) : new FakeJournalCluster(options).found(3));
     const members = cluster.hosts.map(({ member }) => member!);
     await cluster.finish(Promise.all(members.map((member) => member.published())));
@@ -95,7 +95,7 @@ for (const log of ["Raft", "a journal"]) {
   });
 }
 
-test("a member that is killed in the middle has committed none of the entry, and applies it again", async () => {
+test("a member that is killed during a sliced entry has committed none of it to the backend, and applies it again", async () => {
   const cluster = await FakeCluster.start(3, options);
   const host = cluster.leader!;
   await fill(cluster, host.member!);
@@ -109,7 +109,7 @@ test("a member that is killed in the middle has committed none of the entry, and
   await assertEqualAfterDelete(cluster);
 });
 
-test("a Raft snapshot that is requested in the middle holds whole entries", async () => {
+test("a Raft snapshot that is requested during a sliced entry contains the whole entry", async () => {
   const cluster = await FakeCluster.start(3, options);
   const member = cluster.leader!.member!;
   const behind = cluster.hosts.find((host) => host !== cluster.leader)!;
@@ -132,7 +132,7 @@ test("a Raft snapshot that is requested in the middle holds whole entries", asyn
   assert.deepEqual(installedCounts, [2]);
 });
 
-test("journal servers renew leases in the middle, and store a position that matches their state", async () => {
+test("journal servers renew leases during a sliced entry, and store a position that matches their state", async () => {
   const cluster = await new FakeJournalCluster(options).found(3);
   const members = cluster.hosts.map(({ member }) => member!);
   await cluster.finish(Promise.all(members.map((member) => member.published())));
@@ -171,7 +171,7 @@ async function startWithBackup(snapshotIntervalMs: number) {
   return { host, archive, member };
 }
 
-test("a backup has every revision around the entry, and the time of the write before it", async () => {
+test("a backup restores every revision around a sliced entry, and a time during the entry gives the state before it", async () => {
   const { host, archive, member } = await startWithBackup(200);
   const toTimeMs = host.clock.wallMs();
   await host.until(() => member.backupStatus()!.lastSnapshot?.revision === 5);
@@ -182,7 +182,7 @@ test("a backup has every revision around the entry, and the time of the write be
   assert.ok((await archive.verify()).comparedCount > 0);
 });
 
-test("a graceful shutdown in the middle completes the entry, and backs it up", async () => {
+test("a graceful shutdown during a sliced entry completes the entry, and backs it up", async () => {
   const { host, archive, member } = await startWithBackup(3_600_000);
   await host.done((done) => void member.stop().then(() => done(), done));
   assert.equal((await archive.restore()).state.store.keyCount, 1);

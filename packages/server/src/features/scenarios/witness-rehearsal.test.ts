@@ -86,7 +86,7 @@ for (const victim of ["leader", "follower"] as const) {
     [600, /^$/],
     [1_100, /too slow/],
   ] as const) {
-    test(`with ${delayMs} ms to the store and a short election timeout, the loss of the ${victim} is survived`, async () => {
+    test(`with ${delayMs} ms of store latency and a short election timeout, writes resume after the loss of the ${victim}`, async () => {
       const { site, [victim]: lost, [other]: survivor } = await readySite();
       site.delayMs = delayMs;
       await site.wait(16_000);
@@ -101,7 +101,7 @@ for (const victim of ["leader", "follower"] as const) {
     });
   }
 
-  test(`writes do not pause after a graceful shutdown of the ${victim}, however long its clients take`, async () => {
+  test(`writes do not pause after a graceful shutdown of the ${victim}, even if it exits 5 s after its handover`, async () => {
     const { site, [victim]: stopping, [other]: survivor } = await readySite();
     await site.finish(stopping.member!.handOver());
     await site.wait(5_000);
@@ -112,7 +112,7 @@ for (const victim of ["leader", "follower"] as const) {
     assert.equal(await site.whyNotReady(survivor), undefined);
   });
 
-  test(`a restarted ${victim} is ready only once the other member may crash`, async () => {
+  test(`a restarted ${victim} is ready only once it could survive a crash of the other member`, async () => {
     const { site, [victim]: restarted, [other]: holder } = await readySite();
     await site.shutDown(restarted);
     await site.putMs(holder);
@@ -141,7 +141,7 @@ for (const victim of ["leader", "follower"] as const) {
   });
 }
 
-test("a copy of the store is found by the first status, and a new witness on one store repairs it", async () => {
+test("the first status request detects a copied witness store, and setting a new witness on the shared store fixes it", async () => {
   const { site, leader, follower } = await readySite();
   site.mounts.set(follower, new Map(site.objects));
   assert.match(await site.statusAt(leader), /^not-ready;.*different copies/);
@@ -163,7 +163,7 @@ test("a member whose share is not mounted does not keep the other from taking ov
   await site.putMs(follower);
 });
 
-test("a cluster without a leader is stopped and not degraded, and the status names the holder", async () => {
+test("without a leader, the witness status is stopped rather than degraded, and names the member that holds the witness", async () => {
   const { site, leader, follower } = await readySite();
   await site.shutDown(follower);
   await site.kill(leader);
@@ -200,7 +200,7 @@ test("a store that hangs delays a shutdown by at most five seconds", async () =>
   assert.ok(site.clock.nowMs() - startedMs < 5_500);
 });
 
-test("one of two sites shuts down without a pause, and both members of the other stay ready", async () => {
+test("writes do not pause when two of four members shut down gracefully, and the other two stay ready", async () => {
   const { site, leader, followers } = await readySite(4);
   await site.shutDown(followers[0]!);
   await site.shutDown(followers[1]!);
@@ -209,7 +209,7 @@ test("one of two sites shuts down without a pause, and both members of the other
   for (const host of [leader, followers[2]!]) assert.equal(await site.whyNotReady(host), undefined);
 });
 
-test("a peer without the routes for comparison and handover is ready, and delays no shutdown", async () => {
+test("a follower is ready and shuts down promptly even if the leader lacks the routes for store comparison and handover", async () => {
   const { site, leader, follower } = await readySite();
   const { witness, report } = leader.member!;
   const servePeer = report.servePeer.bind(report);

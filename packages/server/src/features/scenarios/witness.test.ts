@@ -66,7 +66,7 @@ class Site {
 }
 
 for (const victim of ["leader", "follower"]) {
-  test(`after the loss of the ${victim}, the survivor writes the record once, and redundancy returns by itself`, async () => {
+  test(`after the loss of the ${victim}, the survivor writes the record once, and the witness is ready again when both run`, async () => {
     const site = await new Site().found(2);
     await site.expect(/^ready$/);
     const host = site.cluster.hosts.find((one) => (one === site.cluster.leader) === (victim === "leader"))!;
@@ -94,7 +94,7 @@ test("an unreachable witness is reported by background checks before it is neede
   await site.expect(/^not-ready; member m\d cannot use the witness: no response within 3.5 s/);
 });
 
-test("a missing record grants no vote, and a new witness repairs that", async () => {
+test("if the witness record is missing, a lone survivor cannot become leader, and setting a new witness fixes the record", async () => {
   const site = await new Site().found(2);
   await site.expect(/^ready$/);
   site.objects.delete(site.recordName);
@@ -133,7 +133,7 @@ test("--witness-url is retried until the store responds, and does not undo a rem
   await site.expect(/^none$/);
 });
 
-test("a store that ignores conditions is refused by set, and by a member that starts", async () => {
+test("a store that does not enforce conditional writes is refused by witness.set(), and by a restarted member", async () => {
   const site = await new Site().found(2);
   await site.expect(/^ready$/);
   const { setting } = site.member.cluster.witness!;
@@ -157,7 +157,7 @@ test("the witness is idle with three voters, and counts once one is removed", as
   await site.expect(/^ready$/);
 });
 
-test("a member sets one witness at a time", async () => {
+test("witness.set() is refused while another call is in progress", async () => {
   const { cluster, member } = await new Site().found(2, {});
   const first = member.witness.set(url);
   await assert.rejects(member.witness.set(url), /in progress/);

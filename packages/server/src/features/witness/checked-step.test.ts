@@ -10,7 +10,7 @@ function recordOf(changes: Partial<WitnessRequest>): Uint8Array {
 
 const write = (before: Uint8Array, after: Uint8Array) => () => checkedStep(() => after, 1n)(before);
 
-test("a member may write a later record in its own name", () => {
+test("checkedStep() accepts a member's own witness record with a higher sequence, term or epoch", () => {
   for (const changes of [{ sequence: 6 }, { term: 6, sequence: 1 }, { epoch: 6, term: 1 }])
     assert.deepEqual(write(recordOf({}), recordOf(changes))(), recordOf(changes));
 });

@@ -86,7 +86,7 @@ test("a write that did not arrive fails, and cannot overwrite a later one", asyn
   assert.equal(deliver(), false);
 });
 
-test("a record that is missing, damaged or foreign never reaches the step, and is not replaced", async () => {
+test("a record that is missing, damaged or foreign fails update() and check(), and is not replaced", async () => {
   const { store, place, client, record } = await setUp();
   await client.check();
   const good = store.objects.get(record)!;
@@ -114,7 +114,7 @@ test("a record that is missing, damaged or foreign never reaches the step, and i
   }
 });
 
-test("nothing is written where the record is missing", async () => {
+test("update() writes nothing to a store in which the witness record is missing", async () => {
   const { store, client } = await setUp();
   store.objects.clear();
   await assert.rejects(client.update(increment), { failure: "missing" });

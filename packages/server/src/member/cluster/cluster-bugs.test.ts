@@ -203,7 +203,7 @@ test("a request that is rejected at apply time is rejected on all members: live,
     for (const [field, raw, refusal] of steps) {
       const told = await cluster.finish(propose(member!, field, raw));
       if (field !== "leaseGrant" || round === 0) assert.match(told, refusal);
-      // It continues with an alarm that is only in its store.
+      // After the restart, the member must load the alarm state from its store.
       if (field === "alarm") await restart(cluster, first!, round % 2 === 0);
     }
   }

@@ -58,7 +58,7 @@ test("a member that was removed while it was down learns that from its peers, an
   assert.deepEqual(gone.ends, ["removed"]);
 });
 
-test("a running member stops after its removal, once its peers know of it", async () => {
+test("a leader that removes itself stops, and the remaining members elect a leader and accept writes", async () => {
   const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   await cluster.pass(6_000);
@@ -167,7 +167,7 @@ test("a leader transfers leadership before its removal, whichever member gets th
 });
 
 test("a follower that must remove a busy leader takes over, and retries the removal until it commits", async () => {
-  // With these latencies the new leader still has unapplied entries, and accepts no change yet.
+  // With these latencies the new leader still has unapplied entries, and accepts no membership change yet.
   for (const offsetMs of [4, 9]) {
     const cluster = await BareCluster.start(3);
     await cluster.until(() => cluster.leader !== undefined);
@@ -202,7 +202,7 @@ test("concurrent membership changes at different members all succeed without a t
   assert.deepEqual(urls.sort(), ["http://m1:2381", "http://m2:2381", "http://m3:2381"]);
 });
 
-test("a member stops before an entry that it cannot apply and names it, at every start", async () => {
+test("a member stops before an entry that it cannot apply and reports the entry's index, again after a restart", async () => {
   const cluster = await BareCluster.start(1);
   const [host] = cluster.hosts;
   await cluster.until(() => cluster.leader !== undefined);

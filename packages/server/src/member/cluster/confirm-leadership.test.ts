@@ -4,7 +4,7 @@ import type { MemberCore } from "../member-core.ts";
 import type { ReadDone } from "../requests/read-queue.ts";
 import { confirmLeadership } from "./confirm-leadership.ts";
 
-/** Confirms a leader of term 2, whose state changes as given while the read is in flight. */
+/** Calls `confirmLeadership` for a leader of term 2, and applies `change` to its state while the read is in flight. */
 function confirmAfter(change: { isSelf?: boolean; term?: number }): Promise<boolean> {
   const read = (done: ReadDone) => {
     Object.assign(leader, change);

@@ -29,12 +29,12 @@ for (const [what, data, serves] of [
   ["the deletion of a user", v3("authUserDelete"), false],
   ["a change of v2 auth", v2("/2/enabled"), false],
 ] as const) {
-  test(`a member whose log ends with ${what} that may be committed ${serves ? "serves" : "does not serve"} alone`, () => {
+  test(`an isolated member whose last, unapplied entry is ${what} ${serves ? "serves" : "does not serve"} clients`, () => {
     const isolation = isolationWith(data);
     assert.deepEqual([isolation.begin(), isolation.isActive], [serves, serves]);
   });
 }
 
-test("a member that has never served does not serve alone", () => {
+test("an isolated member that has never published client URLs does not serve clients", () => {
   assert.equal(isolationWith(v3("put"), []).begin(), false);
 });

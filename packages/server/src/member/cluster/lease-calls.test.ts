@@ -43,7 +43,7 @@ test("a deposed leader neither renews a lease nor reports its existence or TTL (
   assert.equal(lessor.timeToLive(1n)?.ttl, 9);
 });
 
-test("a malformed response from the leader is retried a bounded number of times", async () => {
+test("a lease renewal times out if the leader sends only malformed responses", async () => {
   const clock = new FakeClock();
   const common = { clock, log: silentLogger, metrics: new RecordedMetrics() };
   const calls = new LeaseCalls({

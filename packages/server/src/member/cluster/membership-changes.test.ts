@@ -67,7 +67,7 @@ test("a member is added when a quorum of the larger cluster is connected", async
   assert.equal(configured.length, 1);
 });
 
-test("a member that has been connected for less than five seconds does not count yet", async () => {
+test("a peer counts as healthy for adding a member only after it has been connected for more than five seconds", async () => {
   const { since, warned, changes } = fixture();
   since.set(3n, 55_000);
   assert.equal(textOf(await changes.add(newMember)), "etcdserver: unhealthy cluster");
@@ -76,14 +76,14 @@ test("a member that has been connected for less than five seconds does not count
   assert.equal(textOf(await changes.add(newMember)), "done");
 });
 
-test("no voter is added while too many have not been started, but a learner is", async () => {
+test("adding a voter is refused while too few members have started, but adding a learner is allowed", async () => {
   const { members, changes } = fixture();
   members[1] = { ...members[1]!, name: "" };
   assert.equal(textOf(await changes.add(newMember)), tooFewStarted);
   assert.equal(textOf(await changes.add({ ...newMember, isLearner: true })), "done");
 });
 
-test("invalid peer URLs are rejected before any other check", async () => {
+test("add() and update() reject invalid peer URLs without proposing a change", async () => {
   const { configured, changes } = fixture();
   const refused = "etcdserver: given member URLs are invalid";
   assert.equal(textOf(await changes.add({ peerUrls: ["nonsense"], isLearner: false })), refused);
@@ -100,7 +100,7 @@ test("a member is not removed when that would leave no connected quorum, unless 
   assert.equal(textOf(await changes.remove(4n)), "done");
 });
 
-test("without the strict check every change is proposed", async () => {
+test("without the strict reconfiguration check, additions and removals are proposed even if no peer is connected", async () => {
   const { since, configured, changes } = fixture({ strict: false });
   since.clear();
   assert.equal(textOf(await changes.add(newMember)), "done");
@@ -119,13 +119,13 @@ test("a learner is promoted when it has 90 % of the leader's log, and every outc
   assert.deepEqual(counted, [notReady, "promoted", "etcdserver: member not found"]);
 });
 
-test("an update changes only the peer URLs, not the learner flag (etcd-io/etcd#21694)", async () => {
+test("updating a learner's peer URLs proposes an updateNode change, which does not promote it (etcd-io/etcd#21694)", async () => {
   const { configured, changes } = fixture();
   await changes.update(4n, ["http://elsewhere:2380"]);
   assert.deepEqual([configured[0]!.type, configured[0]!.nodeId], [ConfChangeType.updateNode, 4n]);
 });
 
-test("a promotion without a leader times out, and is not counted as failed", async () => {
+test("a promotion without a leader ends with the error 'no leader', and is not counted as a failed promotion", async () => {
   const { clock, state, counted, changes } = fixture();
   state.isLeader = false;
   const promoting = changes.promote(4n);

@@ -27,12 +27,12 @@ test("a section is read from the report, or from the older route of a peer that 
     });
 });
 
-test("a section that a peer lacks is unsupported", async () => {
+test("requestSection() returns the state unsupported if the peer lacks the section", async () => {
   assert.equal((await requestSection({ name: "later", codec }, { ...author, send })).state, "unsupported");
   assert.equal((await requestSection(section, { ...author, send: async () => response(404) })).state, "unsupported");
 });
 
-test("a report of another member, a malformed one and an error are failures", async () => {
+test("requestSection() returns the state failed for a wrong member or cluster ID, a malformed report and a request error", async () => {
   const targets = [
     { ...author, memberId: 3n, send },
     { ...author, clusterId: 3n, send },

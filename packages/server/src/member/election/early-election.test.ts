@@ -36,7 +36,7 @@ test("a follower whose leader's process has exited campaigns within a tenth of a
   assert.equal(facts.campaigns, 1);
 });
 
-test("a message from the leader cancels the early election", () => {
+test("the early election is cancelled if a leader is known again before the delay ends", () => {
   const { clock, facts, early } = follower();
   early.gone(2n);
   facts.leader = 2n;

@@ -45,7 +45,7 @@ test("members that are connected to a quorum without a leader campaign in the or
   assert.deepEqual(stood, [[410], [460], [510]]);
 });
 
-test("a disconnected member is skipped in the order, and one peer of two is enough", () => {
+test("a member campaigns early with one of two peers connected, and does not wait for the disconnected peer's turn", () => {
   const { clock, facts } = started({ memberId: 3n, active: [2n] });
   clock.advance(1_000);
   assert.deepEqual(facts.stoodMs, [60]);
@@ -59,7 +59,7 @@ test("a member does not campaign early if an election has already begun", () => 
   assert.deepEqual(facts.stoodMs, []);
 });
 
-test("without pre-vote there is no early campaign: the election timer is advanced to two ticks once two peers are connected", () => {
+test("without pre-vote there is no early campaign: once both peers are connected, the election timer advances by 8 of 10 ticks", () => {
   const { clock, facts } = started({ preVote: false, active: [2n] });
   clock.advance(400);
   assert.equal(facts.ticks, 0);

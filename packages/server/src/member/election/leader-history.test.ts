@@ -37,14 +37,14 @@ test("a timeout is attributed to the previous leader if the request began within
   assert.deepEqual([8_000, 8_001, 9_999, 10_000].map(textAt), [timeout, leaderFailed, leaderFailed, timeout]);
 });
 
-test("on a follower, a timeout is attributed to the connection if it lost that to the leader", () => {
+test("a follower reports a timeout as 'connection lost' unless it was connected to the leader before the request began", () => {
   const { activeSince, textAt } = fixture();
   assert.equal(textAt(50), connectionLost);
   activeSince.set(2n, 50);
   assert.deepEqual([textAt(50), textAt(51)], [connectionLost, timeout]);
 });
 
-test("on the leader, a timeout is attributed to the connection if it lost that to a quorum", () => {
+test("the leader reports a timeout as 'connection lost' unless it was connected to a quorum before the request began", () => {
   const { activeSince, state, textAt } = fixture();
   state.leader = 1n;
   assert.equal(textAt(50), connectionLost);
@@ -116,7 +116,7 @@ test("an outage shorter than three election timeouts is not reported", () => {
   assert.equal(clock.nowMs(), 100_000);
 });
 
-test("a call waits for the next leader, until one election timeout after the last was lost", () => {
+test("awaitLeader() waits for the next leader, but only until one election timeout after the last leader was lost", () => {
   const { clock, state, history } = fixture();
   const seen: bigint[] = [];
   const wait = () => history.awaitLeader(() => void seen.push(state.leader));

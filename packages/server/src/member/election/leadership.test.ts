@@ -131,7 +131,7 @@ test("moveTo() transfers leadership to the given member, or returns the reason w
   assert.equal(await textOf(2n), "etcdserver: not leader");
 });
 
-test("a higher rank breaks a tie, and rank 0 is chosen only if no other voter is connected", async () => {
+test("a higher rank breaks a tie between successors, and rank 0 is chosen only if no other voter is connected", async () => {
   const { state, matches, since, leadership, finish } = fixture();
   const handOver = async () => {
     state.leader = 1n;

@@ -37,7 +37,7 @@ test("a leader whose disk hangs for longer than an election timeout transfers le
   assert.equal(state.given, 1);
 });
 
-test("the only voter starts no transfer", () => {
+test("a leader that is the only voter starts no leadership transfer when its disk hangs", () => {
   const { state, append, pass } = fixture();
   state.voters = 1;
   append();
@@ -103,7 +103,7 @@ test("a stall of the event loop does not make the disk look stuck", () => {
   assert.equal(state.given, 1);
 });
 
-test("a mass deletion stalls all members: the leader stays and waits for its peers, unlike after another slow entry", () => {
+test("after a slow mass deletion a leader keeps leadership and assumes busy peers, but after another slow entry it transfers", () => {
   for (const deleted of [3_000_000, 1]) {
     const { clock, state, guard, pass } = fixture();
     guard.applyBegan();

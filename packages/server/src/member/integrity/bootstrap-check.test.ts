@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkBootstrapData } from "./bootstrap-check.ts";
 
-/** A bootstrapping member at one revision, with peers at others. `undefined` is a peer that does not respond. */
+/** Checks a member that catches up to revision `applied`, with peers at `theirs`. `undefined` is a peer that does not respond. */
 function check(applied: number, theirs: readonly (number | undefined)[]): Promise<void> {
   const store = { currentRevision: 1 };
   const others = theirs.map((currentRevision, at) => ({
@@ -17,12 +17,12 @@ function check(applied: number, theirs: readonly (number | undefined)[]): Promis
   return checkBootstrapData({ store, peers: { at: async () => others }, catchUp });
 }
 
-test("a bootstrapping member whose data matches its peers' may serve", async () => {
+test("a bootstrapping member passes the check if it reaches the revision of every peer that responds", async () => {
   await check(7, [7, 5, undefined]);
   await check(1, [1]);
 });
 
-test("a bootstrapping member that lacks its peers' initial data fails with advice", async () => {
+test("a bootstrapping member that cannot reach a peer's revision fails with the advice to restore it", async () => {
   await assert.rejects(
     check(2, [2, 9]),
     /^Error: member b is at revision 9, .* only reaches revision 2: .* restore this member/,

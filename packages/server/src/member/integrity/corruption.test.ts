@@ -110,7 +110,7 @@ test("CompactHashCheck detects corruption at the next compaction, and raises no 
   assert.deepEqual(raised(cluster.leader!), [{ memberId, alarm: AlarmType.CORRUPT }]);
 });
 
-test("the initial corruption check stops a corrupt member with the reason, and logs a pass", async () => {
+test("the initial corruption check logs that a healthy member passed, and fails the start of a corrupt member", async () => {
   const messages: string[] = [];
   const note = (message: string) => void messages.push(message);
   const log: Logger = { debug: note, info: note, warn: note, error: note };

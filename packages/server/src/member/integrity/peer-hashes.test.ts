@@ -11,7 +11,7 @@ const store = {
       : { hash: 4294967295, hashRevision: revision || 7, currentRevision: 7, compactRevision: -1 },
 };
 
-test("hash responses use etcd's JSON, which omits a revision of 0", async () => {
+test("serveHashKv() responds with etcd's JSON, and with 400 for a future revision or a malformed request", async () => {
   const bodies: [asked: string, status: number, answer: string][] = [
     ["{}", 200, '{"header":{"revision":7},"hash":4294967295,"compact_revision":-1,"hash_revision":7}'],
     ['{"revision":5}', 200, '{"header":{"revision":7},"hash":4294967295,"compact_revision":-1,"hash_revision":5}'],

@@ -91,7 +91,7 @@ describe("AutoCompactor, periodic", () => {
     assert.deepEqual(compacted, [[60, 1]]);
   });
 
-  it("proposes nothing while nothing was written", () => {
+  it("does not compact again at the same revision while nothing is written", () => {
     const { clock, state, compacted } = scripted({ mode: "periodic", retentionMs: hourMs });
     state.frozenAt = 7;
     clock.advance(hourMs);
@@ -145,7 +145,7 @@ describe("AutoCompactor, revision", () => {
 });
 
 describe("AutoCompactor, off", () => {
-  it("sets no timer", () => {
+  it("never compacts", () => {
     const { clock, compacted } = scripted({ mode: "off" });
     clock.advance(100 * hourMs);
     assert.deepEqual(compacted, []);

@@ -7,7 +7,7 @@ import { Lessor } from "../../state/lease/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { LeaseExpiry } from "./lease-expiry.ts";
 
-/** A leader with leases 1 and 2, each of ten seconds. `confirm` completes its quorum check. */
+/** A leader with leases 1 and 2, each of ten seconds. The callbacks in `asked` complete its quorum checks. */
 function fixture() {
   const clock = new FakeClock();
   const common = { clock, log: silentLogger, metrics: new RecordedMetrics() };
@@ -63,7 +63,7 @@ test("a leader that is re-elected during its quorum check revokes no lease that 
   assert.deepEqual(revoked.sort(), [1n, 2n]);
 });
 
-test("checkpoints exist only while every member is known to run etcd-ts", () => {
+test("lease checkpoints exist only while every member is known to run etcd-ts", () => {
   const { clock, lessor, cluster } = fixture();
   lessor.grant(3n, 3600);
   const countAfter = (hasGoMember: boolean | undefined, ms: number) => {

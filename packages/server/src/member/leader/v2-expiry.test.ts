@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { FakeClock } from "../../ports/testing/index.ts";
 import { V2Expiry } from "./v2-expiry.ts";
 
-/** A leader whose proposals the test completes. */
+/** Returns a `V2Expiry` whose proposals stay pending until the test calls their callbacks in `proposed`. */
 function expiry() {
   const clock = new FakeClock();
   const proposed: (() => void)[] = [];

@@ -86,7 +86,7 @@ test("the version is raised when the last old member has been replaced, and neve
   assert.deepEqual(state.proposed, ["3.7.0"]);
 });
 
-test("a downgrade lowers the cluster version by one minor release, and ends when all members run that release", async () => {
+test("a downgrade lowers the cluster version by one minor release, and the version rises again once it is cancelled", async () => {
   const { releases, membership, state, monitor, pass } = fixture({ 2: "3.8.0", 3: "3.7.0" }, "3.7.0");
   membership.downgrade = { enabled: true, targetVersion: "3.6.0" };
   monitor.look();
@@ -130,6 +130,6 @@ test("a follower proposes no cluster version, and neither does a stopped leader"
   assert.deepEqual(state.proposed, []);
 });
 
-test("releases are compared as numbers", () => {
+test("clusterVersionOf() keeps a two-digit minor version and sets the patch version to 0", () => {
   assert.equal(clusterVersionOf("3.10.2"), "3.10.0");
 });

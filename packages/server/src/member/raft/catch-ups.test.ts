@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { FakeClock } from "../../ports/testing/index.ts";
 import { CatchUps } from "./catch-ups.ts";
 
-/** Returns the state after a transfer of the given duration. */
+/** Returns a peer that is still far behind after a snapshot transfer that took `transferMs`. */
 function afterTransfer(transferMs: number) {
   const clock = new FakeClock();
   const peer = { isReceiving: true, isFarBehind: true };
@@ -26,7 +26,7 @@ test("the log is kept while a peer installs its snapshot, until it has caught up
   assert.ok(!needsLogAfter(100));
 });
 
-test("a peer that does not catch up gets 30 seconds, or as long as its transfer took", () => {
+test("for a peer that does not catch up, the log is kept for 30 s or the duration of its snapshot transfer, whichever is longer", () => {
   for (const [transferMs, graceMs] of [
     [1000, 30_000],
     [200_000, 200_000],

@@ -17,7 +17,7 @@ function entriesInSlabs({ dataBytes, strideBytes }: { dataBytes: number; strideB
   });
 }
 
-test("entries between much other data end up in buffers of their own size, unchanged", () => {
+test("entries that use a small part of their slabs are copied unchanged into buffers with no spare bytes", () => {
   for (const dataBytes of [30, 300, 3000]) {
     const entries = entriesInSlabs({ dataBytes, strideBytes: slabBytes });
     const before = entries.map(({ data }) => data.slice());

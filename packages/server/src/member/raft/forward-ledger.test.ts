@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { ForwardLedger } from "./forward-ledger.ts";
 
-/** Deliveries of few distinct forwards, so that most are duplicates. */
+/** Sequences of forwarded proposals, drawn from few distinct ones so that most are duplicates. */
 const deliveries = fc.array(
   fc
     .record({ vote: fc.bigInt(1n, 4n), index: fc.nat(12), window: fc.nat(12) })
@@ -11,7 +11,7 @@ const deliveries = fc.array(
   { maxLength: 100, size: "max" },
 );
 
-test("the first copy of every wanted forward is accepted, and no other", () => {
+test("ForwardLedger accepts only the first copy of a forwarded proposal, and none that its sender has stopped waiting for", () => {
   fc.assert(
     fc.property(deliveries, (forwards) => {
       const ledger = new ForwardLedger(1);
@@ -26,7 +26,7 @@ test("the first copy of every wanted forward is accepted, and no other", () => {
   );
 });
 
-test("evicting sessions admits no duplicate, and blocks no recent forward", () => {
+test("after evicting sessions, ForwardLedger still accepts no duplicate, and accepts a newer forwarded proposal", () => {
   fc.assert(
     fc.property(deliveries, (forwards) => {
       const ledger = new ForwardLedger(1, { sessionsMax: 2 });

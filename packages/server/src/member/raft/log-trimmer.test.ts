@@ -9,7 +9,7 @@ import { LogTrimmer } from "./log-trimmer.ts";
 const mebibyte = 1024 * 1024;
 const data = new Uint8Array(mebibyte);
 
-/** A log of entries of one mebibyte, so that the number of entries is the size. */
+/** A log of entries of one mebibyte, so that the number of entries is its size in MiB. */
 function fixture(bytesMax = Number.POSITIVE_INFINITY) {
   const raftLog = new MemoryStorage();
   const member = { replicatedIndex: Number.POSITIVE_INFINITY, storeBytes: 0, isSnapshotting: false };
@@ -34,7 +34,7 @@ function fixture(bytesMax = Number.POSITIVE_INFINITY) {
   return { raftLog, member, apply };
 }
 
-test("a member keeps a tail that grows with the store, and a snapshot that covers the rest", () => {
+test("the retained log tail grows with the store's size, from 8 to 64 MiB, and a snapshot covers the trimmed entries", () => {
   const { raftLog, member, apply } = fixture();
   assert.equal(apply(100), 8);
   const snapshot = raftLog.snapshot();
@@ -54,7 +54,7 @@ test("a leader keeps what a follower lacks, up to a bound, and drops it when the
   assert.equal(apply(0), 8);
 });
 
-test("nothing is dropped during a snapshot", () => {
+test("the log is not trimmed while a snapshot is in progress", () => {
   const { member, apply } = fixture();
   member.isSnapshotting = true;
   assert.equal(apply(50), 50);
@@ -62,7 +62,7 @@ test("nothing is dropped during a snapshot", () => {
   assert.equal(apply(0), 8);
 });
 
-test("the memory limit overrides the tail and the needs of followers", () => {
+test("the log is trimmed to bytesMax, even below the usual tail and if a follower lacks the entries", () => {
   const { member, apply } = fixture(4 * mebibyte);
   member.replicatedIndex = 0;
   assert.equal(apply(50), 4);

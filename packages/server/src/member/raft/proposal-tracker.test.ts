@@ -95,7 +95,7 @@ test("a deposed leader repeats its clients' proposals, but not its own tasks", a
   assert.match(String(await cluster.finish(task)), /leader changed/);
 });
 
-test("a forward that is lost within a term is sent again, and its late original is ignored", async (t) => {
+test("a forwarded proposal that is lost within a term is sent again, and its late original is ignored", async (t) => {
   const { cluster, follower, wire, forwards, resultOf, repeatCount } = await fixture(t);
   const { term } = follower;
   wire.drops = (message) => isForward(message) && forwards().length === 1;
@@ -108,7 +108,7 @@ test("a forward that is lost within a term is sent again, and its late original 
   assert.equal(repeatCount(), 1);
 });
 
-test("a forward is not sent again to a leader that is merely slow", async (t) => {
+test("a forwarded proposal is not sent again to a leader that is merely slow", async (t) => {
   const { cluster, follower, forwards, resultOf } = await fixture(t);
   for (const host of cluster.hosts) host.fsyncMs = 500;
 
@@ -116,7 +116,7 @@ test("a forward is not sent again to a leader that is merely slow", async (t) =>
   assert.equal(forwards().length, 1);
 });
 
-test("a forward of an earlier term is neither passed on, nor appended when its addressee leads again", async (t) => {
+test("a late copy of a proposal forwarded in an earlier term is not applied, even if its recipient is the leader again", async (t) => {
   const { cluster, leader, follower, other, forwards, resultOf } = await fixture(t);
   const put = trackedPut(follower);
   await resultOf(put);
@@ -139,7 +139,7 @@ test("a put survives a leadership transfer that fails", async (t) => {
   assert.ok(leader.isLeader);
 });
 
-test("a proposal to a leader without numbered forwards is never repeated", async (t) => {
+test("a proposal that was forwarded to a Go etcd leader, which cannot detect duplicates, is never repeated", async (t) => {
   const { follower, wire, killLeader, resultOf } = await fixture(t);
   t.mock.method(follower.network, "releaseOf", () => ({ version: "3.7.0", isOurs: false }));
   await killLeader();

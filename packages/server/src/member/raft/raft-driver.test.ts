@@ -139,7 +139,7 @@ test("a proposal that is not deferred to the end of the turn is appended at once
   assert.deepEqual(appended, [1, 1]);
 });
 
-test("messages that arrive after the stop are dropped", () => {
+test("a proposal that is deferred to the end of the turn is dropped if the driver stops first", () => {
   const { clock, driver, appended, propose } = leader();
   driver.atEndOfTurn(propose);
   driver.stop();
@@ -215,7 +215,7 @@ test("proposals wait for a commit no longer than five milliseconds", () => {
   assert.deepEqual(appended, [1, 3]);
 });
 
-test("queued proposals are forwarded to a new leader, large ones individually", () => {
+test("queued proposals are forwarded to a new leader, large ones in separate messages", () => {
   const { clock, driver, sent, hear } = withBatchUnderWay({ isBusy: true, sizeBytes: 40_000 });
   driver.step([{ ...hear(3n, MessageType.heartbeat, 0), term: 9 }]);
   clock.advance(5);
@@ -231,7 +231,7 @@ test("a stopped driver leaves no timer for queued proposals", () => {
   assert.equal(clock.pendingTimers, 0);
 });
 
-test("the log is held only in a turn that both applies and appends entries", () => {
+test("the WAL write is deferred until after the apply only in a turn that both applies and appends entries", () => {
   const { clock, driver, holds, hear } = withBatchUnderWay({ isBusy: true });
   assert.deepEqual(holds, []);
   driver.step([hear(2n, MessageType.appResp, 3)]);

@@ -31,7 +31,7 @@ test("the expected number of writers is that of recent batches, including those 
   assert.equal(writers.areMissing, false);
 });
 
-test("the leader does not wait when there are very few or very many writers", () => {
+test("the leader waits for writers to return only if recent batches had 4 to 32 proposals", () => {
   const waits = [1, 3, 4, 32, 33].map((count) => waitsInVain(behindBatchesOf(count), { count: 1, nowMs: 0 }));
   assert.deepEqual(waits, [false, false, true, true, false]);
 });

@@ -48,7 +48,7 @@ async function start(count: number) {
   return { cluster, leader, follower };
 }
 
-test("the survivor serves, also after its restart, and a member that caught up by snapshot takes over", async () => {
+test("with a witness, one of two members accepts writes alone, also after a restart or after catching up from a snapshot", async () => {
   const { cluster, leader, follower } = await start(2);
   await cluster.kill(leader);
   await cluster.until(() => linkOf(follower).role === "holding");
@@ -64,7 +64,7 @@ test("the survivor serves, also after its restart, and a member that caught up b
   assert.equal(leader.member!.store.currentRevision, 43);
 });
 
-test("a follower with a hung disk is treated like one that is down", async () => {
+test("if the follower's disk hangs, the leader holds the witness and commits writes alone", async () => {
   const { cluster, leader, follower } = await start(2);
   follower.isStuck = true;
   assert.equal(await cluster.put(leader), undefined);
@@ -92,7 +92,7 @@ test("the witness is idle with three voters, and counts again with two", async (
   assert.ok(linkOf(leader).epoch > 0);
 });
 
-test("a removed witness stays removed: its ID and a bootstrap setting have no effect, also after a restart", async () => {
+test("a removed witness is not restored by setting the same ID or by a bootstrap setting, also after a restart", async () => {
   const { cluster, leader, follower } = await start(2);
   await cluster.finish(linkOf(leader).remove());
   await cluster.finish(linkOf(leader).set(setting));

@@ -76,7 +76,7 @@ test("a rejected membership change does not reach the Raft core, even when the l
   assert.deepEqual(replay.nodes, [0n, 8n, 0n]);
 });
 
-test("a stopping member that has left part of a batch to its next start applies no later batch", async () => {
+test("a stopping member that has applied only part of a batch applies no later batch", async () => {
   const lifetime = new Lifetime();
   const waits = [undefined, Promise.resolve()];
   const stopping = applier(new MemoryBackend(), { held: 0, refuses: [], lifetime, beforeEntry: () => waits.shift() });

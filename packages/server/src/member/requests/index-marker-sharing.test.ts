@@ -39,7 +39,7 @@ async function takeOver(cluster: BareCluster, host: BareClusterHost): Promise<vo
   await cluster.finish(cluster.run(host, "existing"));
 }
 
-test("after one member is taken over, a write through another gets the same index on all, also after a restart", async () => {
+test("after one member imports etcd's database, v2 writes get the same index on all members, also after a restart", async () => {
   const cluster = await BareCluster.start(3);
   const [imported, writer] = cluster.hosts.filter((host) => host !== cluster.leader) as [
     BareClusterHost,
@@ -62,7 +62,7 @@ test("after one member is taken over, a write through another gets the same inde
   assert.deepEqual(others, [one, one]);
 });
 
-test("a cluster that imported nothing is not renumbered", async () => {
+test("in a cluster that imported no v2 tree, a write increases the v2 index by exactly one", async () => {
   const cluster = await BareCluster.start(3);
   await cluster.pass(1_000);
   const before = cluster.leader!.member!.v2.index;

@@ -131,7 +131,7 @@ test("a proposal that is no longer wanted at submission fails instead", () => {
   assert.deepEqual(outcomes, ["1:etcdserver: leader changed"]);
 });
 
-test("a batch has a bounded size in bytes, or is a single larger proposal", () => {
+test("proposals are split into batches of about 1 MiB, and a larger proposal gets a batch of its own", () => {
   const { clock, batches, sizes, addSized } = fixture();
   for (const [id, kib] of [500, 500, 100, 2000, 1, 1].entries()) addSized(id, kib * 1024);
   clock.runTurn();
@@ -142,7 +142,7 @@ test("a batch has a bounded size in bytes, or is a single larger proposal", () =
   );
 });
 
-test("a batch has a bounded number of proposals", () => {
+test("a batch has at most 4,096 proposals", () => {
   const { clock, sizes, addSized } = fixture({ countMax: 10_000 });
   for (let id = 0; id < 10_000; id++) addSized(id, 1);
   clock.runTurn();

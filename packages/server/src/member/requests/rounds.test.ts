@@ -46,7 +46,7 @@ test("a single put costs three messages per follower: the entry, the acknowledge
   assert.ok(messages < 7.5, `${messages} messages for a put`);
 });
 
-test("concurrent reads share one read index request, which involves only the leader and the requesting member", async () => {
+test("concurrent reads share read index requests: under 1 message per read with 60 clients, and under 4.5 with 3", async () => {
   const shared = await messagesPerCall(read, 60);
   const alone = await messagesPerCall(read, 3);
   assert.ok(shared < 1, `${shared} messages for a read`);

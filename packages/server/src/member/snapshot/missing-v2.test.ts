@@ -22,7 +22,7 @@ function check({
   return checkNoV2Missing(2n, { memberId: 1n, membership: { members }, network, v2: { hasKeys: isHolding } });
 }
 
-test("a snapshot without v2 keys is accepted if the cluster has none", async () => {
+test("a snapshot from Go etcd 3.7, which has no v2 keys, is accepted only if no member holds v2 keys", async () => {
   const sender = { version: "3.7.1", isOurs: false };
   await check({ sender, isHolding: false });
   await check({ sender, isHolding: false, third: false });

@@ -21,7 +21,7 @@ async function receive(freeMebibytes: number): Promise<{ left: number; error?: u
   }
 }
 
-test("a snapshot is received only if it can be installed too, and never fills the disk", async () => {
+test("receiving a snapshot fails before the disk is full if there is no room to install it too", async () => {
   assert.deepEqual(await receive(260), { left: 160 });
   for (const free of [30, 90, 140, 250]) {
     const { left, error } = await receive(free);

@@ -53,7 +53,7 @@ function fixture() {
   return { state, contents, notSent, exchange, send, auth, fence };
 }
 
-test("with authentication enabled, the first release gets no snapshot: it would apply writes that the others deny", async () => {
+test("with authentication enabled, a peer on the first etcd-ts release gets no snapshot: it would apply writes that others deny", async () => {
   const { state, contents, notSent, send, auth } = fixture();
   auth.isEnabled = true;
   await send(3n);

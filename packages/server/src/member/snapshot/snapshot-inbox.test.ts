@@ -49,7 +49,7 @@ test("an installation removes older snapshots that were received but not install
   assert.deepEqual(await disk.readdir(dir), []);
 });
 
-test("a backend that keeps received stores gets the snapshot directly, and an interrupted install is completed from it", async () => {
+test("with a backend that stages replacement stores, a received snapshot needs no file, and complete() installs the staged store", async () => {
   const { disk, backend, parts } = await emptyInbox();
   const stores = new Map<string, BackendPair[]>();
   const replacements: Replacements = {

@@ -108,7 +108,7 @@ test("a slow snapshot of the v2 tree postpones the next one, up to a bound", asy
   assert.equal(await filesAfter(15), 3);
 });
 
-test("a snapshot is due at half of what a restart may read, and a slow tree does not postpone it beyond that", async () => {
+test("a snapshot is due at half of replayBytesMax, and a slow v2 tree postpones it only until replayBytesMax is reached", async () => {
   const replayBytesMax = 1_000_000;
   const { seen, snapshotter, clock } = fixture(async () => {}, noTree, { workedMs: 100, replayBytesMax });
   const filesAfter = async (bytes: number) => {
@@ -176,7 +176,7 @@ test("no snapshot is taken while the log is replayed over a store that is ahead 
   assert.deepEqual(seen, []);
 });
 
-test("a few large entries make a snapshot due", async () => {
+test("200 MiB of entries trigger a snapshot before snapshotCount is reached", async () => {
   const { seen, snapshotter } = fixture(async () => {});
   snapshotter.installed(8, confState());
   await snapshotter.idle();

@@ -5,7 +5,7 @@ import { FakeClock } from "../../ports/testing/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { StateReader, type StateReaderParts } from "./state-reader.ts";
 
-test("view() includes all staged writes, and its duration is recorded as a snapshot's", async () => {
+test("view() includes the writes staged before it but no later ones, and records its lifetime as the snapshot duration", async () => {
   const backend = new MemoryBackend();
   const clock = new FakeClock();
   const seconds: number[] = [];

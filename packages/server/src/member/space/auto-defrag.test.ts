@@ -7,7 +7,7 @@ import type { PeerSpace } from "./space-report.ts";
 
 const mebibyte = 1024 * 1024;
 
-/** Members whose files are 100 MiB with 10 MiB in use, and whose runs take three seconds. `others` are further peers. */
+/** Members whose files are 100 MiB with 10 MiB in use, and whose defragmentation takes three seconds. `others` are further peers. */
 function fixture(count: number, others: PeerSpace["report"][] = []) {
   const world = { nowMs: 0, freeDiskBytes: 1024 * mebibyte, isRead: false, fails: false, mostRunning: 0, runs: 0 };
   const running: { endMs: number; end(): void }[] = [];
@@ -60,7 +60,7 @@ test("a file that is mostly in use, or fragmented only briefly, is not defragmen
   assert.equal(world.runs, 0);
 });
 
-test("a snapshot in progress and a nearly full disk postpone the run until they are over", async () => {
+test("a snapshot in progress and a nearly full disk postpone defragmentation until they are over", async () => {
   const { world, members, pass } = fixture(1);
   Object.assign(world, { isRead: true, freeDiskBytes: 20 * mebibyte });
   await pass(20);
@@ -73,7 +73,7 @@ test("a snapshot in progress and a nearly full disk postpone the run until they 
   assert.equal(world.runs, 1);
 });
 
-test("an unreachable member postpones the run for ten minutes, and a missing majority indefinitely", async () => {
+test("an unreachable member postpones defragmentation for ten minutes, and a missing majority indefinitely", async () => {
   const degraded = fixture(1, ["unreachable", "unsupported"]);
   const cutOff = fixture(1, ["unreachable", "unreachable"]);
   await degraded.pass(590);
@@ -82,7 +82,7 @@ test("an unreachable member postpones the run for ten minutes, and a missing maj
   assert.deepEqual([degraded.world.runs, cutOff.world.runs], [1, 0]);
 });
 
-test("runs are spaced by fifty times their duration, and a failed one is retried after a minute", async () => {
+test("defragmentations are spaced by fifty times their duration, and a failed one is retried after a minute", async () => {
   const { world, sizes, pass } = fixture(1);
   await pass(12);
   sizes[0]!.sizeBytes = 100 * mebibyte;

@@ -16,7 +16,7 @@ function fixture() {
   return { world, grace, countedAt };
 }
 
-test("growth does not count while a defragmentation holds up a compaction, up to one more quota", async () => {
+test("while a defragmentation delays a compaction, growth of up to the quota's size does not count against the quota", async () => {
   const { world, grace, countedAt } = fixture();
   await grace.during(async () => {
     assert.equal(countedAt(60), 60);
@@ -30,7 +30,7 @@ test("growth does not count while a defragmentation holds up a compaction, up to
   assert.equal(countedAt(130), 130, "a later compaction gets no grace");
 });
 
-test("the grace ends a minute after the run, even if compactions never stop", async () => {
+test("growth counts against the quota again a minute after the defragmentation, even if compactions never stop", async () => {
   const { world, grace, countedAt } = fixture();
   world.isCompacting = true;
   await grace.during(async () => {});

@@ -33,7 +33,7 @@ async function fullCluster(autoDisarmNospace: boolean) {
   return { cluster, warnings, isArmed, pass, makeRoom };
 }
 
-test("the alarm stays while the store is full, and clears itself once there is room", async () => {
+test("with autoDisarmNospace, the NOSPACE alarm stays while the store is full, and is disarmed once there is room", async () => {
   const { isArmed, pass, makeRoom } = await fullCluster(true);
   await pass(5);
   assert.equal(isArmed(), true);
@@ -41,7 +41,7 @@ test("the alarm stays while the store is full, and clears itself once there is r
   assert.equal(isArmed(), false);
 });
 
-test("the alarm stays while a member is down, and the leader reports the reason", async () => {
+test("the NOSPACE alarm is not disarmed while a member is down, and a warning says that the member is unreachable", async () => {
   const { cluster, warnings, isArmed, makeRoom } = await fullCluster(true);
   await cluster.kill(cluster.hosts.find((host) => host !== cluster.leader)!);
   await makeRoom();
@@ -49,7 +49,7 @@ test("the alarm stays while a member is down, and the leader reports the reason"
   assert.equal(isArmed(), true);
 });
 
-test("each member warns once with the largest prefixes, and without the flag the alarm stays", async () => {
+test("each member logs the largest prefixes once at 80% of the quota, and without autoDisarmNospace the alarm stays", async () => {
   const { warnings, isArmed, pass, makeRoom } = await fullCluster(false);
   await pass(15);
   const lists = warnings.filter(({ message }) => /80%/.test(String(message))).map((one) => one["largest-prefixes"]);

@@ -28,7 +28,7 @@ async function storeAheadOfLog(): Promise<{ disk: FakeDisk; store: MemoryDisk }>
   return { disk: older, store: host.store };
 }
 
-test("a log that ends before the store's index is refused, with its directory and the repair", async () => {
+test("a log that ends before the store's index is refused, with the WAL directory and the advice to remove the member", async () => {
   const host = hostWith(await storeAheadOfLog());
   const message = /^m1\.etcd\/member\/wal .*which the store holds.*etcdctl member remove/;
   await assert.rejects(host.begin(), { name: "WalCorruptionError", message });

@@ -108,7 +108,7 @@ async function goMember() {
   return { disk: await withoutStore(host.disk), state };
 }
 
-/** A partial power cut keeps a random part of the unsynced writes; the other one keeps none. */
+/** A partial power cut keeps a random part of the unsynced writes; a plain power cut keeps none. */
 const interruptions = ["a kill", "a power cut", "a partial power cut", "an I/O error"] as const;
 
 interface Outcome {
@@ -117,7 +117,7 @@ interface Outcome {
   readonly end: "crashed" | "failed" | "done";
 }
 
-/** Yields what the operation leaves when it is interrupted at its first file operation, at its second, and so on to its end. */
+/** Calls `run` repeatedly, interrupted at its first file operation, then at its second, and so on. Yields each resulting disk. */
 async function* interrupted(
   before: FakeDisk,
   { by, run }: { by: (typeof interruptions)[number]; run(host: BareHost): Promise<unknown> },
@@ -142,7 +142,7 @@ async function* interrupted(
     const end = await Promise.race([running, disk.whenOff.then(() => "crashed" as const)]);
     isReached = disk.operationCount >= at;
     assert.ok(isReached || (end === "done" && at > 10));
-    // These leave the disk as it is, so a crash at the next operation covers them.
+    // Opening, locking and closing do not change the disk, so a crash at the next operation covers them.
     if (end === "crashed" && /^(open|lock|close) .*\n$/.test(disk.trace().split(/^/m).at(-1)!)) continue;
     const survival = ({ "a power cut": "none", "a partial power cut": "mixed" } as const)[by as never];
     yield { disk: disk.cutPower({ survival: survival ?? "all", fault: () => undefined }), end };

@@ -128,7 +128,7 @@ test("entries after the store's index are exported in a form that the target rel
   assert.equal(entriesForRelease(entries, "3.7.0"), entries);
 });
 
-test("a store that is behind the compacted log is refused", async () => {
+test("an export is refused if the store is behind the compacted log", async () => {
   const { host } = await leave(of34);
   host.store = new MemoryDisk();
   await assert.rejects(exported(host), /the store is behind the WAL/);

@@ -41,7 +41,7 @@ function memberIdsOf(member: Member): bigint[] {
   return member.membership.members.map(({ id }) => id);
 }
 
-test("a member whose peers are gone becomes a single-member cluster, with its data, its IDs and, as one of two voters, its whole log", async () => {
+test("--force-new-cluster turns the survivor of two voters into a single-member cluster with the same IDs, data and whole log", async () => {
   const host = new BareHost();
   const { memberId, clusterId } = await strand(host);
   host.disk = host.disk.killProcess();
@@ -62,7 +62,7 @@ test("a member whose peers are gone becomes a single-member cluster, with its da
   await again.stop();
 });
 
-test("a power cut at any write of a forced start loses nothing, whether it is forced again or not", async () => {
+test("a power cut at any write of --force-new-cluster loses no acknowledged write, whether or not the next start is forced", async () => {
   const host = new BareHost();
   const { memberId } = await strand(host);
   const base = host.disk.killProcess();
@@ -155,7 +155,7 @@ const removal = (id: bigint) =>
     "hex",
   );
 
-test("the forced changes follow the last entry known to be committed, in one synced append", async () => {
+test("forceNewCluster() appends its membership changes after the last entry known to be committed, in one synced append", async () => {
   const log = found([...bootstrap, write, write, write], { commit: 4 });
   await forceNewCluster(log.start);
   assert.deepEqual(changesIn(log, 5), [removal(2n), removal(3n)]);
@@ -202,7 +202,7 @@ test("a member that is not in the log, as after a backup, is added before the ot
   assert.match(new TextDecoder().decode(changes[2]!.context), /"peerURLs":\["http:\/\/a:1"\]/);
 });
 
-test("a member that was removed is refused and nothing is written", async () => {
+test("forceNewCluster() refuses a member that was removed, and writes nothing", async () => {
   const log = found([...bootstrap, change(ConfChangeType.removeNode, 1n)], { commit: 4 });
   await assert.rejects(forceNewCluster(log.start), {
     message: "--force-new-cluster: member 1 does not belong to the cluster in its data directory",
@@ -210,7 +210,7 @@ test("a member that was removed is refused and nothing is written", async () => 
   assert.deepEqual([log.written, log.raftLog.lastIndex()], [[], 4]);
 });
 
-test("one of two voters keeps the entries beyond its commit index", async () => {
+test("forceNewCluster() keeps the entries beyond the commit index if the member is one of two voters", async () => {
   const log = found([...bootstrap.slice(0, 2), write, write], { commit: 2 });
   await forceNewCluster(log.start);
   assert.deepEqual(changesIn(log, 5), [removal(2n)]);

@@ -71,7 +71,7 @@ for (const [name, options] of [
   ["a log from its beginning", {}],
   ["a log that begins at a snapshot", early],
 ] as const) {
-  test(`${name}, and a database up to its end: each entry is applied once, for keys and for the v2 tree`, async () => {
+  test(`importing ${name} and an up-to-date database applies each entry once, to v3 keys and to the v2 tree`, async () => {
     const { host, end, state } = await leave(options);
     host.disk.place(`${snapshots}/db`, end);
     const member = await host.start();
@@ -138,7 +138,7 @@ class LostBackend extends MemoryBackend {
 
 for (const step of [0, 1, 2]) {
   for (const isDone of [false, true]) {
-    test(`an import that ends ${isDone ? "after" : "before"} step ${step} has either no effect or its full effect`, async () => {
+    test(`an import that crashes ${isDone ? "after" : "before"} step ${step} has either no effect or its full effect`, async () => {
       const { host, end, state } = await leave(early);
       host.disk.place(`${snapshots}/db`, end);
       const { openBackend } = host;
@@ -188,7 +188,7 @@ test("a database that is ahead of the log belongs to another member, and is move
   assert.deepEqual(await host.disk.readdir(snapshots), ["db.ignored"]);
 });
 
-test("a database that Go etcd has advanced replaces the earlier store", async () => {
+test("a database that Go etcd has written since replaces the older etcd-ts store", async () => {
   const { host, end, state } = await leave();
   const before = new MemoryBackend({ disk: host.store });
   writeApplied(before, { index: 7, term: 2 });
@@ -208,7 +208,7 @@ class WastefulBackend extends MemoryBackend {
   }
 }
 
-test("growth by the import does not count against the quota, also after a restart; growth by writes does", async () => {
+test("the store's extra size after an import does not count against the quota, also after a restart, but later writes do", async () => {
   const { host, end } = await leave();
   host.disk.place(`${snapshots}/db`, end);
   host.openBackend = () => new WastefulBackend({ disk: host.store });

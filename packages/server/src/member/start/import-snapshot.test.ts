@@ -39,7 +39,7 @@ function valuesIn({ v2 }: Member): (string | undefined)[] {
   return [read("/1/k/0"), read("/1/k/19"), read("/1/k/22")];
 }
 
-test("a v2 backup is imported with the keys of its snapshot and log, its member and its index", async () => {
+test("a v2 backup is imported with its member and the keys of its snapshot and log, which survive a restart", async () => {
   const host = await backedUp();
   host.disk.place(database, bbolt("meta", { keys: 1 }));
   const member = await host.start({ forceNewCluster: true });
@@ -55,7 +55,7 @@ test("a v2 backup is imported with the keys of its snapshot and log, its member 
 });
 
 for (const bucket of ["key", "lease", "authUsers"])
-  test(`an adjacent bbolt file with data in ${bucket} is refused: it would be lost`, async () => {
+  test(`a v2 backup whose bbolt file has data in the ${bucket} bucket is refused, because that data would be lost`, async () => {
     const host = await backedUp();
     host.disk.place(database, bbolt(bucket, { keys: 0 }));
     await (await host.start()).stop();

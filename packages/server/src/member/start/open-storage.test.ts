@@ -17,7 +17,7 @@ function portsOn(disk: FakeDisk) {
 for (const walDir of [undefined, "/logs/etcd/wal"]) {
   for (const survival of survivals) {
     const where = walDir === undefined ? "in the data directory" : "in a directory of its own";
-    test(`a newly created log ${where} survives a power cut that leaves ${survival}`, async () => {
+    test(`a newly created log ${where} survives a power cut (unsynced writes kept: ${survival})`, async () => {
       const options = { dataDir: "/data/etcd", walDir, maxWals: 5 } as MemberOptions;
       const random = new SeededRandom(1);
       const disk = new FakeDisk({ random });
@@ -55,7 +55,7 @@ const options = { dataDir: "/data/etcd", walDir: undefined, maxWals: 5, walTunin
 const confState = { voters: [1n], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 const refuse = () => assert.fail("the log is gone and would be made anew");
 
-/** A log of 60 entries in several segments, with snapshots at 20 and 40; the file of one at 50 may be there too. */
+/** A log of 60 entries in several segments, with snapshots at 20 and 40; `unrecorded` adds a file for 50 without a WAL record. */
 async function writtenDisk({ unrecorded }: { unrecorded: boolean }): Promise<FakeDisk> {
   const disk = new FakeDisk({ random: new SeededRandom(1) });
   const { wal, snapshots, lock } = await openStorage(
@@ -112,7 +112,7 @@ test("a snapshot file without a WAL record is skipped in favour of the previous 
   assert.deepEqual([first, last], [40, 60]);
 });
 
-test("a corrupt log is refused, whether or not its newest snapshot matches", async () => {
+test("a corrupt log is refused, whether or not the newest snapshot file has a WAL record", async () => {
   for (const unrecorded of [false, true]) {
     const disk = await writtenDisk({ unrecorded });
     const names = (await disk.readdir("/data/etcd/member/wal")).filter((name) => name.endsWith(".wal"));

@@ -67,7 +67,7 @@ function hostOf({ others, discovery }: Start): BareHost {
   return host;
 }
 
-test("bootstrap: IDs derive from the peer URLs and the token, in any order of the flag", async () => {
+test("bootstrap: IDs derive from the peer URLs and the token, whatever the order in --initial-cluster", async () => {
   const host = new BareHost();
   const member = await host.begin(flags({ initialCluster: three.split(",").reverse().join(",") }));
   const ids = Object.values(urls).map(idOf);
@@ -143,15 +143,15 @@ const refusals: readonly (readonly [string, Partial<MemberOptions>, Start, strin
     {},
     'error setting up initial cluster: URL scheme must be http, https, unix, or unixs: ; name "a,b" must not contain ",", a separator in initial-cluster: change name in the config file, or --name',
   ],
-  ["its name is not listed", { name: "z" }, {}, `couldn't find local name "z" in the initial cluster configuration`],
+  ["its name is not in --initial-cluster", { name: "z" }, {}, `couldn't find local name "z" in the initial cluster configuration`],
   [
-    "the list is empty",
+    "--initial-cluster is empty",
     { initialCluster: "" },
     {},
     `couldn't find local name "a" in the initial cluster configuration`,
   ],
   [
-    "an address is none",
+    "a peer URL is invalid",
     { initialCluster: "a=ftp://x" },
     {},
     "error setting up initial cluster: URL scheme must be http, https, unix, or unixs: ftp://x",
@@ -170,19 +170,19 @@ const refusals: readonly (readonly [string, Partial<MemberOptions>, Start, strin
     `--initial-advertise-peer-urls has http://10.0.0.9:2380 but missing from --initial-cluster=a=${urls.a},a=http://10.0.0.9:2380`,
   ],
   [
-    "two members have one address",
+    "two members have the same peer URL",
     { initialCluster: `a=${urls.a},b=${urls.a}` },
     {},
     `initial cluster a=${urls.a},b=${urls.a} has duplicate url`,
   ],
   [
-    "the others know it, and where it serves clients: its disk was lost",
+    "its peers know its client URLs, so it has lost its disk",
     {},
     { others: { members: [memberAt(urls.a, { clientUrls: ["http://10.0.0.1:2379"] })] } },
     `member ${formatId(idOf(urls.a))} has already been bootstrapped`,
   ],
   [
-    "nobody answers who it would join",
+    "no peer of the existing cluster responds",
     existing,
     {},
     "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs",
@@ -194,7 +194,7 @@ const refusals: readonly (readonly [string, Partial<MemberOptions>, Start, strin
     "error validating peerURLs: member count is unequal",
   ],
   [
-    "the cluster has never heard of it",
+    "no member of the cluster has its peer URL",
     existing,
     { others: { members: ["http://10.0.0.8:1", urls.b, urls.c].map((url) => memberAt(url)) } },
     `error validating peerURLs: PeerURLs: no match found for existing member (${formatId(idOf("http://10.0.0.8:1"))}, [http://10.0.0.8:1])`,
@@ -206,38 +206,38 @@ const refusals: readonly (readonly [string, Partial<MemberOptions>, Start, strin
     "incompatible with current running cluster: its version is 3.8.0, this member's 3.7.1",
   ],
   [
-    "looking up finds nothing",
+    "the DNS lookup fails",
     {},
     { discovery: { kind: "look-up", lookUp: () => Promise.reject(new Error("no such host")) } },
     "error setting up initial cluster: no such host",
   ],
   [
-    "it would join a cluster by a meeting of founders",
+    "it uses discovery to join an existing cluster",
     existing,
     meeting(async () => three),
     "discovery URL should not be set when joining existing initial cluster",
   ],
   [
-    "the meeting is full",
+    "discovery reports a full cluster",
     {},
     meeting(() => Promise.reject(new Error("discovery: cluster is full"))),
     "failed to join discovery cluster (discovery: cluster is full)",
   ],
   [
-    "two that met have one address",
+    "two discovered members have the same peer URL",
     {},
     meeting(async () => `a=${urls.a},b=${urls.a}`),
     `discovery cluster a=${urls.a},b=${urls.a} has duplicate url`,
   ],
   [
-    "it is not among those that met",
+    "it is not among the discovered members",
     {},
     meeting(async () => `b=${urls.b}`),
     `couldn't find local name "a" in the initial cluster configuration`,
   ],
 ];
 for (const [name, options, start, message] of refusals) {
-  test(`rejected without writing a log, so that the start can be retried: ${name}`, async () => {
+  test(`a member's first start fails without writing a log, and can be retried, if ${name}`, async () => {
     const host = hostOf(start);
     await assert.rejects(host.begin(flags(options)), { message });
     const left = await host.disk.readdir(`${baseOptions.dataDir}/member`);

@@ -98,9 +98,9 @@ test("revisions that a bump skips count as compacted, as with etcd's tool", asyn
 });
 
 for (const [what, changes, complaint] of [
-  ["a name that founds nothing", { name: "m2" }, /couldn't find local name "m2"/],
-  ["addresses that others do not know", { advertisePeerUrls: ["http://localhost:1"] }, /missing from/],
-  ["no URL", { initialCluster: "m1=nonsense" }, /URL scheme must be/],
+  ["a name that is not in the initial cluster", { name: "m2" }, /couldn't find local name "m2"/],
+  ["peer URLs that are not in the initial cluster", { advertisePeerUrls: ["http://localhost:1"] }, /missing from/],
+  ["an invalid peer URL", { initialCluster: "m1=nonsense" }, /URL scheme must be/],
   ["a bump beyond 2^53", { revisionBump: 1e16 }, /--bump-revision is too large/],
   ["a bump that leaves no headroom", { revisionBump: 2 ** 53 - 100 }, /--bump-revision is too large/],
   ["a bump that passes the limit with the snapshot's revision", { revisionBump: 9e15 - 4 }, /is too large/],
@@ -113,7 +113,7 @@ for (const [what, changes, complaint] of [
   });
 }
 
-test("restoreMember() does not modify a data directory that is in use", async () => {
+test("restoreMember() refuses a data directory that is not empty", async () => {
   const host = new BareHost();
   await restore(host);
   await assert.rejects(restore(host), /data-dir "m1.etcd" not empty/);

@@ -38,7 +38,7 @@ test("a cancelled timer never runs and leaves nothing behind", () => {
   clock.advance(20);
 });
 
-test("cancelling after the run does nothing", () => {
+test("cancelling a timer that has already run does nothing", () => {
   const clock = new FakeClock();
   const timer = clock.setTimer(1, () => {});
   clock.advance(1);
@@ -46,7 +46,7 @@ test("cancelling after the run does nothing", () => {
   assert.equal(clock.pendingTimers, 0);
 });
 
-test("endOfTurn work waits for the end of the turn, and follows each timer", () => {
+test("endOfTurn() callbacks, including nested ones, run only when the turn ends", () => {
   const clock = new FakeClock();
   const ran: string[] = [];
   clock.endOfTurn(() => {
@@ -58,7 +58,7 @@ test("endOfTurn work waits for the end of the turn, and follows each timer", () 
   assert.deepEqual(ran, ["a", "b"]);
 });
 
-test("every timer is followed by the end of its own turn", () => {
+test("endOfTurn() callbacks that a timer registers run before the next timer", () => {
   const clock = new FakeClock();
   const ran: string[] = [];
   clock.setTimer(1, () => {
@@ -79,7 +79,7 @@ test("the wall clock follows the monotonic clock, and can also jump", () => {
   assert.equal(clock.nowMs(), 5);
 });
 
-test("any set of timers, some cancelled, runs as a sorted list would", () => {
+test("for any set of timers, advance() runs those that are due and not cancelled, in order of due time", () => {
   const timers = fc.array(fc.record({ delayMs: fc.integer({ min: 0, max: 50 }), cancel: fc.boolean() }));
   fc.assert(
     fc.property(timers, (planned) => {

@@ -52,7 +52,7 @@ test("a power cut keeps or drops each unsynced sector on its own, never a part o
   assert.deepEqual([...seen].sort(), ["00", "01", "10", "11"]);
 });
 
-test("a new name is lost in a power cut until its directory is synced", async () => {
+test("a new file is lost in a power cut unless its directory was synced", async () => {
   const disk = new FakeDisk({ random: new SeededRandom(1) });
   await disk.mkdir("d");
   await disk.syncDirectory("/");
@@ -61,7 +61,7 @@ test("a new name is lost in a power cut until its directory is synced", async ()
   assert.deepEqual(await disk.cutPower({ survival: "none" }).readdir("d"), []);
 });
 
-test("a synced directory keeps its names", async () => {
+test("a created and renamed file survives a power cut once its directory is synced", async () => {
   const disk = new FakeDisk({ random: new SeededRandom(1) });
   await disk.mkdir("d");
   await disk.syncDirectory("/");
@@ -71,7 +71,7 @@ test("a synced directory keeps its names", async () => {
   assert.deepEqual(await disk.cutPower({ survival: "none" }).readdir("d"), ["g"]);
 });
 
-test("a killed process leaves files as they were seen and no locks", async () => {
+test("killProcess() keeps unsynced writes and releases file locks", async () => {
   const disk = new FakeDisk({ random: new SeededRandom(1) });
   const file = await disk.open("f", "create");
   file.writeNow([bytes("x")], 0);

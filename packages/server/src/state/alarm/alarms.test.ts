@@ -31,7 +31,7 @@ test("an alarm is stored as etcd stores it: the message is the key", () => {
   assert.equal(entry!.value.length, 0);
 });
 
-test("NONE cannot be raised or cleared, and lists alarms of every type", () => {
+test("the alarm type NONE cannot be raised or cleared, and get(NONE) lists alarms of every type", () => {
   const alarms = new Alarms({ backend: new MemoryBackend(), metrics: new RecordedMetrics() });
   assert.equal(alarms.activate(1n, AlarmType.NONE), undefined);
   assert.equal(alarms.deactivate(1n, AlarmType.NONE), undefined);
@@ -44,7 +44,7 @@ test("NONE cannot be raised or cleared, and lists alarms of every type", () => {
   assert.deepEqual(alarms.get(AlarmType.CORRUPT), [{ memberId: 2n, alarm: AlarmType.CORRUPT }]);
 });
 
-test("get() lists alarms in the order they were raised, as recorded", () => {
+test("get() lists alarms in the order in which they were raised", () => {
   const alarms = new Alarms({ backend: new MemoryBackend(), metrics: new RecordedMetrics() });
   alarms.activate(900n, AlarmType.NOSPACE);
   alarms.activate(77n, AlarmType.NOSPACE);
@@ -54,7 +54,7 @@ test("get() lists alarms in the order they were raised, as recorded", () => {
   );
 });
 
-test("raising and clearing are idempotent, agree with a set, and survive a restart", () => {
+test("raising and clearing alarms is idempotent, matches a Set model, and survives a restart", () => {
   const step = fc.record({
     raise: fc.boolean(),
     memberId: fc.bigInt({ min: 0n, max: 3n }),

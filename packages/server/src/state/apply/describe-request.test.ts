@@ -6,7 +6,7 @@ import { describeEntry, describeRequest } from "./describe-request.ts";
 const bytes = (text: string) => new TextEncoder().encode(text);
 const secretPut = PutRequest.create({ key: bytes('a"\n'), value: bytes("secret"), lease: 7n });
 
-test("a put shows its key and the size of its value", () => {
+test("a put's description shows its key and the size of its value", () => {
   assert.equal(describeRequest("put", PutRequest.encode(secretPut)), 'key:"a\\"\\012" value_size:6 lease:7 ');
 });
 
@@ -16,7 +16,7 @@ test("an entry's description shows its request ID and its request", () => {
   assert.equal(describeEntry(data), 'header:<ID:9 > delete_range:<key:"a" range_end:"b" >');
 });
 
-test("a transaction shows its parts, nested ones too, and no value anywhere", () => {
+test("a transaction's description shows its comparisons and operations, but no values", () => {
   const compare = { key: bytes("a"), value: bytes("secret"), target: CompareTarget.VALUE };
   const inner = { compare: [compare], success: [{ requestPut: secretPut }] };
   const raw = TxnRequest.encode(TxnRequest.decode(TxnRequest.encode(txnOf(inner))));
@@ -34,7 +34,7 @@ test("a description's length is bounded", () => {
   assert.ok(describeRequest("put", long).length < 3000);
 });
 
-/** Nested messages of partial fields, completed. */
+/** Builds a transaction from partial comparisons and operations, filling in their missing fields. */
 function txnOf(partial: { compare: object[]; success: object[] }): TxnRequest {
   const compare = { result: 0, version: undefined, createRevision: undefined, modRevision: undefined };
   const operation = { requestRange: undefined, requestDeleteRange: undefined, requestTxn: undefined };

@@ -54,7 +54,7 @@ test("any other v2 request reaches a member of 3.6 or later wrapped in a read, f
   assert.equal(inForm(carried, "3.7.1"), carried);
 });
 
-test("entries that every release reads, and those that need no conversion in this cluster, pass unchanged", () => {
+test("entriesForRelease() returns the same array if no entry needs conversion for the target release", () => {
   const { put, leaseGrant, deleteRange, authEnable, downgradeInfoSet } = young;
   const same = [put, leaseGrant, deleteRange, authEnable, downgradeInfoSet, "", "ff"].map((digits) =>
     entry(fromHex(digits)),
@@ -93,7 +93,7 @@ test("3.6 is the first release that cannot read v2 requests", () => {
     assert.notEqual(inForm(old.v2Version, release), old.v2Version);
 });
 
-test("a query that 3.4 does not support reaches it as a read, and converts back unchanged", () => {
+test("authStatus, which 3.4 does not support, reaches it wrapped in a range request, and decodes to the original request", () => {
   const asked = toHex(wrapInternalRequest({ headerId: 7n, username: "root", field: "authStatus", raw: EMPTY_BYTES }));
   const carried = inForm(asked, "3.4.23");
   assert.equal(peekInternalRequest(fromHex(carried)).field, "range");

@@ -6,7 +6,7 @@ import { readLogRequest } from "./log-request.ts";
 const text = (value: string) => new TextEncoder().encode(value);
 const ids = [0n, 1n, 127n, 128n, 2n ** 63n, 2n ** 64n - 1n];
 
-test("a bare request of v2 is recognised, whatever its method, id and content", () => {
+test("readLogRequest() recognises an unwrapped v2 request, whatever its method, ID and content", () => {
   for (const id of ids) {
     for (const method of ["PUT", "POST", "DELETE", "QGET", "SYNC", "CAS", "", "JUMP", "put"]) {
       const request = Request.create({ id, method, path: "/1/a", val: "\u0012\u0003PUT", time: 7n });
@@ -15,7 +15,7 @@ test("a bare request of v2 is recognised, whatever its method, id and content", 
   }
 });
 
-test("a request of v3 is left encoded", () => {
+test("readLogRequest() returns the field and ID of a v3 request, even if its content resembles a v2 request", () => {
   const raw = PutRequest.encode(PutRequest.create({ key: text("PUT"), value: text("\u0008\u0012\u0003PUT") }));
   for (const headerId of ids.slice(1)) {
     const read = readLogRequest(wrapInternalRequest({ headerId, field: "put", raw }));

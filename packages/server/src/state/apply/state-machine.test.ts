@@ -43,7 +43,7 @@ test("range and downgradeVersionTest entries, which etcd may propose, change not
   }
 });
 
-test("a downgrade requested at a Go member is recorded here", () => {
+test("a downgradeInfoSet entry from Go etcd sets the membership's downgrade target", () => {
   const { membership, machine } = fixture();
   machine.apply({ data: fromHex(recordedEntries["3.7.1"].downgradeInfoSet), index: 1 });
   assert.deepEqual(membership.downgrade, { enabled: true, targetVersion: "3.6.0" });

@@ -20,7 +20,7 @@ function create(): { backend: MemoryBackend; store: AuthStore } {
   return { backend, store: new AuthStore({ backend }) };
 }
 
-/** With users `u` and `root`, and role `r`. */
+/** Returns a store with the users `u` and `root`, and the role `r`. */
 function populated(): { backend: MemoryBackend; store: AuthStore } {
   const made = create();
   for (const name of ["u", "root"]) made.store.addUser(name, { password: hash, noPassword: false });
@@ -60,7 +60,7 @@ test("enabling auth requires a root user with the root role, which then cannot b
   assert.equal(store.deleteUser("root"), undefined);
 });
 
-test("a rejected change leaves everything unchanged, including the auth revision", () => {
+test("invalid user, role and permission changes return etcd's errors, and leave the auth revision unchanged", () => {
   const { store } = populated();
   const { revision } = store;
   const refusals = [
@@ -147,7 +147,7 @@ test("a user's permissions follow from their current roles", () => {
   assert.equal(store.permissionsOf("nobody"), undefined);
 });
 
-test("names sort by their bytes, whatever their characters and length, and survive a restart", () => {
+test("user names sort by their bytes, whatever their characters and length, and survive a restart", () => {
   const name = fc.string({ unit: "binary", minLength: 1, maxLength: 5 });
   const long = fc.integer({ min: 1970, max: 2100 }).map((length) => "x".repeat(length));
   fc.assert(
@@ -164,7 +164,7 @@ test("names sort by their bytes, whatever their characters and length, and survi
   );
 });
 
-test("a name that etcd's store could not hold is refused", () => {
+test("a user or role name of 40,000 bytes, too long for etcd's store, is refused", () => {
   const { store } = create();
   assert.equal(store.addUser("x".repeat(40_000), { password: hash, noPassword: false }), "invalidAuthMgmt");
   assert.equal(store.addRole("x".repeat(40_000)), "invalidAuthMgmt");

@@ -44,7 +44,7 @@ test("using a lease needs permission for exactly the keys that it has now", () =
   }
 });
 
-test("the keys of a lease that lie within one permission are checked at once", (t) => {
+test("1,000 keys of a lease that lie within one permission are authorized with a single check", (t) => {
   const { leases, permissions, refusal } = fixture();
   for (let at = 0; at < 1000; at++) leases.attach(1n, keyBytes(`c${at}`));
   const allows = t.mock.method(permissions, "allows");

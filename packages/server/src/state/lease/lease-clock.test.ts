@@ -18,7 +18,7 @@ function fixture() {
   return { clock, pause, run };
 }
 
-test("a pause of the process does not count, also when a renewal is handled before the next tick", () => {
+test("the lease clock advances only 200 ms during a process pause of a minute, even if it is read before the next tick", () => {
   const { clock, pause, run } = fixture();
   run(1000);
   pause(60_000);
@@ -28,7 +28,7 @@ test("a pause of the process does not count, also when a renewal is handled befo
   assert.equal(clock.nowMs(), 2200);
 });
 
-test("the time in which a renewal waits for the disk or the quorum does not count", async () => {
+test("the lease clock advances only 200 ms while a renewal waits 5 s for the disk or the quorum", async () => {
   const { clock, run } = fixture();
   let end = () => {};
   const waited = clock.during(

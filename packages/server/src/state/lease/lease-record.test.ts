@@ -4,7 +4,7 @@ import { DecodeError } from "@etcd-ts/proto";
 import fc from "fast-check";
 import { decodeLeaseRecord, encodeLeaseRecord, leaseKey } from "./lease-record.ts";
 
-test("a lease record has etcd's bytes", () => {
+test("a lease record is encoded to the same bytes as in etcd", () => {
   const bytes = encodeLeaseRecord({ id: 1001n, ttl: 60, remainingTtl: 0 });
   assert.deepEqual([...bytes], [0x08, 0xe9, 0x07, 0x10, 60]);
   const negative = encodeLeaseRecord({ id: -7n, ttl: 300, remainingTtl: 5 });

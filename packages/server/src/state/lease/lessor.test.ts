@@ -45,7 +45,7 @@ describe("grant()", () => {
     assert.equal(minLeaseTtl({ electionTicks: 5, tickMs: 10 }), 1);
   });
 
-  test("a chosen id is positive, above 2^32 and free", () => {
+  test("chooseLeaseId() returns an unused ID between 2^32 and 2^63", () => {
     const random = new SeededRandom(1);
     const seen = new Set<bigint>();
     for (let i = 0; i < 1000; i++) seen.add(chooseLeaseId(random, (id) => seen.has(id)));

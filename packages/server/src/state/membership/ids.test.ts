@@ -28,7 +28,7 @@ const observed = [
   },
 ];
 for (const { initialCluster, token, ids, clusterId } of observed)
-  test(`ids of ${initialCluster} are those of etcd`, () => {
+  test(`the member and cluster IDs for ${initialCluster} match etcd's`, () => {
     const cluster = parseInitialCluster(initialCluster);
     assert.ok(cluster.ok);
     const bootstrap = bootstrapCluster(cluster.value, token);
@@ -53,7 +53,7 @@ test("ids print in hexadecimal without leading zeros and read back", () => {
   for (const text of ["", "g", "-1", "0x1", "12345678901234567"]) assert.equal(parseId(text), undefined);
 });
 
-test("sha1Prefix64() is the start of SHA-1", () => {
+test("sha1Prefix64() returns the first 64 bits of the SHA-1 digest", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (message) => {
       const expected = createHash("sha1").update(message).digest().readBigUInt64BE(0);

@@ -14,7 +14,7 @@ function parsed(text: string) {
   return cluster.value;
 }
 
-test("a name may repeat, and empty parts are skipped", () => {
+test("a member name may repeat in --initial-cluster, and empty list items are skipped", () => {
   assert.equal(
     formatInitialCluster(parsed("b=http://b:1,,a=http://z:1,a=http://y:1,")),
     "a=http://y:1,a=http://z:1,b=http://b:1",
@@ -71,14 +71,14 @@ const bootstraps: readonly (readonly [string, string, ReturnType<typeof local>, 
   ],
 ];
 for (const [name, text, member, error] of bootstraps)
-  test(`bootstrap: ${name}`, () => assert.equal(checkBootstrap(parsed(text), member), error));
+  test(`checkBootstrap() of the flags: ${name}`, () => assert.equal(checkBootstrap(parsed(text), member), error));
 
-test("joining leaves the comparison of URLs to the cluster's members", () => {
+test("checkJoin() requires the member's name in the initial cluster, but does not compare its peer URLs", () => {
   assert.equal(checkJoin(parsed("a=http://a:1,b=http://b:1"), local("b", "http://other:1")), undefined);
   assert.match(checkJoin(parsed("a=http://a:1"), local("b"))!, /couldn't find local name/);
 });
 
-test("two members with the same addresses would have the same id", () => {
+test("bootstrapCluster() rejects two members with the same peer URLs, because they would have the same ID", () => {
   const bootstrap = bootstrapCluster(parsed("a=http://a:1,b=http://a:1"), "t");
   assert.ok(!bootstrap.ok);
   assert.match(bootstrap.error, /^member exists with identical ID [0-9a-f]+$/);

@@ -22,7 +22,7 @@ test("the JSON matches Go's: fields in order, empty ones omitted, and IDs at ful
   );
 });
 
-test("the same characters are escaped as in Go", () => {
+test("encodeMember() escapes the same characters as Go's JSON encoder", () => {
   assert.ok(text(encodeMember({ ...voter, name: '<&>\u2028"' })).includes('"name":"\\u003c\\u0026\\u003e\\u2028\\""'));
 });
 
@@ -46,7 +46,7 @@ test("the member that bootstraps a pre-2.0 cluster is marked, and the JSON of ot
   assert.deepEqual(encodeBootstrapMember(voter, { legacy: false }), encodeMember(voter));
 });
 
-test("corrupt values are reported, not thrown", () => {
+test("decodeMember() returns an error for invalid JSON, a wrong ID or a wrong field type, and does not throw", () => {
   const reason = (value: string) => {
     const member = decodeMember(bytes(value), 1n);
     assert.ok(!member.ok);

@@ -97,7 +97,7 @@ test("attributes of a removed member are ignored, and those of an unknown member
   assert.throws(() => membership.setAttributes(2n, { name: "x", clientUrls: [] }), /never a member/);
 });
 
-test("any history is the same after a restart, and agrees with a naive model", () => {
+test("after any sequence of changes, the membership matches a naive model, also after a restart", () => {
   const id = fc.bigInt({ min: 1n, max: 6n });
   const change: fc.Arbitrary<MembershipChange> = fc.oneof(
     fc.record({
@@ -144,7 +144,7 @@ test("version and downgrade survive a restart", () => {
   assert.deepEqual(open().downgrade, { targetVersion: "3.6.0", enabled: true });
 });
 
-test("damaged data is reported with bucket and key", () => {
+test("corrupt membership data throws MembershipCorruptionError with the bucket and key", () => {
   const broken = (bucket: "members" | "members_removed" | "cluster", key: string) => {
     const { backend, open } = start();
     backend.put(bucket, bytes(key), bytes("?"));

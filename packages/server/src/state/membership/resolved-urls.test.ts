@@ -25,27 +25,27 @@ const same: readonly (readonly [string, string[], string[]])[] = [
   ["a name and its address", ["http://m1:2380"], ["http://10.0.0.1:2380"]],
   ["two names of one address", ["http://m1:2380"], ["http://also:2380"]],
   ["IPv6", ["http://six:2380"], ["http://[fd00::1]:2380"]],
-  ["IPv6 at length", ["http://[FD00:0:0::1]:2380"], ["http://[fd00::1]:2380"]],
+  ["an uncompressed IPv6 address", ["http://[FD00:0:0::1]:2380"], ["http://[fd00::1]:2380"]],
 ];
 for (const [name, left, right] of same)
-  test(`the same: ${name}`, async () => assert.equal(await compare(left, right), undefined));
+  test(`resolved URLs are equal: ${name}`, async () => assert.equal(await compare(left, right), undefined));
 
 const different: readonly (readonly [string, string[], string[], string])[] = [
   ["ports", ["http://m1:1"], ["http://10.0.0.1:2"], 'resolved urls: "http://10.0.0.1:1" != "http://10.0.0.1:2"'],
   ["schemes", ["http://m1:1"], ["https://m1:1"], 'resolved urls: "http://10.0.0.1:1" != "https://10.0.0.1:1"'],
-  ["how many", ["http://a:1"], ["http://a:1", "http://b:1"], 'len(["http://a:1"]) != len(["http://a:1" "http://b:1"])'],
+  ["the number of URLs", ["http://a:1"], ["http://a:1", "http://b:1"], 'len(["http://a:1"]) != len(["http://a:1" "http://b:1"])'],
   ["localhost", ["http://localhost:1"], ["http://m1:1"], 'resolved urls: "http://localhost:1" != "http://10.0.0.1:1"'],
   [
-    "a name nobody knows, after 30 seconds",
+    "a name that does not resolve",
     ["http://gone:1"],
     ["http://m1:1"],
     'failed to resolve "http://gone:1" (lookup gone: no such host)',
   ],
 ];
 for (const [name, left, right, reason] of different)
-  test(`different: ${name}`, async () => assert.equal(await compare(left, right), reason));
+  test(`resolved URLs differ: ${name}`, async () => assert.equal(await compare(left, right), reason));
 
-test("names are resolved concurrently and retried, and an unresolvable name is kept as it is", async () => {
+test("resolveUrls() resolves names concurrently with retries, and omits and reports those that do not resolve", async () => {
   const clock = new FakeClock();
   let tries = 0;
   const address = async (host: string) => {

@@ -26,7 +26,7 @@ test("unix sockets are named by host and path together, as in etcd", () => {
   assert.equal(accepted("unixs://tmp/s:0").path, "tmp/s:0");
 });
 
-test("the scheme is compared and printed in lower case", () => assert.equal(accepted("HTTP://a:1").text, "http://a:1"));
+test("a URL's scheme is normalized to lower case", () => assert.equal(accepted("HTTP://a:1").text, "http://a:1"));
 
 const refusals: readonly (readonly [string, string])[] = [
   ["", "URL scheme must be http, https, unix, or unixs: "],
@@ -44,9 +44,9 @@ const refusals: readonly (readonly [string, string])[] = [
   ["http://a:1\n", 'parse "http://a:1\\n": net/url: invalid control character in URL'],
 ];
 for (const [text, error] of refusals)
-  test(`refused: ${JSON.stringify(text)}`, () => assert.deepEqual(parseUrl(text), { ok: false, error }));
+  test(`parseUrl() rejects ${JSON.stringify(text)}`, () => assert.deepEqual(parseUrl(text), { ok: false, error }));
 
-test("lists are trimmed, sorted and never empty", () => {
+test("parseUrls() trims and sorts the URLs, and rejects an empty list", () => {
   const parsed = parseUrls([" http://b:1", "http://a:1 "]);
   assert.ok(parsed.ok);
   assert.deepEqual(

@@ -21,7 +21,7 @@ function storeOf(shape: { revisions: number; eventsEach: number; valueBytes: num
   return store;
 }
 
-/** All history in parts; how many revisions each part held. */
+/** Reads the whole history with repeated calls, and returns the number of revisions that each call returned. */
 function partsOf(store: MvccStore): number[] {
   const counts: number[] = [];
   let next = 2;
@@ -55,6 +55,6 @@ test("history() leaves out the events of a very large revision, which eventsFrom
   );
 });
 
-test("history() reads as many small values as were requested", () => {
+test("history() of small values stops at the limit, and leaves the last, possibly incomplete revision for the next call", () => {
   assert.deepEqual(partsOf(storeOf({ revisions: 1000, eventsEach: 1, valueBytes: 10 })), [511, 489]);
 });

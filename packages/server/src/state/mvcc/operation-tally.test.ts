@@ -37,7 +37,7 @@ function counted(call: (store: MvccStore) => unknown): number[] {
   return read().map((value, i) => value - before[i]!);
 }
 
-test("a put counts the bytes of its key and value, and a read of the previous version", () => {
+test("the metrics count a put with the bytes of its key and value, and with prevKv also a range and a transaction", () => {
   const put = PutRequest.create({ key, value: bytes("12345") });
   assert.deepEqual(
     counted((store) => applyPut(store, put, { leases })),
@@ -73,7 +73,7 @@ test("compares count as ranges, and several reads or several writes each count a
   );
 });
 
-test("a read counts once, however it is read", () => {
+test("range() and openRange() each count as one range in the metrics", () => {
   assert.deepEqual(
     counted((store) => store.range(RangeRequest.create({ key }))),
     [1, 0, 0, 0, 0],

@@ -208,7 +208,7 @@ const txnCommand = arbitraryTxn.map(
     },
 );
 
-/** The same transaction read a key or two at a time. */
+/** Runs a read-only transaction in slices of at most two keys, and returns its response. */
 function inSlices(reading: TxnReading | Failure): TxnResponse | Failure {
   if (isFailure(reading)) return reading;
   while (!reading.done) assert.equal(reading.step({ bytesMax: 10, keysMax: 2 }), undefined);

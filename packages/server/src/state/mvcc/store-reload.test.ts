@@ -9,7 +9,7 @@ import { applyPut, isFailure, MvccStore, type RangeCursor } from "./index.ts";
 
 const noLeases = { exists: () => false, attach() {}, detach() {} };
 const everything = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
-/** More than one slice of a hash. */
+/** Enough keys that hashing them takes more than one slice. */
 const keys = 600;
 
 function openStore() {
@@ -112,7 +112,7 @@ test("a hash interrupted by a snapshot is that of the new store, not of a mixtur
   }
 });
 
-test("a reload that was prepared reads no record, and finds every key", async (t) => {
+test("after prepareReload(), reload() does not scan the backend, and every key is found", async (t) => {
   const { backend, clock, store, leader, install } = await behindLeader({ compacted: false });
   const view = leader.backend.view();
   await store.prepareReload(view);

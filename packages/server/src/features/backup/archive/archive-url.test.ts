@@ -31,7 +31,7 @@ test("an S3 URL has a bucket, a prefix and optional settings", () => {
   assert.equal((parseArchiveUrl("s3://b") as { prefix: string }).prefix, "");
 });
 
-test("an invalid mode, proxy or encryption is rejected by name", () => {
+test("a file URL may set a mode, and the error for an invalid mode, proxy or encryption setting names the parameter", () => {
   assert.deepEqual(parseArchiveUrl("file:///a?b/?mode=0640"), {
     kind: "folder",
     url: "file:///a?b",

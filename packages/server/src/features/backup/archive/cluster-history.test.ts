@@ -24,7 +24,7 @@ test("a revision is read from the cluster's timeline, or from an ancestor up to 
   }
 });
 
-test("a clone with the same cluster ID, and another cluster, are unrelated", () => {
+test("timelineOfCluster() throws UnrelatedArchiveError for a clone with the same cluster ID, and for another cluster", () => {
   const wanted = { cluster: { id: 0xan, timeline: "a/first" }, revision: 7, timeline: undefined };
   assert.equal(timelineOfCluster(all, wanted), "a/first");
   assert.throws(() => timelineOfCluster(all, { ...wanted, timeline: "a/clone" }), unrelated);

@@ -162,7 +162,7 @@ for (const keysPerLeaf of [128, leafKeysMax]) {
   });
 }
 
-test("KeyIndex accepts keys of any length, up to a megabyte", () => {
+test("KeyIndex stores and finds keys of 2 to 100,000 bytes", () => {
   const index = new KeyIndex();
   const keys = Array.from({ length: 200 }, (_, n) => new Uint8Array(n % 10 === 0 ? 100_000 : n + 1).fill(n));
   keys.forEach((key, n) => {
@@ -182,7 +182,7 @@ test("a compaction does not merge leaves of long keys beyond the byte limit", ()
   for (const start of keys) assert.ok(index.runAt({ start }).leaf.arenaUsed <= leafArenaBytesMax + start.length);
 });
 
-test("KeyIndex remembers a thousand changes of one key and finds each by revision", () => {
+test("KeyIndex finds each of 4,999 changes of one key by revision, and compacts them in bounded slices", () => {
   const index = new KeyIndex();
   const hot = Uint8Array.of(1);
   for (let main = 2; main < 10_000; main += 2) {

@@ -55,7 +55,7 @@ test("RestoreBatch is limited by its number of changes and by the size of their 
   assert.equal(batch.count, 131_072);
 });
 
-test("RestoreBatch orders many changes of keys that differ only in trailing zeros or far behind their first bytes", () => {
+test("RestoreBatch orders many changes of keys that differ only in trailing zeros or after a long common prefix", () => {
   const keys = Array.from({ length: 600 }, (_, n) => {
     const zeros = new Array<number>((n * 7) % 11).fill(0);
     return Uint8Array.of(n % 2, ...zeros, ...(n % 3 === 0 ? [] : [1, 2, 3, 4, 5, n % 5]));

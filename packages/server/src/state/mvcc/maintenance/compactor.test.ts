@@ -124,7 +124,7 @@ test("a tombstone at exactly the compacted revision is kept for its watchers, an
   assert.equal(store.history(1, revision, 10).length, 0);
 });
 
-test("waiting for a compaction ends when it is stopped, for example by a leader's snapshot", async () => {
+test("a compaction's `done` promise rejects with stopped if the store is reloaded, for example from a leader's snapshot", async () => {
   const { store } = openOn(new MemoryDisk());
   for (let n = 0; n < 10; n++) put(store, "a", `${n}`);
   const compactions = [store.compact(5), store.compact(8)];
@@ -135,7 +135,7 @@ test("waiting for a compaction ends when it is stopped, for example by a leader'
   }
 });
 
-test("a compaction of a single slice reports its pause", async () => {
+test("a compaction of a single slice records one sample in the pause duration metric", async () => {
   const { clock, metrics, store } = openOn(new MemoryDisk());
   for (let n = 0; n < 10; n++) put(store, "a", `${n}`);
 
@@ -195,7 +195,7 @@ test("records are deleted in revision order, a bounded number per commit, and no
   );
 });
 
-test("a backlog of compactions is processed without hashes, and the store reports compacting until it is empty", async () => {
+test("a backlog of eight compactions computes only four hashes, and isCompacting is true until all are done", async () => {
   const { clock, backend, store } = openOn(new MemoryDisk());
   for (let n = 0; n < 8; n++) put(store, "a");
   for (let revision = 2; revision <= 9; revision++) store.compact(revision);

@@ -15,7 +15,7 @@ function openStore() {
   return { clock, store: MvccStore.open(parts) };
 }
 
-/** Makes the changes that etcd 3.4.23 was given when the hashes below were recorded. */
+/** Applies the same writes that produced the etcd 3.4.23 hashes recorded below. */
 function fill(store: MvccStore): void {
   for (const [key, value] of ["a=1", "b=2", "a=3", "c=4"].map((pair) => pair.split("="))) {
     applyPut(store, PutRequest.create({ key: bytes(key!), value: bytes(value!) }), { leases });

@@ -28,7 +28,7 @@ async function settled<T>(promise: Promise<T>, clock: FakeClock): Promise<T> {
   return promise;
 }
 
-test("hashStore() differs when any bucket differs: a lease, a user, the v2 tree as well as a key", async () => {
+test("hashStore() changes when a record of any bucket is modified, deleted or added", async () => {
   const hashes = new Set([await hashOf()]);
   for (const bucket of Object.values(buckets)) {
     hashes.add(await hashOf((backend) => backend.put(bucket, bytes("k"), bytes("w"))));

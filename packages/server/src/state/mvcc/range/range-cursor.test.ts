@@ -54,7 +54,7 @@ test("a slice exceeds its byte limit by at most one record, also when it filters
   }
 });
 
-test("visited key-values equal those that would have been returned", () => {
+test("visit() passes its callback the same key-values that next() returns", () => {
   const store = storeOf(20, 50);
   for (const keysOnly of [false, true]) {
     const kept = open(store, { keysOnly }).next({ bytesMax: 10_000, keysMax: 100 });

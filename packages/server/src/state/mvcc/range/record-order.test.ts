@@ -5,12 +5,12 @@ import fc from "fast-check";
 import { compareBytes } from "../../../lib/bytes.ts";
 import { type Candidate, candidateComparison, recordOrder } from "./record-order.ts";
 
-/** Values whose common prefix is about as long as the head that a candidate keeps. */
+/** Values whose common prefix is about as long as the leading bytes that a sort `Candidate` keeps in memory. */
 const value = fc
   .tuple(fc.integer({ min: 120, max: 136 }), fc.uint8Array({ maxLength: 3 }))
   .map(([length, end]) => Uint8Array.from([...new Uint8Array(length), ...end]));
 
-test("candidates are ordered by their full values, however long their common prefix", () => {
+test("sorting by value compares the full values, however long their common prefix", () => {
   fc.assert(
     fc.property(fc.array(value, { maxLength: 12 }), fc.boolean(), (values, descending) => {
       const records = values.map((one) => KeyValue.encode(KeyValue.create({ value: one })));

@@ -26,8 +26,8 @@ const cases: { name: string; success: RequestOp[]; failure?: RequestOp[]; expect
   { name: "a put and a delete of one key", success: [put("a"), del("a")], expected: "duplicateKey" },
   { name: "a put inside a deleted interval", success: [del("a", "c"), put("b")], expected: "duplicateKey" },
   { name: "a put at the end of a deleted interval", success: [del("a", "c"), put("c")], expected: undefined },
-  { name: "a put behind a delete from a key on", success: [del("a", "\0"), put("zz")], expected: "duplicateKey" },
-  { name: "a put before a delete from a key on", success: [del("b", "\0"), put("a")], expected: undefined },
+  { name: "a put inside an open-ended delete range", success: [del("a", "\0"), put("zz")], expected: "duplicateKey" },
+  { name: "a put below an open-ended delete range", success: [del("b", "\0"), put("a")], expected: undefined },
   { name: "a put and a delete of everything", success: [put("a"), del("\0", "\0")], expected: "duplicateKey" },
   { name: "a put inside an inverted interval", success: [del("c", "a"), put("b")], expected: undefined },
   { name: "overlapping deletes", success: [del("a", "c"), del("b"), del("\0", "\0")], expected: undefined },
@@ -72,7 +72,7 @@ const cases: { name: string; success: RequestOp[]; failure?: RequestOp[]; expect
 ];
 
 for (const { name, success, failure = [], expected } of cases) {
-  test(`checkTxn() checks ${name}: ${expected ?? "fine"}`, () => {
+  test(`checkTxn() of ${name}: ${expected ?? "fine"}`, () => {
     assert.equal(checkTxn(TxnRequest.create({ success, failure }))?.error, expected);
   });
 }

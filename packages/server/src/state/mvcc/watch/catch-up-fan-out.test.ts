@@ -22,7 +22,7 @@ test("many streams that resume together are served a few per turn, and each gets
   assert.ok(Math.max(...eventsPerTurn) <= 30, String(eventsPerTurn));
 });
 
-test("a replay of history is queued with the long reads, but events written since then are not", () => {
+test("events from before a watch's creation are replayed through queueReplay, and later events are sent without it", () => {
   const fixture = new WatchFixture({ sliceEvents: 1 });
   const slices: (() => void)[] = [];
   const client = fixture.client({ queueReplay: (slice) => slices.push(slice) });

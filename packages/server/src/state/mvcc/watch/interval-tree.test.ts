@@ -57,7 +57,7 @@ test("removing a member from an interval that it is not in fails", () => {
   assert.throws(() => tree.remove({ start: "a", end: "c" }, 2), /not in this interval/);
 });
 
-test("a hundred thousand ascending intervals do not make the tree deep", () => {
+test("an interval tree finds a key after 100,000 intervals were added in ascending order", () => {
   const tree = new IntervalTree<number>();
   for (let i = 0; i < 100_000; i++) {
     const start = String.fromCharCode(i >> 16, (i >> 8) & 255, i & 255);

@@ -151,7 +151,7 @@ test("watchers share the reading of a large revision, and each gets only its key
   assert.ok(member.readsPerTurn.reduce((sum, count) => sum + count) < 2.1 * manySmall.keys);
 });
 
-test("a large event for many streams is not copied for all of them at once", async () => {
+test("a large event for 200 streams is sent to only 20 of them at once, and to the others in later turns", async () => {
   const member = new Member({ keys: 1, valueBytes: 1 });
   const clients = Array.from({ length: 200 }, () => member.watch("k"));
   member.put("k1", new Uint8Array(200_000));

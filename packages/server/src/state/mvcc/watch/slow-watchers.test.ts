@@ -66,7 +66,7 @@ describe("slow watchers", () => {
     assert.deepEqual(client.seen(), [{ rev: 0, canceled: true, compactRevision: 8 }]);
   });
 
-  test("events that no longer fit in memory are read again", () => {
+  test("events that exceed a paused client's buffer are read again from the history when it resumes", () => {
     const store = new WatchFixture();
     const client = store.client();
     client.create("a");

@@ -1,4 +1,4 @@
-/** The memory of events that wait for a paused stream. */
+/** Tests that events buffered for a paused stream do not retain the buffers they came from. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { changeOf, WatchFixture } from "./testing/watch-fixture.ts";

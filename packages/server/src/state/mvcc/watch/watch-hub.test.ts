@@ -334,7 +334,7 @@ describe("watches that start at a past or future revision", () => {
     ]);
   });
 
-  test("after a snapshot every watcher resumes at its revision, or is notified of compaction", () => {
+  test("after a snapshot is restored, a watcher receives the events that it missed, and then live events", () => {
     const store = new WatchFixture();
     const client = store.client();
     const slow = store.client();

@@ -53,7 +53,7 @@ type Create = Extract<Step, { do: "create" }>;
 interface Expected {
   readonly request: Create;
   readonly start: number;
-  /** Events received so far, in short. */
+  /** Events received so far, in the text form of `inShort`. */
   got: string[];
   lastRevision: number;
   /** Whether the last response was a fragment with more to follow. */
