@@ -108,7 +108,7 @@ const refused: readonly (readonly [string, readonly string[], RegExp])[] = [
     ["http://nobody:1"],
     /^cannot join the cluster through http:\/\/nobody:1: http:\/\/nobody:1: connect ECONNREFUSED$/,
   ],
-  ["the only peer is the member itself", ["http://c:1"], /^cannot join the cluster through http:\/\/c:1: that is this machine$/],
+  ["it is its own only peer", ["http://c:1"], /^cannot join the cluster through http:\/\/c:1: that is this machine$/],
   ["the peer is a standby", ["http://standby:1"], /http:\/\/standby:1 is not an etcd peer URL, or that machine/],
   ["the peer is not etcd", ["http://other:1"], /http:\/\/other:1 is not an etcd peer URL$/],
 ];

@@ -178,7 +178,7 @@ const refusals: readonly (readonly [string, () => Promise<string>, string])[] = 
   ["a size that is not a number", () => new Fixture("three").join(1n), "discovery: size key is bad"],
   ["a size below one", () => new Fixture("-1").join(1n), "discovery: size key is bad"],
   ["size zero", () => new Fixture("0").join(1n), "discovery: size key is bad"],
-  ["an invalid discovery URL", () => new Fixture("1").join(1n, { url: "::bad" }), 'parse "::bad": invalid discovery URL'],
+  ["a bad discovery URL", () => new Fixture("1").join(1n, { url: "::bad" }), 'parse "::bad": invalid discovery URL'],
   ["no token", () => new Fixture("1").join(1n, { url: "http://s/" }), 'parse "http://s/": invalid discovery URL'],
   [
     "an HTML response",

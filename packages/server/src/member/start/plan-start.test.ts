@@ -143,7 +143,7 @@ const refusals: readonly (readonly [string, Partial<MemberOptions>, Start, strin
     {},
     'error setting up initial cluster: URL scheme must be http, https, unix, or unixs: ; name "a,b" must not contain ",", a separator in initial-cluster: change name in the config file, or --name',
   ],
-  ["its name is not in --initial-cluster", { name: "z" }, {}, `couldn't find local name "z" in the initial cluster configuration`],
+  ["its name is not listed", { name: "z" }, {}, `couldn't find local name "z" in the initial cluster configuration`],
   [
     "--initial-cluster is empty",
     { initialCluster: "" },
