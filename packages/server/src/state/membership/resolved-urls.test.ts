@@ -33,7 +33,7 @@ for (const [name, left, right] of same)
 const different: readonly (readonly [string, string[], string[], string])[] = [
   ["ports", ["http://m1:1"], ["http://10.0.0.1:2"], 'resolved urls: "http://10.0.0.1:1" != "http://10.0.0.1:2"'],
   ["schemes", ["http://m1:1"], ["https://m1:1"], 'resolved urls: "http://10.0.0.1:1" != "https://10.0.0.1:1"'],
-  ["URL count", ["http://a:1"], ["http://a:1", "http://b:1"], 'len(["http://a:1"]) != len(["http://a:1" "http://b:1"])'],
+  ["count", ["http://a:1"], ["http://a:1", "http://b:1"], 'len(["http://a:1"]) != len(["http://a:1" "http://b:1"])'],
   ["localhost", ["http://localhost:1"], ["http://m1:1"], 'resolved urls: "http://localhost:1" != "http://10.0.0.1:1"'],
   [
     "a name that does not resolve",
