@@ -106,7 +106,9 @@ for (const threads of [0, 1]) {
   });
 }
 
-test("members whose certificates have only a URI SAN form a cluster, and --peer-cert-allowed-uri rejects other peers", { skip }, async (t) => {
+test("members whose certificates have only a URI SAN form a cluster, and --peer-cert-allowed-uri rejects other peers", {
+  skip,
+}, async (t) => {
   const dir = await makeCertificates(t, ["member", "app", "twoUris", "longerId"]);
   const flags = [`--peer-cert-allowed-uri=${member}`];
   const cluster = await ProcessCluster.start(2, { peerTls: tlsFilesIn(dir, "member"), flags });

@@ -61,20 +61,24 @@ test("under any leader, each member accepts writes, publishes its URL, and has t
   assert.deepEqual(members.map(({ name }: ClusterMember) => name).sort(), ["etcd1", "etcd2", "ours"]);
 });
 
-test("the etcd-ts leader's corruption checks raise no alarm against Go members during writes and compactions", options, async () => {
-  await cluster.lead(ours());
-  const done = Object.keys(checks);
-  const roundsOf = (message: string) => ours().process!.output.split(`"${message}"`).length;
-  const before = done.map(roundsOf);
-  for (let at = 0; done.some((message, i) => roundsOf(message) < before[i]! + 5); at++) {
-    const { client } = cluster.members[at % 3]!;
-    await client.call("KV.Put", { key: Buffer.from(`compared ${at % 10}`) });
-    const { header } = await client.call("KV.DeleteRange", { key: Buffer.from(`compared ${(at * 7) % 10}`) });
-    if (at % 20 === 19) await client.call("KV.Compact", { revision: header.revision - 10 });
-  }
-  const { alarms } = await ours().client.call("Maintenance.Alarm", { action: 0 });
-  assert.deepEqual(alarms, []);
-});
+test(
+  "the etcd-ts leader's corruption checks raise no alarm against Go members during writes and compactions",
+  options,
+  async () => {
+    await cluster.lead(ours());
+    const done = Object.keys(checks);
+    const roundsOf = (message: string) => ours().process!.output.split(`"${message}"`).length;
+    const before = done.map(roundsOf);
+    for (let at = 0; done.some((message, i) => roundsOf(message) < before[i]! + 5); at++) {
+      const { client } = cluster.members[at % 3]!;
+      await client.call("KV.Put", { key: Buffer.from(`compared ${at % 10}`) });
+      const { header } = await client.call("KV.DeleteRange", { key: Buffer.from(`compared ${(at * 7) % 10}`) });
+      if (at % 20 === 19) await client.call("KV.Compact", { revision: header.revision - 10 });
+    }
+    const { alarms } = await ours().client.call("Maintenance.Alarm", { action: 0 });
+    assert.deepEqual(alarms, []);
+  },
+);
 
 test("a v2 write at our member is stored by all, or rejected if the others have no v2 store", options, async () => {
   for (const leader of cluster.members) {

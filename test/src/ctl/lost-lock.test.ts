@@ -31,14 +31,18 @@ async function lastLease(name: string, count: number): Promise<bigint> {
 }
 
 describe("a lock or an election that is lost", { concurrency: true }, () => {
-  test("a revoked lease stops the job and its children, and etcdctl exits with 1 although the job exits with 0", options, async () => {
-    using holder = start("lock", "--ttl=600", "revoked", ...job);
-    await holder.printed(/started/);
-    await client.call(services.Lease.LeaseRevoke, { id: await lastLease("revoked", 1) });
-    assert.equal(await holder.closed, 1);
-    assert.equal(holder.stdout, "started\nterminated\n");
-    assert.match(holder.stderr, /^Error: session expired/);
-  });
+  test(
+    "a revoked lease stops the job and its children, and etcdctl exits with 1 although the job exits with 0",
+    options,
+    async () => {
+      using holder = start("lock", "--ttl=600", "revoked", ...job);
+      await holder.printed(/started/);
+      await client.call(services.Lease.LeaseRevoke, { id: await lastLease("revoked", 1) });
+      assert.equal(await holder.closed, 1);
+      assert.equal(holder.stdout, "started\nterminated\n");
+      assert.match(holder.stderr, /^Error: session expired/);
+    },
+  );
 
   test("deleting the lock's key kills a job that ignores SIGTERM", options, async () => {
     using holder = start(

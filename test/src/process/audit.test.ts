@@ -226,15 +226,19 @@ for (const recipe of ["create", "nocreate", "copytruncate"])
   });
 
 const withFullDevice = { skip: existsSync("/dev/full") ? false : "there is no /dev/full" };
-test("when the audit log's disk is full, gRPC and v2 writes fail, /readyz returns 503, and reads continue", withFullDevice, async (t) => {
-  const { endpoint } = await start(t, ["--audit-log", "/dev/full"]);
-  const putV2 = async () => (await fetch(`http://${endpoint}/v2/keys/k?value=1`, { method: "PUT" })).text();
-  for (const output of await Promise.all([ctl(endpoint, "put first 1"), putV2()]))
-    assert.match(output, /cannot write its audit log/);
-  assert.match(await ctl(endpoint, "put second 1 --command-timeout=1s"), /request refused because/);
-  assert.equal(await ctl(endpoint, "get second"), "");
-  const get = (path: string) => fetch(`http://${endpoint}${path}`);
-  const paths = ["/readyz", "/health", "/readyz?exclude=audit_log", "/livez", "/health?serializable=true"];
-  assert.deepEqual(await Promise.all(paths.map(async (path) => (await get(path)).status)), [503, 503, 200, 200, 200]);
-  assert.match(await (await get("/dashboard/api/cluster")).text(), /"errors":\["cannot write the audit log"\]/);
-});
+test(
+  "when the audit log's disk is full, gRPC and v2 writes fail, /readyz returns 503, and reads continue",
+  withFullDevice,
+  async (t) => {
+    const { endpoint } = await start(t, ["--audit-log", "/dev/full"]);
+    const putV2 = async () => (await fetch(`http://${endpoint}/v2/keys/k?value=1`, { method: "PUT" })).text();
+    for (const output of await Promise.all([ctl(endpoint, "put first 1"), putV2()]))
+      assert.match(output, /cannot write its audit log/);
+    assert.match(await ctl(endpoint, "put second 1 --command-timeout=1s"), /request refused because/);
+    assert.equal(await ctl(endpoint, "get second"), "");
+    const get = (path: string) => fetch(`http://${endpoint}${path}`);
+    const paths = ["/readyz", "/health", "/readyz?exclude=audit_log", "/livez", "/health?serializable=true"];
+    assert.deepEqual(await Promise.all(paths.map(async (path) => (await get(path)).status)), [503, 503, 200, 200, 200]);
+    assert.match(await (await get("/dashboard/api/cluster")).text(), /"errors":\["cannot write the audit log"\]/);
+  },
+);

@@ -22,7 +22,8 @@ function show(format: Format, options: { isHex?: boolean; valuesOnly?: boolean }
 }
 
 test("the simple format prints raw keys and values", () => assert.equal(show("simple"), "a\n\n\udcff\n"));
-test("--hex escapes each byte of a key or value", () => assert.equal(show("simple", { isHex: true }), "\\x61\\x0a\n\\xff\n"));
+test("--hex escapes each byte of a key or value", () =>
+  assert.equal(show("simple", { isHex: true }), "\\x61\\x0a\n\\xff\n"));
 test("valuesOnly omits the keys of a range", () => assert.equal(show("simple", { valuesOnly: true }), "\udcff\n"));
 test("a range rejects the table format", () => assert.equal(show("table"), "table not supported as output format"));
 
