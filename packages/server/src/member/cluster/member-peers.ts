@@ -2,8 +2,14 @@
  * Dispatches incoming peer traffic: Raft messages to the Raft core, and requests to their handlers. Also keeps the network's peer
  * list in sync with the membership.
  */
-import type { Message } from "@etcd-ts/raft";
-import type { PeerNetwork, PeerReceiver, PeerRequest, PeerResponse } from "../../ports/index.ts";
+import { type Message, MessageType } from "@etcd-ts/raft";
+import {
+  forwardTypes,
+  type PeerNetwork,
+  type PeerReceiver,
+  type PeerRequest,
+  type PeerResponse,
+} from "../../ports/index.ts";
 import type { Membership, ReadonlyMember } from "../../state/membership/index.ts";
 import type { EarlyElection } from "../election/early-election.ts";
 import type { RaftControl } from "../raft/raft-control.ts";
@@ -40,7 +46,7 @@ export class MemberPeers implements PeerReceiver {
   handler: ((request: PeerRequest) => Promise<PeerResponse> | undefined) | undefined;
   filter: MessageFilter | undefined;
   readonly #parts: MemberPeersParts;
-  readonly #admits = (message: Message) => this.filter?.admits(message) ?? true;
+  readonly #admits = (message: Message) => !this.#isForeignProposal(message) && (this.filter?.admits(message) ?? true);
 
   constructor(parts: MemberPeersParts) {
     this.#parts = parts;
@@ -104,5 +110,14 @@ export class MemberPeers implements PeerReceiver {
 
   isRemoved(id: bigint): boolean {
     return this.#parts.membership.isRemoved(id);
+  }
+
+  /**
+   * Returns whether a message carries proposals of a sender that is not in the member list, such as a member that has joined a clone
+   * of this cluster. A real member learns its leader from the leader's own messages, so the leader has applied its addition.
+   */
+  #isForeignProposal({ type, from }: Message): boolean {
+    const isProposal = type === MessageType.prop || type === forwardTypes.forward;
+    return isProposal && this.#parts.membership.member(from) === undefined;
   }
 }
