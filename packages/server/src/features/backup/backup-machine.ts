@@ -387,12 +387,13 @@ export class BackupMachine {
     const waiting = recent.stampOf((progress.archivedIndex ?? 0) + 1);
     if (isLast) return waiting !== undefined && progress.archivedIndex !== undefined;
 
+    // A member that lacks pending entries would leave a gap in the archive, so every member that has them goes first.
+    const hasPeers = state.membership.voters.length !== 1;
+    const wouldLeaveGap = progress.archivedIndex !== undefined && recent.hasSkippedAfter(progress.archivedIndex);
+    if (hasPeers && wouldLeaveGap) return stalledMs >= 4 * this.#takeOverMs;
+
     // After an outage, defer to a member that has not restarted: it has more accurate times for the pending entries.
-    const defers =
-      this.#hadOutage &&
-      waiting?.isLate === true &&
-      progress.tail !== undefined &&
-      state.membership.voters.length !== 1;
+    const defers = this.#hadOutage && waiting?.isLate === true && progress.tail !== undefined && hasPeers;
     if (defers) return stalledMs >= 2 * this.#takeOverMs;
     return member.leader.isSelf || stalledMs >= this.#takeOverMs;
   }

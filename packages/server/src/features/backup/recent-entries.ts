@@ -34,6 +34,8 @@ export class RecentEntries {
   #isComplete = true;
   /** The index of the first entry that the oldest timestamp covers. */
   #stampedFrom = 0;
+  /** The index of the last entry that the member skipped by installing a snapshot; 0 if it has skipped none since its start. */
+  #lastSkippedIndex = 0;
 
   constructor(limits: RecentLimits) {
     this.#limits = limits;
@@ -63,6 +65,7 @@ export class RecentEntries {
     if (entries[0]!.index !== this.#lastIndex + 1) {
       while (this.#blocks.length > 0) this.#dropBlock();
       this.#isComplete = false;
+      if (this.#lastIndex > 0) this.#lastSkippedIndex = entries[0]!.index - 1;
     }
 
     for (const entry of entries) {
@@ -76,6 +79,11 @@ export class RecentEntries {
     this.#stamps.push(stamp);
     while (this.#bytes > this.#limits.bytesMax) this.#dropBlock();
     if (this.#stamps.length > this.#limits.stampsMax) this.#thinStamps();
+  }
+
+  /** Returns whether the member has skipped an entry after `index` by installing a snapshot, so that its log lacks that entry. */
+  hasSkippedAfter(index: number): boolean {
+    return this.#lastSkippedIndex > index;
   }
 
   /** Removes the timestamps before `index`, and the blocks that end before it. */
