@@ -31,6 +31,13 @@ const refusedClone: Excuse = {
   message: /is a copy|missing from --initial-advertise-peer-urls/,
 };
 
+/** A member that returns after its clone has taken its place lacks the clone's entries, or finds the clone running. */
+const displacedOriginal: Excuse = {
+  name: "exit of an original whose clone has served in its place",
+  errorClass: Error,
+  message: /was reverted|is a copy|is running under the name/,
+};
+
 /** The incidents by name. Each gets a random machine of production. */
 export const incidents = {
   crash: (world, machine) => machine.crash({ isPowerCut: world.oneIn(2) }),
@@ -170,7 +177,7 @@ function cloneCluster(world: OperationsWorld): Promise<void> {
 
 /**
  * A clone of a member that is stopped or unreachable is indistinguishable from a member that has moved, and may take
- * its place.
+ * its place. So may the clone of a member that has been removed without knowing it: both may join again, and the first one does.
  */
 async function startClones(
   world: OperationsWorld,
@@ -182,16 +189,22 @@ async function startClones(
     const { name, volume } = original;
     const clone = new Machine(world, { name, host: world.newHost(), flags: () => world.flagsFor(peers) });
     clone.volume = volume.copy();
-    clone.expectedExits.push(refusedClone);
+    clone.expectedExits.push(refusedClone, ...original.expectedExits);
     world.strangers.push(clone);
 
-    const isRecorded = original.member?.membership.member(original.member.memberId)?.peerUrls[0] === original.peerUrl;
-    if (isRecorded && canTell(world, original, clone)) continue;
+    if (isRecorded(world, original) && canTell(world, original, clone)) continue;
     world.unnoticedClones.add(clone);
+    original.expectedExits.push(displacedOriginal);
     excuseLaterFork(world, "loss through a clone that started while its original was unreachable");
   }
   for (const clone of world.strangers) clone.start();
   await world.pass(startMs);
+}
+
+/** Returns whether a machine's member is at its recorded URL, and no leader has removed it. */
+function isRecorded({ leaders }: OperationsWorld, { member, peerUrl }: Machine): boolean {
+  if (member?.membership.member(member.memberId)?.peerUrls[0] !== peerUrl) return false;
+  return !leaders.some((leader) => leader.member?.membership.isRemoved(member.memberId));
 }
 
 /** Starts a machine of another cluster with production's `--join` list. */

@@ -66,9 +66,9 @@ export class Ledger {
     this.#excuses = excuses;
   }
 
-  /** Whether any loss has been announced. */
+  /** Whether a loss has been announced, or a blind spot has excused one. */
   get mayFork(): boolean {
-    return this.#announcements.length > 0;
+    return this.#announcements.length > 0 || this.#used.size > 0;
   }
 
   /** The number of writes that have been sent. */
