@@ -1,4 +1,4 @@
-// Four typed rules that Biome does not have; everything else is Biome's.
+// ESLint runs only four type-aware rules that Biome lacks. Biome does all other linting.
 import tseslint from "typescript-eslint";
 
 export default [

@@ -21,7 +21,7 @@ module.exports = function launch(name, { isShortLived = false } = {}) {
 
   if (!isShortLived) {
     setProcessName("etcd");
-    // Tuning changes a V8 flag, so for the same reason it waits until startup is over.
+    // Tuning changes a V8 flag, which makes V8 reject Node's precompiled code, so it waits until startup is over.
     process.once("settled", tuneForServing);
   }
 
@@ -31,7 +31,7 @@ module.exports = function launch(name, { isShortLived = false } = {}) {
 /** Tunes garbage collection for a long-running server. docs/adr/0017-optimizations-must-earn-their-place.md has the measurements. */
 function tuneForServing() {
   // A server keeps each log entry in memory for a while, so its old generation has a high turnover. By default, V8 runs a full
-  // collection whenever it has grown by a third. Letting it grow fourfold costs about 50 MB.
+  // collection whenever the old generation has grown by a third. Letting it grow fourfold costs about 50 MB.
   setFlagsFromString("--heap-growing-percent=300");
 }
 
@@ -40,7 +40,7 @@ function setProcessName(name) {
   const [, script = name, ...args] = process.argv;
   process.title = [basename(script) === name ? script : name, ...args].join(" ");
 
-  // Setting the title has also overwritten the short name (`comm`) with its first 15 bytes.
+  // Setting the title has also overwritten the short name (`comm`) with the title's first 15 bytes.
   try {
     writeFileSync("/proc/self/comm", name);
   } catch {

@@ -7,7 +7,7 @@ for (const signal of ["SIGUSR1", "SIGUSR2", "SIGALRM"]) process.on(signal, () =>
 const nodeOptions = [...process.execArgv, process.env.NODE_OPTIONS ?? ""].join(" ");
 const isDebugged = /--inspect(-brk|-wait)?(?![-\w])/.test(nodeOptions);
 
-// Node has already acted on a SIGUSR1 that arrived while it started, and Node 20 has no `--disable-sigusr1`. Another thread requests the
+// Closes an inspector that a SIGUSR1 opened while Node was starting; Node 20 has no `--disable-sigusr1`. Node's signal thread requests the
 // inspector both by an interrupt and through the event loop, so it can open again after the first check.
 if (process.features.inspector && !isDebugged) {
   closeInspector();

@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- backup [--only put|restore --keys N --seconds S --rounds N --url URL --etcdutl GO_ETCDUTL --keep FOLDER]`: the cost of
  * continuous backup for puts, and the time and memory of a restore compared with Go's `etcdutl snapshot restore` of the same state.
- * `--keep` keeps the archive and the snapshot file in a folder, or uses those that are there.
+ * `--keep` keeps the archive and the snapshot file in a folder, or reuses them if the folder already has them.
  */
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -23,7 +23,7 @@ import { targetOf } from "./servers.ts";
 const quota = ["--quota-backend-bytes", String(8 * 2 ** 30)];
 const job = { client: "wire", warmUpSeconds: 1, fill: false };
 
-/** The folder of our binaries, a scratch folder, and the command line. */
+/** The settings of one run: the folder of the etcd-ts binaries, a scratch folder, and the command-line options. */
 interface Run {
   readonly bin: string;
   readonly dir: string;
@@ -80,7 +80,7 @@ async function measureRestore({ bin, dir, options }: Run): Promise<void> {
   );
 }
 
-/** Writes an archive that begins with a snapshot of the keys and changes each once, and a snapshot file of the final state. */
+/** Writes a backup archive (a checkpoint of all keys, then one put to each key), and a snapshot file of the final state. */
 async function fillArchive(
   { bin, dir }: Run,
   { url, file, keyCount }: { url: string; file: string; keyCount: number },
@@ -104,7 +104,7 @@ async function fillArchive(
   rmSync(dataDir, { recursive: true });
 }
 
-/** Runs a command, and samples its CPU time and its memory without mapped files. */
+/** Runs a command. Returns its duration, its stderr, and a summary with its CPU time and peak memory (without mapped files). */
 async function timed(program: string, args: readonly string[]) {
   const startMs = performance.now();
   const child = new Program([program, ...args]);

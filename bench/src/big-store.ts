@@ -1,5 +1,5 @@
 /**
- * The big store: filled with 1,000,000 keys once per server, to measure memory, counts, pages and a restart. Each
+ * Fills each server with 1,000,000 keys, then measures its memory, count-only ranges, paginated ranges and restart time. Each
  * server is measured alone, ours first, so that they do not compete for memory.
  */
 import { rmSync } from "node:fs";
@@ -11,7 +11,7 @@ import { type Binaries, type Effort, type Side, sides, startServer, targetOf } f
 
 type BigStoreName = keyof typeof bigStoreLoads;
 
-/** Measures everything on the big stores of both sides. */
+/** Runs all of `bigStoreLoads` on etcd-ts and on Go etcd, and returns one row per load. */
 export async function measureBigStore(options: { binaries: Binaries; effort: Effort }): Promise<Row[]> {
   const results: Partial<Record<Side, Record<BigStoreName, Measurement>>> = {};
   for (const side of sides) {

@@ -1,12 +1,12 @@
 /**
  * Closed-loop clients, as in etcd's benchmark tool: each waits for its response before the next call. Client k uses
- * connection k modulo their number.
+ * connection k modulo the number of connections.
  */
 import type { LoadClient } from "./load-client.ts";
 import type { Meter } from "./meter.ts";
 import { type Call, keyOf, putRequest, valueOfSize } from "./requests.ts";
 
-/** Coprime to every power of ten, so that its multiples visit each key once, in an order without locality. */
+/** The step between the keys that `fillKeys` puts. It is coprime to every power of ten, so each key is put once, in scattered order. */
 const keyStride = 611_953;
 
 /** Keeps `clients` calls in flight until the returned function is called. */

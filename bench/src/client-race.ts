@@ -14,7 +14,7 @@ interface Racer {
   get(key: string): Promise<unknown>;
 }
 
-/** A client's figures for one load. */
+/** The throughput and CPU time of one client library under one load. */
 export interface RaceResult {
   readonly client: string;
   readonly load: string;

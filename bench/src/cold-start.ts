@@ -27,7 +27,7 @@ export const coldStarts = {
   "restart-3": recover,
 } as const;
 
-/** Starts both servers in turn, `effort.starts` times each. */
+/** Runs the named startup measurement on etcd-ts and Go etcd alternately, `effort.starts` times each, and returns its row. */
 export async function measureColdStart(
   name: keyof typeof coldStarts,
   { binaries, effort }: { binaries: Binaries; effort: Effort },
@@ -70,7 +70,7 @@ async function recover(binary: string): Promise<Measurement> {
   }
 }
 
-/** Unlike `runAll`, does not poll `/health`, which would take CPU time from the members that are measured. */
+/** Starts every member's process. Unlike `runAll`, it does not poll `/health`, which would take CPU time from the members. */
 async function spawnAll(cluster: ProcessCluster): Promise<void> {
   await Promise.all(cluster.members.map((member) => cluster.spawn(member)));
 }

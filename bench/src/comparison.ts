@@ -7,7 +7,7 @@ export interface Comparison {
   readonly etcd: number;
 }
 
-/** Formats a figure with three significant digits, or as a whole number. */
+/** Formats a figure as a whole number from 100 up, with three significant digits from 1 up, and with two below 1. */
 export function brief(value: number): string {
   if (value === 0) return "0";
   return value >= 99.95 ? Math.round(value).toLocaleString("en") : value.toPrecision(value >= 1 ? 3 : 2);

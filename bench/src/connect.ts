@@ -1,4 +1,4 @@
-/** Chooses the generator's client: our own, or Node's as a cross-check. */
+/** Chooses the load generator's gRPC client: our own, or one built on node:http2 as a cross-check. */
 import type { LoadClient } from "./load-client.ts";
 import type { Load } from "./loads.ts";
 import { connectNodeHttp2 } from "./node-http2-client.ts";

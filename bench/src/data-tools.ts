@@ -22,14 +22,14 @@ import {
 
 const valueBytes = 256;
 const folderCount = 10;
-/** `make-mirror` writes one key at a time, so its rate is sampled instead of waiting for its end. */
+/** Maximum time for which the rate of `make-mirror` is sampled. It writes one key at a time, so a full copy would take too long. */
 const mirrorSampleMs = 15_000;
 const targets = { megabytesMax: 256, growthMax: 13, speedupMin: 5, lsSecondsMax: 1 };
 const reportPeakMemory = 'data:text/javascript,process.on("exit",()=>console.error(process.resourceUsage().maxRSS))';
 
 type Costs = Record<"import" | "export" | "diff" | "ls", { readonly seconds: number; readonly megabytes: number }>;
 
-/** Prints the figures, and returns 1 if one misses its target. */
+/** Runs the benchmark and prints its figures. Returns exit code 1 if a figure misses its target. */
 export async function main(args: readonly string[], ownBinary: string): Promise<number> {
   const options = parseOptions(args, ["keys", "go-etcdctl", "exec"]);
   const keyCount = numberOption(options, "keys", 1_000_000);
@@ -103,7 +103,7 @@ function* generateExport(keyCount: number): Generator<string> {
   yield `${piece}{"etcd_export_end":true,"keys":${keyCount}}\n`;
 }
 
-/** Returns keys per second, from the first copied key on. */
+/** Runs `make-mirror`, and returns the number of keys that it copies per second, timed from the first copied key. */
 async function measureMirror(
   goEtcdctl: string,
   { from, to, keyCount }: { from: string; to: string; keyCount: number },

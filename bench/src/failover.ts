@@ -15,10 +15,10 @@ import {
 import { median } from "./median.ts";
 import { startCluster } from "./servers.ts";
 
-/** The number of events of each kind. The names are also the options. */
+/** The number of leader kills, leader freezes and rolling restarts to run. The keys are also the command-line options. */
 export type FailoverCounts = Readonly<Record<"kills" | "freezes" | "restarts", number>>;
 
-/** The writes during all events of one kind. */
+/** The outcome of the writes during all events of one kind, such as all leader kills. */
 export interface FailoverResult extends WriteCounts {
   /** The number and kind of the events, such as "20 leader kills". */
   readonly events: string;
@@ -42,7 +42,7 @@ const scenarios: readonly Scenario[] = [
 const tableHead = `| server | events | acknowledged | failed | applied twice | lost | slowest write, median (s) | slowest write, worst (s) |
 | --- | --- | --- | --- | --- | --- | --- | --- |`;
 
-/** Runs the benchmark and prints its table. Returns 1 if a write to this server failed, was lost or was applied twice. */
+/** Runs the benchmark and prints its table. Returns 1 if a write to etcd-ts failed, was lost or was applied twice. */
 export async function main(args: readonly string[], ourBinary: string): Promise<number> {
   const options = parseOptions(args, ["exec", "etcd", ...scenarios.map(({ name }) => name)]);
   const counts = {

@@ -22,10 +22,10 @@ export interface Job {
   readonly load: Load;
   /** Whether to put every key of the load first. */
   readonly fill: boolean;
-  /** Length of the measuring window; 0 measures the filling itself. */
+  /** Duration of the measurement. If it is 0, the initial puts of all keys are measured instead. */
   readonly seconds: number;
   readonly warmUpSeconds: number;
-  /** The client to use: `node` selects the one on node:http2. */
+  /** The gRPC client to use: `wire` for our own, or `node` for the one built on node:http2. */
   readonly client: string;
 }
 

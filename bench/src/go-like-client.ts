@@ -1,6 +1,6 @@
 /**
  * A connection that behaves like grpc-go, so that a load costs the server as much as real clients do. Each request is a
- * separate write, and a response is followed by a window update and a ping, unless one is in flight. Our own client
+ * separate write, and a response is followed by a window update and a ping, unless a ping is in flight. Our own client
  * batches the requests that one chunk of responses triggers, which gives unrealistically large batches.
  */
 import type { ByteListener, ByteStream, WireClock } from "@etcd-ts/wire";
@@ -17,7 +17,7 @@ export const hastyClock: WireClock = {
   afterTurn: (run) => process.nextTick(run),
 };
 
-/** Starts each call in a separate task, like Go clients that each run in their own goroutine. */
+/** Wraps a client so that it starts each unary call in a separate task, like Go clients that each run in their own goroutine. */
 export function oneByOne(client: LoadClient): LoadClient {
   return { ...client, unary: (path, request, done) => void setImmediate(() => client.unary(path, request, done)) };
 }

@@ -7,7 +7,7 @@ import { connect, type Socket } from "node:net";
 const headEnd = Buffer.from("\r\n\r\n");
 const lastChunk = Buffer.from("\r\n0\r\n\r\n");
 
-/** Called once, with the status and the complete raw response. */
+/** The callback of a request. It is called once, with an error, or with the status and the complete raw response. */
 export type Answered = (error: string | undefined, status: number, response: Buffer) => void;
 
 /** A keep-alive connection for the load generator. Create it with `Http1Connection.open`. */

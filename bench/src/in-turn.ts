@@ -1,6 +1,6 @@
 /** The order in which servers are measured. The last one tends to win, so none may always be last. */
 
-/** Returns the servers in the order of a round, counted from 0: every other round reverses it. */
+/** Returns the servers in the order in which a round measures them: as given in even rounds, and reversed in odd rounds. */
 export function inTurn<Server>(servers: readonly Server[], round: number): readonly Server[] {
   return round % 2 === 0 ? servers : servers.toReversed();
 }

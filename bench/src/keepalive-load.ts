@@ -13,7 +13,7 @@ interface UnderWay {
   readonly startedMs: number;
 }
 
-/** Grants the leases and starts; the returned function stops it. */
+/** Grants one lease per client and starts renewing the leases. Returns a function that stops the load. */
 export async function startKeepAlives(
   connections: readonly LoadClient[],
   { clients, meter }: { clients: number; meter: Meter },

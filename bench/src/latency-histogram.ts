@@ -1,12 +1,12 @@
 /**
- * Latencies in logarithmic buckets: 1 % wide from a microsecond to minutes, so a percentile is read with that error and
+ * A latency histogram with logarithmic buckets, each 1 % wide, from a microsecond to minutes. Percentiles are accurate to 1 %, and
  * recording costs a logarithm and an increment, whatever the number of samples.
  */
 const firstMs = 0.001;
 const growth = Math.log(1.01);
 const bucketCount = 1_900;
 
-/** Counts latencies; percentiles are upper bounds of their bucket. */
+/** A histogram of latencies. A percentile is reported as the upper bound of the bucket that it falls into. */
 export class LatencyHistogram {
   readonly #buckets = new Float64Array(bucketCount);
   #count = 0;

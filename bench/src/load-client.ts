@@ -15,7 +15,7 @@ export interface LoadStream {
 /** One connection, which many logical clients share. */
 export interface LoadClient {
   unary(path: string, request: Uint8Array, done: AnswerHandler): void;
-  /** Opens a stream; `onMessage` gets every message, `onEnd` the reason once when the stream is over. */
+  /** Opens a bidirectional stream. `onMessage` is called for every message, and `onEnd` once, with the reason why the stream ended. */
   bidi(
     path: string,
     handlers: { onMessage: (message: Uint8Array) => void; onEnd: (reason: string) => void },

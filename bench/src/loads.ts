@@ -15,14 +15,14 @@ export function isV2(kind: LoadKind): kind is V2Kind {
   return kind.startsWith("v2-");
 }
 
-/** One load on a fresh server. */
+/** The definition of one benchmark load, which runs on a fresh server. */
 export interface Load {
   readonly name: string;
   readonly about: string;
   readonly kind: LoadKind;
-  /** Connections, shared evenly by the clients. */
+  /** The number of connections, which the clients share evenly. */
   readonly connections: number;
-  /** The number of closed-loop callers, or of watchers or leases for those kinds. */
+  /** The number of closed-loop clients. In a watch load it is the number of watchers, and in a keep-alive load the number of leases. */
   readonly clients: number;
   readonly valueBytes: number;
   readonly keyCount: number;
@@ -35,10 +35,11 @@ export interface Load {
   readonly flags?: readonly string[];
   /** Whether clients connect over TLS, with a certificate that the server generates. */
   readonly isSecure?: boolean;
-  /** Clients authenticate, and send their token with every call. */
+  /** Whether clients authenticate, and send their token with every call. */
   readonly hasAuth?: boolean;
   /**
-   * Clients write each request separately and send pings, as Go clients do. Otherwise they batch the requests that one chunk of responses triggers.
+   * Whether clients write each request separately and send pings, as Go clients do.
+   * Otherwise they batch the requests that one chunk of responses triggers.
    */
   readonly isGoLike?: boolean;
   /** The total request rate per second; unlimited by default. */
@@ -47,25 +48,25 @@ export interface Load {
   readonly filled?: boolean;
   /** A multiplier for the warm-up time; default: 1. */
   readonly unmeasuredTimes?: number;
-  /** Every round is measured from the servers' first request on, without a warm-up. */
+  /** Whether every round is measured from the servers' first request on, without a warm-up. */
   readonly isCold?: boolean;
 }
 
-/** The user of the loads that log in. */
+/** The credentials that clients log in with in the loads with `hasAuth`. */
 export const benchUser = { name: "root", password: "benchmark" } as const;
 
 const million = 1_000_000;
 const put = { kind: "put", valueBytes: 256, keyCount: million } as const;
 const v2 = { valueBytes: 256, keyCount: 10_000, flags: ["--enable-v2"] } as const;
 const v2Get = { ...v2, kind: "v2-get", filled: true } as const;
-/** Three members on one machine, with clients that wait for each response. V8 needs half a minute of this load to warm up. */
+/** The settings shared by the `go-*` loads: Go-like clients, three members, and the half minute of warm-up that V8 needs. */
 const likeGo = { isGoLike: true, members: 3, unmeasuredTimes: 6 } as const;
 const goPut = { ...put, ...likeGo } as const;
 const filled = { valueBytes: 256, keyCount: 10_000, filled: true } as const;
 
 const goGet = { ...filled, ...likeGo, kind: "get" } as const;
 
-/** All loads that run for a time on a fresh server, in order of the report. */
+/** All loads that run for a fixed time on a fresh server, in the order in which the report lists them. */
 export const loads: readonly Load[] = [
   { ...put, name: "put-1", about: "put, 1 client", connections: 1, clients: 1 },
   { ...put, name: "put-64", about: "put, 64 clients on 1 connection", connections: 1, clients: 64 },

@@ -39,7 +39,7 @@ const quickEffort = {
 export interface Measuring {
   readonly binaries: Binaries;
   readonly effort: Effort;
-  /** Receives lines with each member's operation counts; absent if they are not requested. */
+  /** Receives the table lines with each member's work per operation. Undefined without `--counts`. */
   readonly onCounts?: ((lines: readonly string[]) => void) | undefined;
 }
 
@@ -57,7 +57,7 @@ export async function measureLoad(load: Load, measuring: Measuring): Promise<Row
   return rowOf(load.name, rounds);
 }
 
-/** Returns, for each round, whether it collects operation counts. That needs an extra last round, because reading the counts delays requests. */
+/** Returns, for each round, whether it reads the members' counters. Only an extra last round does, because reading delays requests. */
 function roundsOf({ effort, onCounts }: Measuring): boolean[] {
   const timed = new Array<boolean>(effort.rounds).fill(false);
   return onCounts === undefined ? timed : [...timed, true];
@@ -119,7 +119,7 @@ async function measureCold(load: Load, measuring: Measuring): Promise<Rounds> {
 interface Settings {
   readonly effort: Effort;
   readonly isQuick: boolean;
-  /** Also report each member's work per operation. */
+  /** Whether to also report each member's work per operation. */
   readonly counts: boolean;
   readonly json: string | undefined;
   readonly only: readonly string[];
@@ -170,7 +170,7 @@ async function compare(settings: Settings): Promise<void> {
   if (failures > 0) throw new Error(`${failures} of the loads failed`);
 }
 
-/** Selects loads by name: `put-1` is only that load, and `put` is every load whose name contains it. */
+/** Returns a filter for load names. A full name, such as `put-1`, selects only that load. Any other word matches as a substring. */
 function selectionOf(only: readonly string[]): (name: string) => boolean {
   const known = new Set([
     ...Object.keys(coldStarts),
@@ -180,7 +180,7 @@ function selectionOf(only: readonly string[]): (name: string) => boolean {
   return (name) => only.length === 0 || only.some((word) => matches(name, word));
 }
 
-/** Throws for an unknown option or an invalid number. */
+/** Parses the command line. Throws for an unknown option or an invalid number. */
 function readSettings(args: string[], ourBinary: string): Settings {
   const { values, positionals } = parseArgs({
     args,
@@ -219,7 +219,7 @@ function isOnPath(program: string): boolean {
   return spawnSync(program, ["--version"], { stdio: "ignore" }).status === 0;
 }
 
-/** Runs `etcdctl check perf`, if etcdctl is installed: a fixed rate for a minute, then pass or fail. */
+/** Runs `etcdctl check perf`, if etcdctl is installed, against each server, and prints its PASS and FAIL lines. */
 async function checkPerf(binaries: Binaries): Promise<void> {
   if (!isOnPath("etcdctl")) return;
   for (const side of sides) {

@@ -45,7 +45,7 @@ function sumOf(pids: readonly number[], figure: (pid: number) => number): number
   return pids.reduce((sum, pid) => sum + figure(pid), 0);
 }
 
-/** Runs a job. Rejects if a request failed, because that invalidates the figures. */
+/** Runs a job in a load generator process and returns its figures. Rejects if a request failed, because that invalidates them. */
 export async function measure(
   target: Target,
   { counts = false, ...job }: Omit<Job, "endpoints"> & { readonly counts?: boolean },

@@ -7,7 +7,7 @@ import { processFigures } from "@etcd-ts/test";
 import type { Target } from "./servers.ts";
 import { segmentsBetween, sentSegments } from "./tcp-segments.ts";
 
-/** The counts, in order of the report, with their headings. */
+/** Map from the name of each counter to its column heading, in the order of the report's columns. */
 const columns = {
   cpuUs: "CPU µs",
   wakeUps: "wake-ups",
@@ -22,7 +22,7 @@ const columns = {
 type CountName = keyof typeof columns;
 const names = Object.keys(columns) as CountName[];
 
-/** Counts of a member since it started. */
+/** The values of a member's counters, accumulated since the member started. */
 export interface MemberCounts extends Readonly<Record<CountName, number>> {
   readonly isLeader: boolean;
 }
@@ -34,7 +34,7 @@ export interface ClusterCounts {
   readonly peerSegments: number | undefined;
 }
 
-/** Reads the counts of all members now. */
+/** Reads the current counters of all members, from /proc and `/metrics`. */
 export async function readCounts(target: Target): Promise<ClusterCounts> {
   const members = target.pids.map(async (pid, i): Promise<MemberCounts> => {
     const kernel = kernelCounts(pid);
@@ -46,7 +46,7 @@ export async function readCounts(target: Target): Promise<ClusterCounts> {
   return { members: await Promise.all(members), peerSegments };
 }
 
-/** Returns the WAL fsyncs and backend commits that a metrics page of either server reports. */
+/** Returns the numbers of WAL fsyncs and backend commits from a `/metrics` page of etcd-ts or Go etcd. */
 export function diskCountsOf(page: string): Pick<MemberCounts, "syncs" | "commits"> {
   return {
     syncs: metricIn(page, "etcd_disk_wal_fsync_duration_seconds_count"),
@@ -58,7 +58,7 @@ function metricIn(page: string, name: string): number {
   return Number(new RegExp(`^${name} (\\S+)$`, "m").exec(page)?.[1] ?? 0);
 }
 
-/** Returns the counts of a process that the kernel keeps. */
+/** Returns the kernel's counters for a process: CPU time, context switches and I/O. */
 export function kernelCounts(pid: number): Omit<MemberCounts, "syncs" | "commits" | "isLeader"> {
   const io = readFileSync(`/proc/${pid}/io`, "utf8");
   const numberOf = (text: string, name: string): number =>
@@ -76,7 +76,7 @@ export function kernelCounts(pid: number): Omit<MemberCounts, "syncs" | "commits
   };
 }
 
-/** One window of a cluster: its counts before and after, and the operations between. */
+/** A cluster's counters before and after a measurement, and the number of operations during it. */
 export interface CountedWindow {
   readonly before: ClusterCounts;
   readonly after: ClusterCounts;

@@ -4,7 +4,7 @@
  */
 import { LatencyHistogram } from "./latency-histogram.ts";
 
-/** The figures of one window. */
+/** The operation count, latencies and errors of one measurement window. */
 export interface Measured {
   readonly operations: number;
   readonly seconds: number;
@@ -16,7 +16,7 @@ export interface Measured {
   readonly generatorBusy: number;
 }
 
-/** One measuring window at a time. */
+/** Records the latencies of operations during a measurement window, which lasts from `open` to `close`. */
 export class Meter {
   readonly #latencies = new LatencyHistogram();
   #isOpen = false;
@@ -25,7 +25,7 @@ export class Meter {
   #errors = 0;
   #firstError: string | undefined;
 
-  /** Opens the window, with nothing counted. */
+  /** Starts a measurement window, and discards the latencies recorded so far. */
   open(): void {
     this.#latencies.clear();
     this.#openedCpu = process.cpuUsage();

@@ -1,6 +1,6 @@
 /**
- * Opens watches as Go's client does: on each stream, the next one after the previous one was created. An operation is
- * one watch. A stream with a watch for every key is cancelled and replaced.
+ * Opens watches as Go's client does: each stream requests a watch only after its previous watch was created. An operation is
+ * one watch. Once a stream has a watch for every key, it is cancelled and replaced by a new stream.
  */
 import type { LoadClient } from "./load-client.ts";
 import type { Load } from "./loads.ts";

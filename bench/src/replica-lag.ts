@@ -22,7 +22,7 @@ const seconds = numberOption(options, "seconds", 20);
 const lagMsMax = 3_000;
 const sampleMs = 20;
 
-/** Samples both revisions, and returns for each sample of the primary's how long the replica took to reach it. */
+/** Samples the primary's revision repeatedly. Returns the times that the replica took to reach those revisions, in ascending order. */
 async function sampleLags(primary: EtcdClient, replica: EtcdClient): Promise<number[]> {
   const revisionOf = async (client: EtcdClient) =>
     (await client.call(services.KV.Range, { key: keyOf(0), serializable: true })).header?.revision ?? 0;

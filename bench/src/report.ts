@@ -1,5 +1,5 @@
 /**
- * Rows of the report: both servers' figures of one load, the median of the rounds, and their ratio (ours / etcd), as a
+ * Builds the rows of the report. A row has the median figures of etcd-ts and Go etcd under one load, and their ratio. It is output in a
  * table for people and as JSON for tools.
  */
 import type { Figures, Measurement } from "./measurement.ts";
@@ -20,7 +20,7 @@ const names = ["throughput", "p50Ms", "p99Ms", "cpuUsPerOp", "rssMb"] as const s
 /** The CPU share at which the generator counts as the bottleneck. */
 const busyMost = 0.9;
 
-/** Makes a row of all rounds of one load. */
+/** Returns the row for one load: each server's medians over all rounds, and their ratios. */
 export function rowOf(load: string, rounds: { ours: readonly Measurement[]; etcd: readonly Measurement[] }): Row {
   const ours = medianFigures(rounds.ours);
   const etcd = medianFigures(rounds.etcd);
@@ -62,7 +62,7 @@ export function tableLine({ load, ours, etcd, ratio, generatorBound }: Row): str
   return `| ${cells.join(" | ")} |`;
 }
 
-/** Footnote below the table that explains its mark. */
+/** The table's footnote, which explains the ¹ mark on rows where the load generator was the bottleneck. */
 export const tableFoot = "¹ The load generator used more than 0.9 cores, so this server may be faster than the figure.";
 
 function brief(value: number | undefined): string {

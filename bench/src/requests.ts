@@ -76,7 +76,7 @@ function rangeCall(keyCount: number): Call {
   return { path: paths.range, request: RangeRequest.encode(request) };
 }
 
-/** Guards a put with the existence of its key and reads the key in the same transaction. */
+/** Returns a Txn call that puts the key only if it exists, and reads the key in either case. */
 function txnCall(key: Uint8Array, value: Uint8Array): Call {
   const read = RequestOp.create({ requestRange: RangeRequest.create({ key }) });
   const write = RequestOp.create({ requestPut: PutRequest.create({ key, value }) });
@@ -97,7 +97,7 @@ function pageCall(start: Uint8Array): Call {
   return { path: paths.range, request: RangeRequest.encode(request) };
 }
 
-/** The method whose streams carry watches. */
+/** The gRPC path of the Watch RPC. */
 export const watchPath = "/etcdserverpb.Watch/Watch";
 
 /** Encodes the request to watch one key. */

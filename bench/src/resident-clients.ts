@@ -16,7 +16,7 @@ import { callUnary, type LoadClient } from "./load-client.ts";
 import { watchPath } from "./requests.ts";
 import { connectWire, type WireOptions } from "./wire-client.ts";
 
-/** Longer than any benchmark, so that a saturated server cannot lose the lease. */
+/** The TTL of the lease that `addResidents` holds. It is longer than any benchmark, so that a saturated server cannot lose the lease. */
 const residentTtlSeconds = 24 * 3600;
 
 /** A watch that counts its events. It lasts as long as its connection. */
@@ -27,7 +27,7 @@ export interface Watcher {
 /** A lease that is renewed until `stop`. */
 export interface HeldLease {
   readonly id: bigint;
-  /** Stops renewing. Throws if the lease expired or its stream ended before. */
+  /** Stops renewing. Throws if the lease expired or its keep-alive stream has already ended. */
   stop(): void;
 }
 

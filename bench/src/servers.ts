@@ -1,4 +1,4 @@
-/** The two servers that are compared, alone or as clusters, and the duration of a comparison. */
+/** Starts the two compared servers, etcd-ts and Go etcd, alone or as clusters, and reads their CPU time and memory. */
 import { enableAuth, ProcessCluster, processFigures, ServerProcess } from "@etcd-ts/test";
 import { benchUser, type Load } from "./loads.ts";
 
@@ -14,7 +14,7 @@ export interface Effort {
   readonly client: string;
 }
 
-/** The two servers; either may be missing. */
+/** The names of the compared servers: `ours` is etcd-ts, and `etcd` is Go etcd. A run may lack the binary of either. */
 export const sides = ["ours", "etcd"] as const;
 /** One of the two servers that are compared. */
 export type Side = (typeof sides)[number];
@@ -23,14 +23,14 @@ export type Binaries = Partial<Record<Side, string>>;
 
 /** Running servers that are measured together: clients are spread over the endpoints, and CPU time and memory are summed. */
 export interface Target {
-  /** The client host and port of each member. */
+  /** The `host:port` on which each member serves clients. */
   readonly endpoints: readonly string[];
   readonly pids: readonly number[];
   /** The peer ports; absent for a standalone server. */
   readonly peerPorts?: readonly number[];
 }
 
-/** Sets a quota large enough for the longest load. */
+/** The flag that sets a quota large enough for the longest load. */
 export const quotaFlag = `--quota-backend-bytes=${8 * 2 ** 30}`;
 const startTimeoutMs = 120_000;
 
@@ -39,7 +39,7 @@ export function startServer(binary: string, where: { dataDir?: string } = {}): P
   return ServerProcess.start({ binary, flags: [quotaFlag], startTimeoutMs, ...where });
 }
 
-/** The fields of a load that choose the servers it runs against. */
+/** The fields of a load that configure the cluster it runs against. */
 export type ClusterWanted = Pick<Load, "members" | "flags" | "isSecure" | "hasAuth">;
 
 /** Starts the cluster that a load needs. The leader comes first in `members`, so a load with one connection always writes to it. */
@@ -79,7 +79,7 @@ export function anonymousMbOf({ processes }: ProcessCluster): number {
   return processes.reduce((sum, { pid }) => sum + processFigures(pid).ownBytes, 0) / processes.length / 1e6;
 }
 
-/** Returns the index of the leader, and rejects if there is none. It reads the metrics, so the gRPC code of a new server stays cold. */
+/** Returns the index of the leader, and rejects if there is none. It reads `/metrics`, to avoid warming up a new server's gRPC code. */
 export async function indexOfLeader(members: readonly ServerProcess[]): Promise<number> {
   const pages = members.map(async ({ endpoint }) => (await fetch(`http://${endpoint}/metrics`)).text());
   const index = (await Promise.all(pages)).findIndex((page) => /^etcd_server_is_leader 1$/m.test(page));

@@ -1,7 +1,7 @@
 /** Counts the TCP segments with data that processes send, with `ss`. On loopback a small write is one segment. */
 import { execFileSync } from "node:child_process";
 
-/** One end of an established connection, and the segments that it has sent. */
+/** One end of an established connection, and the number of data segments that it has sent. */
 export interface SentSegments {
   /** The process that owns the socket; NaN if it belongs to another user. */
   readonly pid: number;
@@ -36,7 +36,7 @@ export function sentSegments(): SentSegments[] | undefined {
   }
 }
 
-/** Returns what each connection has sent between two readings. Connections that were closed meanwhile are not counted. */
+/** Returns how many segments each connection sent between two readings. Connections that were closed meanwhile are not counted. */
 export function segmentsSince(
   before: readonly SentSegments[] | undefined,
   after: readonly SentSegments[] | undefined = sentSegments(),

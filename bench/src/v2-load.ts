@@ -15,7 +15,7 @@ interface V2Load {
 
 const watchedPath = "/v2/keys/watched";
 
-/** Connects the clients and starts; the returned function stops it. */
+/** Connects the clients and starts a v2 load. Returns a function that stops the load. */
 export async function startV2Load(endpoints: readonly string[], { load, meter, fill }: V2Load): Promise<() => void> {
   const endpointOf = (index: number): string => endpoints[index % endpoints.length] as string;
   const opening = Array.from({ length: load.connections }, (_, i) => Http1Connection.open(endpointOf(i)));

@@ -1,5 +1,5 @@
 /**
- * Fan-out: one writer puts keys in turn, every watcher of a key must get each of its events. An operation is one event
+ * The watch fan-out load. One writer puts keys in turn, and every watcher of a key must get each of its events. An operation is one event
  * at one watcher; its latency runs from the put's start. The writer stays a bounded number of puts ahead of the slowest
  * delivery, so the rate is what the server can deliver, and its queues stay short.
  */
@@ -16,7 +16,7 @@ const eventsAheadMost = 8_000;
 class FanOut {
   readonly #load: Load;
   readonly #meter: Meter;
-  /** The start time of every put of a key, in order: the n-th event of a watcher belongs to the n-th put. */
+  /** For each key, the start times of its puts, in order. The n-th event of a watcher belongs to the n-th put. */
   readonly #putTimes: number[][];
   readonly #watchersPerKey: number;
   readonly #putsAheadMost: number;
@@ -97,7 +97,7 @@ class FanOut {
   }
 }
 
-/** Sets the watchers up and starts writing; the returned function stops it. */
+/** Creates the watchers and starts the writer. Returns a function that stops the load. */
 export async function startWatchLoad(
   connections: readonly LoadClient[],
   { load, meter }: { load: Load; meter: Meter },

@@ -1,5 +1,5 @@
 /**
- * Reads only the counted fields of a WatchResponse, without decoding its events. At hundreds of thousands of events per
+ * Reads the watch ID, `created` flag and event count of a WatchResponse, but decodes no events. At hundreds of thousands of events per
  * second, a full decode would make the generator the bottleneck. Fields (etcd's rpc.proto): 2 watch_id, 3 created, 11
  * events.
  */
@@ -36,7 +36,7 @@ export function scanWatchResponse(message: Uint8Array): Readonly<WatchScan> {
   return scan;
 }
 
-/** Reads a varint, exactly up to 2^53. That is enough, because watch IDs are small and revisions are ignored. */
+/** Reads the varint at `position`. It is exact up to 2^53, which is enough, because watch IDs are small and revisions are ignored. */
 function varint(message: Uint8Array): number {
   let value = 0;
   let scale = 1;

@@ -8,11 +8,11 @@ import type { LoadClient } from "./load-client.ts";
 import { benchUser, type Load } from "./loads.ts";
 
 const gatheringClock = new NodeClock();
-/** etcd's gRPC library sends a ping and a window update for nearly every call, so the client's flood limits are off. */
+/** The client's HTTP/2 flood limits. They are off, because Go etcd sends a ping and a window update for nearly every call. */
 const limits = { idleFrameBurst: Number.POSITIVE_INFINITY, idleFramesPerSecond: Number.POSITIVE_INFINITY };
 const empty = new Uint8Array(0);
 
-/** The security of a connection, and whether it behaves like those of Go clients. */
+/** The options of a connection: TLS, authentication, and whether it behaves like grpc-go. */
 export type WireOptions = Pick<Load, "isSecure" | "hasAuth" | "isGoLike"> & {
   readonly tls?: ConnectionOptions | undefined;
 };

@@ -12,7 +12,7 @@ import { measure } from "./measurement.ts";
 import { median } from "./median.ts";
 import { startCluster, targetOf } from "./servers.ts";
 
-/** Each kind is named after the state that its witness must report. */
+/** The kinds of cluster that are compared. Each is named after the witness state that the cluster must report. */
 const kinds = ["none", "ready", "degraded"] as const;
 type Kind = (typeof kinds)[number];
 
@@ -47,7 +47,7 @@ export async function main(args: readonly string[], binary: string): Promise<voi
   }
 }
 
-/** Returns the puts per second at the leader of a new cluster. */
+/** Starts a two-member cluster of the given kind, and returns the put throughput of its leader, per second. */
 async function measurePuts(
   kind: Kind,
   { binary, seconds, url }: { binary: string; seconds: number; url: string },

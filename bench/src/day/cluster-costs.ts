@@ -1,4 +1,4 @@
-/** Measures what the members of a cluster cost while some work runs, from counters that the kernel and both servers keep anyway. Linux only. */
+/** Measures the CPU, network and disk use of a cluster's members, from the kernel's counters and from `/metrics`. Linux only. */
 import { once } from "node:events";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { get } from "node:https";
@@ -10,28 +10,28 @@ import { sharedCertificate } from "../shapes/index.ts";
 import { segmentsBetween, segmentsSince, sentSegments } from "../tcp-segments.ts";
 
 const sectorBytes = 512;
-/** Long enough to include several backend commits and a compaction. */
+/** Interval between readings of the block device's counter. It is long enough to include several backend commits and a compaction. */
 const deviceIntervalMs = 10_000;
 
 /** The mean costs of a member over a period. A figure that this machine cannot measure is NaN. */
 export interface Costs {
   readonly seconds: number;
   readonly cpuMs: number;
-  /** Voluntary context switches of all threads. */
+  /** The number of voluntary context switches of all threads. */
   readonly wakeUps: number;
-  /** TCP segments with data. On loopback, that is one for each write. */
+  /** The number of TCP segments with data that were sent. On loopback, each socket write sends one segment. */
   readonly socketWrites: number;
-  /** The socket writes to other members. One may carry several Raft messages. */
+  /** The number of socket writes to other members. One write may carry several Raft messages. */
   readonly peerWrites: number;
   readonly walSyncs: number;
   readonly backendCommits: number;
-  /** Written to the block device of the data directories, by any process and by the file system's journal. */
+  /** KiB written to the block device of the data directories, by any process and by the file system's journal. */
   readonly deviceKib: number;
-  /** The same, at the rate of the median interval. That leaves out bursts, such as the preallocation of a WAL segment. */
+  /** `deviceKib` as extrapolated from the median `deviceIntervalMs` interval, to leave out bursts such as WAL preallocation. */
   readonly steadyDeviceKib: number;
 }
 
-/** Runs `work`, and returns its result and the costs meanwhile. The cluster must use `sharedCertificate`. */
+/** Runs `work`, and returns its result and the members' costs while it ran. The cluster must use `sharedCertificate`. */
 export async function measureCosts<T>(cluster: ProcessCluster, work: () => Promise<T>): Promise<[T, Costs]> {
   const pids = cluster.processes.map(({ pid }) => pid);
   const peerPorts = cluster.members.map(({ ports }) => ports[1]);
@@ -84,7 +84,10 @@ async function readDiskCounts({ members }: ProcessCluster) {
   return { syncs: sumOf(counts, "syncs"), commits: sumOf(counts, "commits") };
 }
 
-/** Returns NaN if the directory is not on a block device. Source: Linux's Documentation/block/stat.rst, and makedev(3). */
+/**
+ * Returns the number of bytes written so far to the block device that holds `dir`, or NaN if it is not on a block device.
+ * Source: Linux's Documentation/block/stat.rst, and makedev(3).
+ */
 function bytesWrittenToDeviceOf(dir: string): number {
   const { dev } = statSync(dir);
   const major = (dev >>> 8) & 0xfff;

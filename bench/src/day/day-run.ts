@@ -8,7 +8,7 @@ import { type Costs, measureCosts } from "./cluster-costs.ts";
 import type { DayLoad, Latencies } from "./day-load.ts";
 
 const members = 3;
-/** The time between the start and the idle period. */
+/** The time between the cluster's start and the measurement of the idle period. */
 const settleMs = 10_000;
 const idleMs = 15_000;
 
@@ -29,7 +29,7 @@ export interface DayRun extends Latencies {
   readonly anonymousMb: number;
 }
 
-/** Runs both servers, one at a time and in alternating order. Reports its progress on stderr. */
+/** Measures etcd-ts and Go etcd, one at a time and in alternating order, and returns the runs of each. Reports progress on stderr. */
 export async function runDays(binaries: Record<Side, string>, options: DayOptions): Promise<Record<Side, DayRun[]>> {
   const runs: Record<Side, DayRun[]> = { ours: [], etcd: [] };
   for (let round = 0; round < options.rounds; round++) {

@@ -7,7 +7,7 @@ import type { DayRun } from "./day-run.ts";
 import { warmUpSeconds } from "./paced-calls.ts";
 
 type Runs = Record<Side, readonly DayRun[]>;
-/** The name of a row, and its figure in one run. A row is left out if no run has the figure. */
+/** The name of a row, and a function that reads the row's figure from one run. A row is left out if no run has the figure. */
 type Figure = readonly [name: string, read: (run: DayRun) => number | undefined];
 
 const counts: readonly (readonly [name: string, field: keyof Costs])[] = [
@@ -19,7 +19,7 @@ const counts: readonly (readonly [name: string, field: keyof Costs])[] = [
   ["KiB written to the device", "deviceKib"],
 ];
 
-/** Returns what an operator sees of a member: CPU, memory, latency and disk wear. */
+/** Returns the rows of the summary table: a member's CPU use, memory, latency and disk writes. */
 export function summaryOf(runs: Runs, writeName: string): Comparison[] {
   return compare(runs, [
     ["CPU, millicores", ({ loaded }) => loaded.cpuMs / loaded.seconds],
@@ -39,7 +39,7 @@ export function summaryOf(runs: Runs, writeName: string): Comparison[] {
   ]);
 }
 
-/** Returns the Markdown table of what a member does for each request, and in each idle second. */
+/** Returns the Markdown table of a member's wake-ups, socket writes and disk writes, per request and per idle second. */
 export function countsTable(runs: Runs): string {
   const perRequest = counts.map(([name, field]): Figure => {
     return [

@@ -1,4 +1,4 @@
-/** `npm run bench -- day`: both servers under the light, steady load that most clusters have. See bench/README.md. */
+/** `npm run bench -- day`: compares etcd-ts and Go etcd under the light, steady load that most clusters have. See bench/README.md. */
 import { parseArgs } from "node:util";
 import { positive, runCommand } from "../command.ts";
 import { comparisonTable } from "../comparison.ts";

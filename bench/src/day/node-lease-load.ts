@@ -17,7 +17,7 @@ interface NodeLease {
   readonly spec: object;
 }
 
-/** Node leases through kube-apiserver, which also compacts. The latencies include kube-apiserver's own work. */
+/** The load that renews node Leases through kube-apiserver, which also compacts etcd. The latencies include kube-apiserver's work. */
 export const nodeLeaseLoad: DayLoad = { writeName: "renewal", flags: [], connect };
 
 async function connect({ members }: ProcessCluster): Promise<DayClients> {

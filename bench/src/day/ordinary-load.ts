@@ -1,4 +1,4 @@
-/** An ordinary day: 50 puts and 50 linearizable gets a second, spread over the members, with a watcher on each member and one held lock. */
+/** The default load of the `day` benchmark: 50 puts and 50 linearizable gets a second, a watcher on each member, and one held lock. */
 import { randomBytes, randomInt } from "node:crypto";
 import { RangeRequest, services, v3lockpb } from "@etcd-ts/proto";
 import { eventually, type ProcessCluster, readTlsFiles } from "@etcd-ts/test";
@@ -13,10 +13,10 @@ import { runPaced } from "./paced-calls.ts";
 const perSecond = 50;
 const keyCount = 500;
 const valueBytes = 2048;
-/** The default of `etcdctl lock`. */
+/** The TTL of the lock's lease, which is the default of `etcdctl lock`. */
 const lockTtlSeconds = 10;
 
-/** Puts, gets, watches and a lock, from clients that behave like Go's. */
+/** A load of puts, gets, watches and one lock, from clients that behave like grpc-go. */
 export const ordinaryLoad: DayLoad = { writeName: "put", flags: ["--auto-compaction-retention=30s"], connect };
 
 async function connect({ members }: ProcessCluster): Promise<DayClients> {

@@ -1,4 +1,4 @@
-/** Calls at a fixed rate, whatever the server's speed. */
+/** Sends requests at a fixed rate, regardless of how fast the server responds. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { LatencyHistogram } from "../latency-histogram.ts";
 
@@ -8,7 +8,7 @@ export const warmUpSeconds = 20;
 /** The latencies of a series of calls. */
 export interface PacedLatencies {
   readonly all: LatencyHistogram;
-  /** Only the calls that began after `warmUpSeconds`. */
+  /** The latencies of only those calls that began after `warmUpSeconds`. */
   readonly warm: LatencyHistogram;
 }
 
@@ -19,8 +19,8 @@ export interface Pace {
 }
 
 /**
- * Makes numbered calls and returns their latencies; rejects if one fails. Each starts at a random moment of its time slot, so that two
- * series of the same rate neither always collide nor never do. A slow call does not delay the next one.
+ * Makes numbered calls and returns their latencies; rejects if one fails. Each call starts at a random moment of its time slot, so that
+ * two series of the same rate do not run in lockstep. A slow call does not delay the next one.
  */
 export async function runPaced(
   call: (number: number) => Promise<unknown>,

@@ -1,4 +1,4 @@
-/** Measures the database's work as servers are added to one journal: while idle, at a fixed rate of writes, and at the highest. */
+/** Measures the database's work as servers are added to one journal: while idle, at a fixed write rate, and at the maximum rate. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { PostgresProcess } from "@etcd-ts/test";
 import { databaseCpuUs, startDatabase, statementCounts, walBytes } from "./database.ts";
@@ -8,7 +8,7 @@ import { printHeading, printRow, type Settings } from "./settings.ts";
 
 const serverCounts = [1, 2, 5, 10];
 const fixedRate = 500;
-/** After this long without a write, servers poll at their idle rate. */
+/** Time to wait without writes, so that the servers slow down to their idle polling rate. */
 const settleMs = 1_100;
 
 /** Prints one row per number of servers and load. Writes are spread over all servers. */

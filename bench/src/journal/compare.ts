@@ -12,7 +12,7 @@ interface Running {
   readonly seconds: number;
 }
 
-/** The loads run in this order, so that the store is still small during the single-client loads. */
+/** The loads by name. They run in this order, so that the store is still small during the single-client loads. */
 const loads = {
   "update-1": ({ pods, seconds }) => pods.run({ kind: "update", writers: 1, seconds: seconds / 2 }),
   "create-1": ({ pods, seconds }) => pods.run({ kind: "create", writers: 1, seconds: seconds / 2 }),
@@ -34,7 +34,7 @@ const sides = [
 ] as const;
 type Side = (typeof sides)[number];
 
-/** The names that select deployments of this table. */
+/** The names of the compared deployments, which `--only` accepts. */
 export const comparedNames = sides.map(({ name }) => name);
 
 /** Runs the comparison and prints the medians of its rounds. Without kine, its rows are left out. */

@@ -43,7 +43,7 @@ async function serves(endpoint: string): Promise<boolean> {
   return client !== undefined;
 }
 
-/** Running servers with one history, and one connection to each, as an API server has. */
+/** A group of running servers that serve the same data, with one client connection to each, as kube-apiserver would have. */
 export class Deployment {
   readonly servers: Server[] = [];
   readonly clients: LoadClient[] = [];
@@ -77,7 +77,7 @@ export class Deployment {
     return this.servers.reduce((sum, { pid }) => sum + processFigures(pid).cpuUs, 0);
   }
 
-  /** Connects to a server, and stops it with the deployment. */
+  /** Adds a running server to the deployment and connects to it. `stop` will stop the server. */
   async add(server: Server): Promise<void> {
     this.servers.push(server);
     this.clients.push(await connectWire(server.endpoint, { isGoLike: true }));

@@ -1,5 +1,5 @@
 /**
- * Creates and updates pods of 4 KiB in kube-apiserver's transactions. Each pod has one writer, so every transaction must succeed.
+ * Creates and updates 4 KiB pods with the transactions that kube-apiserver sends. Each pod has one writer, so all must succeed.
  * Writers are spread over the connections, and each sends its next transaction when it has the response to the last one.
  */
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,11 +11,11 @@ import { prefixRange, writeGuarded } from "../shapes/index.ts";
 
 /** The size of every value that is written. */
 export const valueBytes = 4096;
-/** The highest number of concurrent writers. */
+/** The maximum number of concurrent writers. */
 export const writersMax = 64;
 
 const prefix = "/registry/pods/";
-/** Updates go to this many pods per writer. */
+/** The number of pods that each writer updates. */
 const updatedPods = 50;
 const verifiedPods = 200;
 /** The values to write: pods of different Kubernetes Deployments, so that they are no more alike than real pods. */
@@ -33,11 +33,11 @@ export interface Writes {
   readonly writers: number;
   readonly seconds?: number;
   readonly total?: number;
-  /** Limits the rate of all writers together. */
+  /** The maximum number of writes per second, for all writers together. */
   readonly perSecond?: number;
 }
 
-/** The figures of one run. */
+/** The number, rate and latency of the writes of one run. */
 export interface Written {
   readonly count: number;
   readonly perSecond: number;
@@ -45,7 +45,7 @@ export interface Written {
   readonly p99Ms: number;
 }
 
-/** Writes the pods of one benchmark deployment. They persist from one run to the next. Every method rejects if a transaction fails. */
+/** Writes the pods of one benchmark deployment. The pods persist between runs. Every method rejects if a transaction fails. */
 export class PodWrites {
   readonly #clients: readonly LoadClient[];
   readonly #random = new SeededRandom(1);
@@ -57,7 +57,7 @@ export class PodWrites {
     this.#clients = clients;
   }
 
-  /** Creates the pods that updates need. */
+  /** Creates the pods that later runs update. */
   async prepare(): Promise<void> {
     const fill = async (_: Pod[], writer: number) => {
       for (let i = 0; i < updatedPods; i++) await this.#write(this.#create(writer), writer);
@@ -65,7 +65,7 @@ export class PodWrites {
     await Promise.all(this.#pods.map(fill));
   }
 
-  /** Writes, and measures the latency of the responses. */
+  /** Creates or updates pods with concurrent writers, and returns the rate and latency of the writes. */
   run({ kind, writers, seconds = Infinity, total = Infinity, perSecond = Infinity }: Writes): Promise<Written> {
     let begun = 0;
     return timed(async (latencies, startedMs) => {
@@ -84,7 +84,7 @@ export class PodWrites {
     });
   }
 
-  /** Updates one pod at a time through the first connection, and measures from each request to its event on `watcher`. */
+  /** Updates one pod at a time through the first connection, and measures the time from each request to its event on `watcher`. */
   async watch(watcher: LoadClient, { seconds }: { readonly seconds: number }): Promise<Written> {
     let next: { resolve(response: WatchResponse): void; reject(error: Error): void };
     const nextResponse = () => new Promise<WatchResponse>((resolve, reject) => (next = { resolve, reject }));
@@ -119,7 +119,7 @@ export class PodWrites {
     return written;
   }
 
-  /** Rejects unless a server has as many pods as were created, and the last acknowledged write of a sample of them. */
+  /** Checks that a server has as many pods as were created, and that each of a sample has its last acknowledged value. Rejects if not. */
   async verify(client: LoadClient): Promise<void> {
     const pods = this.#pods.flat();
     const range = (request: Partial<RangeRequest>, check: (response: RangeResponse) => boolean) =>

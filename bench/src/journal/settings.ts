@@ -5,12 +5,12 @@ export interface Settings {
   /** The path of this project's server. */
   readonly ours: string;
   readonly kine: string | undefined;
-  /** The length of one measurement. */
+  /** The duration of one measurement. */
   readonly seconds: number;
   readonly rounds: number;
-  /** The size of the large store. */
+  /** The total size of the values that the `large` measurement writes. */
   readonly megabytes: number;
-  /** Returns whether a row of a table, or a deployment, was selected. */
+  /** Returns whether `--only` selects the measurement or deployment with this name. */
   wants(row: string): boolean;
 }
 

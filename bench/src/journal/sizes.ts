@@ -23,10 +23,10 @@ async function onJournal(run: (postgres: PostgresProcess, deployment: Deployment
   }
 }
 
-/** Updates the same pods through two servers, compacts their history, and prints the size of the tables as that goes on. */
+/** Updates the same pods through two servers, compacts their history, and prints the sizes of the journal's tables at intervals. */
 export function churnTables({ ours }: Settings): Promise<void> {
   return onJournal(async (postgres, deployment) => {
-    // The default of one minute would make the run last an hour.
+    // The default checkpoint interval of one minute would make the run last an hour.
     const start = journalServers(ours, ["--journal-checkpoint-interval=1s"]);
     for (let i = 0; i < 2; i++) await deployment.add(await start(postgres.url(deployment.database)));
     const pods = new PodWrites(deployment.clients);
@@ -49,7 +49,7 @@ export function churnTables({ ours }: Settings): Promise<void> {
 
 /**
  * Fills a store without a checkpoint. A second server replays that journal, takes over and writes a checkpoint, which a third one
- * loads. Prints the time of each step, and the peak of that server's anonymous memory.
+ * loads. Prints the time of each step, and the peak anonymous memory of the server that performs it.
  */
 export function checkpointLargeStore({ ours, megabytes }: Settings): Promise<void> {
   return onJournal(async (postgres, deployment) => {

@@ -1,4 +1,4 @@
-/** The requests that both overload benchmarks make. */
+/** Helpers for the requests that the overload benchmarks make. */
 import { randomBytes } from "node:crypto";
 import { type MethodInfo, services } from "@etcd-ts/proto";
 import { callUnary, type LoadClient } from "../load-client.ts";

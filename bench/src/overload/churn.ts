@@ -10,14 +10,14 @@ import { connectWire } from "../wire-client.ts";
 import { ask, inParallel, mebibytes, putRandom } from "./calls.ts";
 
 const valueBytes = 4096;
-/** The live data, and the data written per second, as shares of the quota. */
+/** The size of the live data, and the bytes written per second, each as a fraction of the quota. */
 const liveShare = 0.4;
 const rateShare = 0.3;
 const slackMs = 100;
 const ratioMax = 2.5;
 const settleSecondsMax = 30;
 
-/** One run: the server, its quota, and how many times the quota to write. */
+/** The parameters of one run: the server binary, its quota, and the amount of data to write as a multiple of the quota. */
 export interface ChurnRun {
   readonly binary: string;
   readonly quotaBytes: number;
@@ -61,7 +61,7 @@ export async function runChurn({ binary, quotaBytes, times }: ChurnRun): Promise
   }
 }
 
-/** Waits until every member's file is small enough, and returns false if that takes too long. */
+/** Waits until every member's database file is at most `ratioMax` times the live data. Returns false after `settleSecondsMax`. */
 async function settles(clients: readonly LoadClient[], { phase, liveBytes }: { phase: string; liveBytes: number }) {
   for (let seconds = 0; ; seconds++, await sleep(1000)) {
     const bytes = await largestFileBytes(clients);

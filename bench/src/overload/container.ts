@@ -16,18 +16,18 @@ const watched = { key: Buffer.from("/d/"), rangeEnd: Buffer.from("/d0") };
 const burst = { puts: 64, valueBytes: 1_000_000, pauseMs: 500 };
 const watchTimeoutMs = 300_000;
 
-/** One run: the server, its memory cap, and the size of the load. */
+/** The parameters of one run: the server binary, its memory cap, and the size of the load. */
 export interface ContainerRun {
   readonly binary: string;
   readonly capBytes: number;
   readonly keys: number;
   readonly valueBytes: number;
-  /** Watchers over gRPC, each on its own connection. One more uses the JSON gateway. */
+  /** The number of gRPC watchers, each on its own connection. One more watcher uses the JSON gateway. */
   readonly watchers: number;
   readonly bursts: number;
 }
 
-/** Runs the benchmark, prints its figures, and resolves with whether everything was served. */
+/** Runs the benchmark, prints its figures, and resolves with whether all writes, events and lease renewals got through. */
 export async function runContainer(run: ContainerRun): Promise<boolean> {
   const cap = new MemoryCap(run.capBytes);
   let member: ServerProcess | undefined;
@@ -91,7 +91,10 @@ async function fill(client: LoadClient, { keys, valueBytes }: ContainerRun): Pro
   });
 }
 
-/** The events that each watcher must get, and the writes that cause them, which resolve with the errors of those that failed. */
+/**
+ * One phase of the benchmark. Each watcher starts at `startRevision` and must receive `events` events.
+ * `write` makes the writes that cause the events, and resolves with the errors of the writes that failed.
+ */
 interface Phase {
   readonly startRevision: number;
   readonly events: number;
@@ -143,7 +146,7 @@ function watchGrpc(client: LoadClient, { startRevision, events }: Phase): Promis
   }).finally(() => client.close());
 }
 
-/** Like `watchGrpc`. It counts the JSON properties named `kv`, so that it need not parse a very long line. */
+/** Like `watchGrpc`, but through the JSON gateway. It counts the properties named `kv`, so that it need not parse a very long line. */
 async function watchJson(endpoint: string, { startRevision, events }: Phase): Promise<number> {
   const keys = { key: watched.key.toString("base64"), range_end: watched.rangeEnd.toString("base64") };
   const body = JSON.stringify({ create_request: { ...keys, start_revision: startRevision, prev_kv: true } });
@@ -167,7 +170,7 @@ async function watchJson(endpoint: string, { startRevision, events }: Phase): Pr
   return 0;
 }
 
-/** Renews a lease until the returned function is called. Its TTL and latency include the time that this process spends on watches. */
+/** Renews a lease until the returned function is called. The measured latency includes the time that this process spends on watches. */
 async function renewLease(endpoint: string): Promise<() => Promise<{ slowestMs: number; isLost: boolean }>> {
   const post = async (path: string, body: object) =>
     (await fetch(`http://${endpoint}/v3/lease/${path}`, { method: "POST", body: JSON.stringify(body) })).text();

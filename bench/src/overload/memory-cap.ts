@@ -25,12 +25,12 @@ export class MemoryCap {
     }
   }
 
-  /** A command prefix that enters the cgroup and then becomes the program. */
+  /** A command prefix that moves its process into the cgroup, and then runs the rest of the command with `exec`. */
   get via(): string[] {
     return ["sh", "-c", 'echo $$ > "$0" && exec "$@"', `${this.#directory}/cgroup.procs`];
   }
 
-  /** Removes the cgroup, once its process has exited. */
+  /** Removes the cgroup. Its process must have exited. */
   remove(): void {
     rmdirSync(this.#directory);
   }

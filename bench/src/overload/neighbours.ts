@@ -17,7 +17,7 @@ export interface NeighbourPlan {
 export interface NeighbourReport {
   lists: number;
   bytes: number;
-  /** Failed calls, counted by their error. */
+  /** Map from an error message to the number of calls that failed with it. */
   readonly errors: Record<string, number>;
 }
 

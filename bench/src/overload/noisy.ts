@@ -28,7 +28,7 @@ const leaseCount = 10;
 const leaseTtlSeconds = 3;
 const putTimeoutMs = 5_000;
 
-/** One run: the server, its memory cap, and the size of the load. */
+/** The parameters of one run: the server binary, its memory cap, and the size of the load. */
 export interface NoisyRun extends Omit<NeighbourPlan, "endpoints"> {
   readonly binary: string;
   readonly flags: readonly string[];

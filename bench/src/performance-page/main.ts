@@ -63,7 +63,7 @@ async function writeSection(name: string, options: SectionOptions & { page: stri
   writeFileSync(page, replaceSection(readFileSync(page, "utf8"), { name, content }));
 }
 
-/** Names the machine and the versions. The members run on the `node` of the PATH, which need not be this process's. */
+/** Returns a description of the machine and of the Node and etcd versions. The Node is the one on the PATH, which runs the members. */
 function describeSetup(etcd: string): string {
   const versionOf = (program: string) =>
     /\d+\.\d+\.\d+\S*/.exec(execFileSync(program, ["--version"], { encoding: "utf8" }))?.[0];

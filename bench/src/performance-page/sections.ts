@@ -13,11 +13,11 @@ import { ratioChart } from "./ratio-chart.ts";
 /** The name of the chart's file, which is next to the page. */
 export const chartFile = "ordinary-day.svg";
 
-/** The servers, and the size of the measurements. */
+/** The server binaries to compare, and the number and length of the rounds. */
 export interface SectionOptions {
   readonly binaries: Record<Side, string>;
   readonly rounds: number;
-  /** A factor on the length of each round, and on the number of failovers. */
+  /** A multiplier for the length of each round, and for the number of failovers. */
   readonly scale: number;
 }
 
@@ -25,12 +25,12 @@ export interface SectionOptions {
 export interface Section {
   /** Paragraphs and tables, in Markdown. */
   readonly blocks: readonly string[];
-  /** The first words of the sentence that names the machine, such as "Medians of 3 runs". */
+  /** How the section was measured, such as "Medians of 3 runs". The page appends a description of the machine. */
   readonly method: string;
   readonly chart?: string;
 }
 
-/** The sections by name, in the order of the page. */
+/** Map from a section's name to the function that measures it, in the order of the page. */
 export const sections: Readonly<Record<string, (options: SectionOptions) => Promise<Section>>> = {
   day,
   failover,

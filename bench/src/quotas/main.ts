@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- quotas`: the cost of 1,000 quotas and 1,000 rate limits for puts, and `usage` on a large store with the latency of
- * puts meanwhile. With `--baseline BINARY`, it also compares a server without rules to that release, which shows the cost when unused.
+ * `npm run bench -- quotas`: measures how much 1,000 quotas and 1,000 rate limits slow down puts, how long `usage` takes on a large
+ * store, and the latency of concurrent puts.
+ * `--baseline BINARY` adds another release, to show what the feature costs when no quota or rate limit is set.
  */
 import { parseArgs } from "node:util";
 import { EtcdClient } from "@etcd-ts/client";
@@ -136,7 +137,7 @@ async function fill(client: EtcdClient, { keys, valueBytes }: { keys: number; va
   await Promise.all(loops);
 }
 
-/** Runs an operation while one client puts without a pause. */
+/** Runs an operation while one client puts continuously. Returns the operation's duration and the latencies of the puts. */
 async function whilePutting(
   client: EtcdClient,
   operation: () => Promise<unknown>,

@@ -15,9 +15,9 @@ import { callUnary, type LoadClient } from "../load-client.ts";
 /** A write that succeeds only if no other client has changed the key. */
 export interface GuardedWrite {
   readonly key: Uint8Array;
-  /** Undefined to delete the key. */
+  /** The value to put, or undefined to delete the key. */
   readonly value: Uint8Array | undefined;
-  /** The key's current revision; 0 to create it. */
+  /** The `mod_revision` that the key must have, or 0 to create the key. */
   readonly modRevision: number;
 }
 

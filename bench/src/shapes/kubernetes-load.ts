@@ -24,7 +24,7 @@ import type { LoadResult } from "./simple-load.ts";
 const podCount = 3000;
 const nodeCount = 300;
 const writerCount = 60;
-/** Shares of the writes. A deleted pod is created again when it is next chosen. */
+/** The fraction of all writes that renew node leases, and of pod writes that are deletes. A deleted pod is recreated later. */
 const shares = { nodeLeases: 0.25, podDeletes: 0.1 } as const;
 const writesPerList = 1000;
 const writesPerCompaction = 5000;
@@ -34,14 +34,14 @@ const resources = [pods, prefixRange("/registry/leases/")];
 
 interface StoredObject {
   readonly key: Uint8Array;
-  /** Writes alternate between these values, which are encoded ahead so that the generator stays cheap. */
+  /** The values that writes to the object alternate between. They are encoded in advance, so that the generator stays cheap. */
   readonly values: readonly Uint8Array[];
   writes: number;
-  /** 0 while the object does not exist. */
+  /** The revision of the object's last write, or 0 while the object does not exist. */
   modRevision: number;
 }
 
-/** The load on one cluster. Its objects persist from one `run` to the next. */
+/** Runs the Kubernetes load against one cluster. Its objects persist from one `run` to the next. */
 export class KubernetesLoad {
   readonly #cluster: ProcessCluster;
   readonly #random = new SeededRandom(1);
@@ -98,7 +98,7 @@ export class KubernetesLoad {
   }
 }
 
-/** Resolves when all resources are watched; `complete` resolves after `total` events. */
+/** Opens a watch on each resource, and resolves when all are created. The returned `complete` resolves after `total` events. */
 async function watchResources(client: LoadClient, total: number): Promise<{ complete: Promise<void> }> {
   let eventsLeft = total;
   const created: Promise<void>[] = [];

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- shapes`: both servers under the loads of production clusters, with mutual TLS, values of kilobytes and pages. Each round
- * has fresh clusters, which take turns at every load. See bench/README.md.
+ * `npm run bench -- shapes`: compares etcd-ts and Go etcd under production-like loads: mutual TLS, kilobyte values and paginated reads.
+ * Each round has fresh clusters, which take turns at every load. See bench/README.md.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -13,7 +13,7 @@ import { startForSaturation } from "./mutual-tls.ts";
 import { type ScenarioOptions, type Step, scenariosOf, stepsFor } from "./scenarios.ts";
 
 const columns = ["throughput", "p99Ms", "cpuUs", "anonymousMb"] as const;
-/** Idle time before a memory row. The rows of loads show the memory at their end. */
+/** The idle time before a step that only reads memory use. Steps with a load read it as soon as the load ends. */
 const restMs = 2000;
 const tableHead = [
   "| load | per second (ratio) | p99, ms | CPU µs per request | anonymous MB per member |",
@@ -42,11 +42,11 @@ export function main(args: string[], ours: string): Promise<number> {
   });
 }
 
-/** The servers, and the rows to measure. */
+/** The server binaries to compare, and the table rows to measure. */
 export interface ShapesOptions extends ScenarioOptions {
   readonly binaries: Record<Side, string>;
   readonly rounds: number;
-  /** The names of the rows; undefined selects all. */
+  /** The names of the rows to measure; undefined selects all rows. */
   readonly rows: readonly string[] | undefined;
 }
 

@@ -46,7 +46,7 @@ export async function startWithMutualTls(
   return cluster;
 }
 
-/** Like `startWithMutualTls`, and adds the watchers and the lease that a real cluster has. */
+/** Starts a cluster as `startWithMutualTls` does, and adds the watchers and the lease that a real cluster has. */
 export async function startForSaturation(...args: Parameters<typeof startWithMutualTls>): Promise<ProcessCluster> {
   const cluster = await startWithMutualTls(...args);
   try {

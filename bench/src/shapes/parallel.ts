@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- threads --only parallel`: whether one I/O thread helps on two cores. `h2load` requests the pages, because it only
- * decrypts and discards them; a gRPC client takes as much CPU time as the server. It cannot send a client certificate.
+ * `npm run bench -- threads --only parallel`: tests whether one I/O thread helps on two cores. `h2load` reads the pages, because it only
+ * decrypts and discards them; a gRPC client takes as much CPU time as the server. `h2load` cannot send a client certificate.
  */
 import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -50,7 +50,7 @@ export async function compareParallel(
   return 0;
 }
 
-/** Returns the pages per second, or 0 if aborted. Rejects unless the responses hold all values, because `h2load` ignores gRPC's status. */
+/** Reads pages with `h2load` and returns their rate, or 0 if aborted. Rejects if data is missing, as `h2load` ignores gRPC errors. */
 async function readPages(cluster: ProcessCluster, valueBytes: number, signal?: AbortSignal): Promise<number> {
   const { limit, clients, total } = pages;
   const request = RangeRequest.encode(

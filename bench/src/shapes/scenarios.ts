@@ -4,11 +4,11 @@ import type { ProcessCluster } from "@etcd-ts/test";
 import { KubernetesLoad } from "./kubernetes-load.ts";
 import { type LoadResult, runClient, runTool, type SimpleLoad } from "./simple-load.ts";
 
-/** One load, or a reading of the members' memory if it has no `run`. */
+/** One step of a scenario. It runs a load or, if it has no `run`, only reads the members' memory use. */
 export interface Step {
-  /** Name of the row. A step without one is a warm-up. */
+  /** The name of the step's row in the table. A step without a row is a warm-up. */
   readonly row?: string;
-  /** Whether later rows depend on it, so that it runs even when its own row is not selected. */
+  /** Whether later rows depend on this step, so that it runs even when its own row is not selected. */
   readonly isRequired?: boolean;
   run?(cluster: ProcessCluster): Promise<LoadResult>;
 }
@@ -23,7 +23,7 @@ export interface Scenario {
 export interface ScenarioOptions {
   /** Path of etcd's `benchmark`; without it, our own client sends all loads. */
   readonly tool: string | undefined;
-  /** Factor on the number of requests of each load. */
+  /** A multiplier for the number of requests of each load. */
   readonly scale: number;
 }
 

@@ -1,4 +1,4 @@
-/** A fixed number of puts or pages from closed-loop clients, sent by etcd's `benchmark` tool or by our own client. */
+/** Sends a fixed number of puts or paginated reads from closed-loop clients, with etcd's `benchmark` tool or with our own client. */
 import { execFile } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
 import { promisify } from "node:util";
@@ -22,7 +22,7 @@ export interface LoadResult {
   readonly p99Ms: number;
 }
 
-/** Puts to one key, which each client watches. `total` counts the events. Only `benchmark` sends this load. */
+/** A load of puts to one key, which each client watches. `total` counts the events. Only `benchmark` sends this load. */
 export interface WatchLoad {
   readonly kind: "watch";
   readonly clients: number;

@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- threads`: the CPU time per operation of the busiest thread, which limits a member however many cores it has. etcd's
- * CPU time divided by it is the number of cores with which etcd catches up. See bench/README.md.
+ * `npm run bench -- threads`: measures the CPU time per operation of the busiest thread, which limits a member however many cores it has.
+ * Go etcd's CPU time divided by that time is the number of cores that Go etcd needs for the same throughput. See bench/README.md.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -15,19 +15,19 @@ import { compareParallel } from "./parallel.ts";
 import { runTool, type SimpleLoad, type WatchLoad } from "./simple-load.ts";
 
 const put = { kind: "put", valueBytes: 4096, keyCount: 5000, clients: 64, total: 12_000 } as const;
-/** The rows, in the order in which they run. With several members, a row shows the one with the busiest thread: the leader. */
+/** The rows, in the order in which they run. With several members, a row shows the member with the busiest thread: the leader. */
 const rows: Readonly<Record<string, { readonly members: number; readonly load: SimpleLoad | WatchLoad }>> = {
   "put-64": { members: 1, load: put },
   "page-500": { members: 1, load: { kind: "page", limit: 500, clients: 8, total: 400 } },
-  // More than the record cache holds, so each page is read from the store.
+  // A page of this size is more than the record cache holds, so each page is read from the store.
   "page-3500": { members: 1, load: { kind: "page", limit: 3500, clients: 4, total: 40 } },
   "watch-50": { members: 1, load: { kind: "watch", valueBytes: 4096, clients: 50, total: 40_000 } },
   "put-256k": { members: 1, load: { ...put, valueBytes: 256 * 1024, clients: 8, total: 400 } },
   "leader-put-64": { members: 3, load: { ...put, total: 8000 } },
 };
-/** The warm-up lasts several rounds, because each thread JIT-compiles its own code and gets only a share of the load. */
+/** The length of the warm-up, in rounds. It takes several, because each thread JIT-compiles its own code and gets part of the load. */
 const warmUpRounds = 3;
-/** An extra measurement outside the table: whether one I/O thread helps on two cores. */
+/** The `--only` name of an extra measurement outside the table, which tests whether one I/O thread helps on two cores. */
 const parallel = "parallel";
 const tableHead = [
   "| load | I/O threads | busiest thread, µs | all threads, µs | etcd, µs | cores with which etcd catches up | per second: ours / etcd | anonymous MB |",
@@ -38,7 +38,7 @@ const tableHead = [
 type Figures = Readonly<Record<"busiestUs" | "allUs" | "throughput" | "anonymousMb", number>>;
 type ToolLoad = Parameters<typeof runTool>[1];
 
-/** A server to measure: ours with a setting of `--io-threads`, or etcd without. */
+/** A server to measure: etcd-ts with a value for `--io-threads`, or Go etcd, which has no such flag. */
 interface Side {
   readonly binary: string;
   readonly ioThreads?: string;

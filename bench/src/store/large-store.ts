@@ -107,7 +107,7 @@ async function waitForRevision(server: ServerProcess, revision: number): Promise
   }
 }
 
-/** Returns a member's status, or undefined if it does not serve. A new connection keeps reconnect backoff out of the measured time. */
+/** Returns a member's status, or undefined if it does not serve. It opens a new connection, so that no reconnect backoff is timed. */
 async function probe(endpoint: string): Promise<StatusResponse | undefined> {
   const client = await connectWire(endpoint).catch(() => undefined);
   const status = client && (await statusOf(client).catch(() => undefined));
@@ -115,7 +115,7 @@ async function probe(endpoint: string): Promise<StatusResponse | undefined> {
   return status;
 }
 
-/** Returns the disk space of a data directory without its WAL. */
+/** Returns the number of bytes that the backend database files of a data directory occupy on disk. */
 export async function storeBytesIn(dataDir: string): Promise<number> {
   const names = await readdir(join(dataDir, "member"), { recursive: true });
   const files = names.filter((name) => /(^snap\/db|\/data\.mdb)$/.test(name));

@@ -15,7 +15,7 @@ const columns = [14, 9, 9, 9, 9, 9, 8];
 /** One operation. `run` may resolve with further figures to print. */
 export interface Operation {
   readonly name: string;
-  /** False when the cluster does not serve meanwhile. */
+  /** Whether to send puts during the operation and measure their latency. False if the cluster is down during it. */
   readonly hasPuts: boolean;
   run(watch: (pid: number) => void): Promise<string | undefined>;
 }
@@ -25,7 +25,7 @@ export function printHeading(): void {
   printRow(["operation", "seconds", "CPU s", "anon MB", "put p99", "put max", "leaders"], "");
 }
 
-/** Runs the operation and prints its row. CPU time is summed over the processes, and memory is the peak of the largest. */
+/** Runs the operation and prints its row. CPU time is summed over the processes, and memory is the highest peak of any process. */
 export async function observe(store: LargeStore, { name, hasPuts, run }: Operation): Promise<void> {
   const usage = new Usage(store);
   const puts = hasPuts ? await Puts.begin(store) : undefined;
@@ -73,7 +73,7 @@ class Usage {
   }
 }
 
-/** Sends a put every few milliseconds on its own connection, without waiting for the one before, so that a stall counts for every put that it delays. */
+/** Sends a put every `putIntervalMs` without waiting for earlier puts, so that a stall counts for every put that it delays. */
 class Puts {
   readonly #store: LargeStore;
   readonly #client: LoadClient;
@@ -102,7 +102,7 @@ class Puts {
     this.#client.close();
   }
 
-  /** Returns the p99, the maximum, and the number of leader changes. */
+  /** Stops sending puts. Returns three table cells: their p99 latency, their maximum latency, and the number of new Raft terms. */
   async end(): Promise<string[]> {
     clearInterval(this.#timer);
     while (this.#pending > 0) await sleep(putIntervalMs);

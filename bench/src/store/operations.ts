@@ -22,38 +22,38 @@ import {
 } from "./large-store.ts";
 import { type Operation, observe } from "./observer.ts";
 
-/** Requests in flight during the fill: single puts, or transactions. */
+/** The number of concurrent requests during the fill, when they are single puts and when they are transactions. */
 const writers = { single: 256, batched: 16 } as const;
 const pages = { keys: 500, countMax: 200, msMax: 5000 } as const;
 const distinctPods = 2000;
-/** A prime, so that multiples of it visit all keys in scattered order. */
+/** The step between the numbers of consecutively used keys. It is a prime, so all keys are visited, in scattered order. */
 const stride = 7_368_787;
-/** Shares of the keys that are rewritten before the compaction, and deleted at the end. */
+/** The fraction of the keys that `compact` rewrites before it compacts, and the fraction that `delete` deletes. */
 const shares = { updated: 0.1, deleted: 0.6 } as const;
-/** etcd refuses a new member until the others have been connected for five seconds. */
+/** The time to wait before adding a member. etcd refuses a new member until the existing ones have been connected for five seconds. */
 const settleMs = 5500;
 
 /** The keys and values that fill the store. */
 export interface Data {
   readonly keys: number;
-  /** Puts per request; more than one make a transaction. */
+  /** The number of puts per request. Several puts are sent as one transaction. */
   readonly batch: number;
-  /** Returns the value of a key. */
+  /** Returns the value for the key with number `n`. */
   valueOf(n: number): Uint8Array;
 }
 
-/** Everything that an operation works on. */
+/** The cluster, the data and the options that every operation gets. */
 export interface Run {
   readonly binary: string;
   readonly store: LargeStore;
   readonly data: Data;
-  /** Evicts the data from the page cache before the restart and the restore. */
+  /** Whether to evict the data from the page cache before the restart and the restore. */
   readonly isCold: boolean;
-  /** Keeps the cluster serving: only a follower restarts, and the restore runs next to the members. */
+  /** Whether the cluster keeps serving. If so, only a follower restarts, and the members keep running during the restore. */
   readonly isLive: boolean;
 }
 
-/** Returns a source of pods, or of random values of one size. */
+/** Returns a function that produces values: encoded pods, or `kind` random bytes. */
 export function valuesOf(kind: "pods" | number): Data["valueOf"] {
   if (kind === "pods") {
     const pods = Array.from({ length: distinctPods }, (_, n) => encodePod(n * 7));
@@ -169,7 +169,7 @@ function snapshotOf({ store }: Run): string {
   return join(store.cluster.dir, "snapshot.db");
 }
 
-/** Node has no `posix_fadvise`, but GNU dd calls it. */
+/** Evicts all files at or below `path` from the page cache. It runs GNU dd, because Node has no `posix_fadvise`. */
 async function evictFromCache(path: string): Promise<void> {
   const dd = ["dd", "if={}", "iflag=nocache", "count=0", "status=none"];
   await promisify(execFile)("find", [path, "-type", "f", "-exec", ...dd, ";"]);

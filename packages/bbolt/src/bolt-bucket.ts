@@ -7,13 +7,13 @@ import { type BoltEntry, type KeyBounds, Page } from "./page.ts";
 import { bucketHeadBytes, compareKeys, readNumber } from "./page-format.ts";
 import type { PageSource } from "./page-reader.ts";
 
-/** With two children per branch, a tree of this depth would exceed any disk. */
+/** The maximum depth of a tree. Even with only two children per branch, a tree of this depth would exceed any disk. */
 const depthMax = 64;
 
 /** The root of a bucket's tree: a page ID in the file, or a page stored inline in its parent. */
 export type BucketRoot = number | Page;
 
-/** The remaining page budget, shared by one whole walk of a tree. */
+/** The number of pages that a traversal of a tree may still visit. Exceeding it means that the pages form a cycle. */
 interface Walk {
   pagesLeft: number;
 }

@@ -34,7 +34,7 @@ export class BoltFile {
     return this.#meta.pageSizeBytes;
   }
 
-  /** Pages of the file, free ones and meta pages included. */
+  /** The number of pages in the file, including free pages and meta pages. */
   get pageCount(): number {
     return this.#meta.pageCount;
   }
@@ -93,7 +93,7 @@ function freeIds(page: DataView, offset: number): number[] {
   return Array.from({ length: size / 8 }, (_, i) => readNumber(page, first + i * 8));
 }
 
-/** Returns the meta page of the last transaction. If neither is valid, throws the error of the first. */
+/** Returns the meta page of the last transaction. If neither meta page is valid, throws the error of the first one. */
 async function newestMeta(source: BoltSource): Promise<Meta> {
   const first = await metaAt(source, 0);
   const places = first instanceof BoltCorruptionError ? pageSizesBytes : [first.pageSizeBytes];

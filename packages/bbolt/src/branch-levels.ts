@@ -12,11 +12,11 @@ const childrenMin = 2;
 /** The sizes of branch pages, and the function that writes one. */
 export interface BranchPages {
   readonly pageSizeBytes: number;
-  /** Bytes of a branch without children. */
+  /** The size of a branch page that has no children. */
   readonly headBytes: number;
-  /** Returns the bytes that a child takes in its branch. */
+  /** Returns the number of bytes that a child with this key occupies in its branch page. */
   childBytes(key: Uint8Array, isFirst: boolean): number;
-  /** Writes a branch; returns its page. */
+  /** Writes a branch page with these children, and returns its page ID. */
   write(children: readonly Child[]): number;
 }
 

@@ -22,11 +22,11 @@ export interface FileLayout {
 
 /** The page size, layout and destination of the file. */
 export interface BulkWriterOptions {
-  /** Default: 4096, as in etcd on common platforms. */
+  /** The size of a page. Default: 4096, as in etcd on common platforms. */
   readonly pageSizeBytes?: number;
   /** The layout from measuring the same keys, which lets the file be written sequentially. If absent, the meta pages are written last. */
   readonly layout?: FileLayout | undefined;
-  /** If absent, the file is only measured. */
+  /** Receives the bytes of the file. If absent, nothing is written, and only the file's layout is computed. */
   readonly write?: WriteBytes | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** The bulk writer for streams: reads keys from a sync or async iterable, and yields the file's bytes. */
+/** Wraps `BulkWriter` for streams: reads keys from a sync or async iterable, and yields the file's bytes. */
 import { BulkWriter, type FileLayout } from "./bulk-writer.ts";
 import { compareKeys } from "./page-format.ts";
 

@@ -4,19 +4,19 @@
  */
 import { elementBytes, pageHeadBytes, pageKinds, writeNumber } from "./page-format.ts";
 
-/** An entry to write; `flags` as in the format. */
+/** An entry of a leaf page. `flags` is `bucketFlag` if the value is a bucket, and otherwise 0. */
 export interface LeafItem {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   readonly flags: number;
 }
 
-/** A leaf may take several pages. It grows, up to this size, while more than a sixteenth of its pages would be padding. */
+/** The maximum size to which a leaf grows with overflow pages. It grows as long as more than a sixteenth of it would be padding. */
 const leafBytesMax = 64 * 1024;
 
 export class LeafDraft {
   readonly #pageSizeBytes: number;
-  /** The page's head and its elements; positions count from the first key until the page is finished. */
+  /** The page's header and its elements. Until `finish`, an element's position field is an offset into `#data`. */
   readonly #head: DataView;
   readonly #headBytes: Uint8Array;
   readonly #data: Uint8Array;
@@ -24,7 +24,7 @@ export class LeafDraft {
   #count = 0;
   #dataBytes = 0;
 
-  /** With `keepsData` false, only sizes are tracked, for measuring. */
+  /** Creates an empty leaf. If `keepsData` is false, it tracks only sizes, which is enough to compute a file's layout. */
   constructor(pageSizeBytes: number, { keepsData }: { keepsData: boolean }) {
     this.#pageSizeBytes = pageSizeBytes;
     this.#headBytes = new Uint8Array(Math.max(pageSizeBytes, leafBytesMax));
@@ -72,7 +72,7 @@ export class LeafDraft {
     );
   }
 
-  /** The first key; a copy. */
+  /** Returns a copy of the leaf's first key. */
   firstKey(): Uint8Array {
     return this.#data.slice(0, this.#head.getUint32(pageHeadBytes + 8, true));
   }

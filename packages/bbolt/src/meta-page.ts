@@ -10,9 +10,9 @@ export interface Meta {
   readonly pageSizeBytes: number;
   /** Root page of the tree whose entries are the buckets. */
   readonly rootPage: number;
-  /** Undefined if there is no free list, in which case all unused pages are free. */
+  /** The ID of the free list's page. Undefined if there is no free list, in which case all unused pages are free. */
   readonly freeListPage: number | undefined;
-  /** Pages in use or free; a file may be longer. */
+  /** The number of pages, whether used or free. The file may extend beyond them. */
   readonly pageCount: number;
   readonly transaction: number;
 }
@@ -35,7 +35,7 @@ const at = {
   checksum: pageHeadBytes + 56,
 } as const;
 
-/** The first bytes of a meta page; the rest of it is zeros. */
+/** Returns the first `metaPageBytes` bytes of a meta page. The rest of the page is zeros. */
 export function encodeMeta(meta: Meta): Uint8Array {
   const page = new Uint8Array(metaPageBytes);
   const view = new DataView(page.buffer);
@@ -53,7 +53,7 @@ export function encodeMeta(meta: Meta): Uint8Array {
   return page;
 }
 
-/** Reads a meta page that begins at `offset` in its file; returns the reason if it is invalid. */
+/** Reads a meta page that begins at `offset` in its file; returns a `BoltCorruptionError` if it is invalid. */
 export function decodeMeta(page: Uint8Array, offset: number): Meta | BoltCorruptionError {
   const wrong = (place: number, expected: string, found: string) =>
     new BoltCorruptionError({ offset: offset + place, expected, found });

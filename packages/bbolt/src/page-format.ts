@@ -9,19 +9,19 @@
  *   meta       magic 4 | version 4 | page size 4 | flags 4 | root bucket 16 | free list page 8 | pages 8 | transaction 8 |
  *              FNV-1a of the preceding bytes 8
  *
- * Pages 0 and 1 are meta pages, written alternately; the valid one with the higher transaction counts. A page longer than others is
+ * Pages 0 and 1 are meta pages, written alternately; the valid one with the higher transaction ID is current. An oversized page is
  * followed by `overflow` pages that belong to it. A position counts from the first byte of its own element. Keys ascend
- * within a page, and a branch has for each child a key that is not above the child's first.
+ * within a page, and a branch has for each child a key that is less than or equal to the child's first key.
  */
 
-/** Kinds of pages, as they are written. */
+/** The values of the `kind` field in a page's header. */
 export const pageKinds = { branch: 1, leaf: 2, meta: 4, freeList: 16 } as const;
 
-/** Bytes before the first element of a page. */
+/** The size of a page's header, which precedes its first element. */
 export const pageHeadBytes = 16;
-/** Bytes of an element, without its key and value. */
+/** The size of a branch or leaf element, without its key and value. */
 export const elementBytes = 16;
-/** Bytes of a bucket in its parent, before an inline page. */
+/** The size of a bucket's header (root page and sequence). An inline page follows the header. */
 export const bucketHeadBytes = 16;
 /** The flag of an element whose value is a bucket. */
 export const bucketFlag = 1;

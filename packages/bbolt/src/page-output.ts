@@ -1,12 +1,12 @@
 /**
- * Collects the pages of a new file in order: numbers them, and passes them on in bounded chunks, whose memory is
+ * Collects the pages of a new file in order: assigns their IDs, and passes them to `write` in chunks of bounded size, whose memory is
  * reused.
  */
 
 /** Receives the next bytes of a file, which are valid only during the call. */
 export type WriteBytes = (bytes: Uint8Array, position: number) => void;
 
-/** The size of one message in etcd's snapshot stream. */
+/** The maximum size of a chunk passed to `write`. It equals the size of one message in etcd's snapshot stream. */
 const chunkBytes = 32 * 1024;
 
 export class PageOutput {
@@ -17,7 +17,7 @@ export class PageOutput {
   #position: number;
   #pageCount: number;
 
-  /** Begins with page `firstPage`; without `write`, pages are only counted. */
+  /** Creates an output whose first page gets the ID `firstPage`. Without `write`, pages are only counted. */
   constructor(pageSizeBytes: number, { firstPage, write }: { firstPage: number; write: WriteBytes | undefined }) {
     this.#pageSizeBytes = pageSizeBytes;
     this.#pageCount = firstPage;
@@ -56,7 +56,7 @@ export class PageOutput {
     return id;
   }
 
-  /** Passes on the remaining buffered bytes. */
+  /** Passes the buffered bytes to `write`. */
   flush(): void {
     if (this.#used === 0) return;
     this.#write!(this.#chunk.subarray(0, this.#used), this.#position);

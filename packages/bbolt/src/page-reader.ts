@@ -6,7 +6,7 @@ import { BoltCorruptionError } from "./bolt-corruption-error.ts";
 import { Page } from "./page.ts";
 import { pageHeadBytes, readNumber } from "./page-format.ts";
 
-/** The bytes of a file; a short read means its end. */
+/** Random access to the bytes of a file. A short read means that the end of the file was reached. */
 export interface BoltSource {
   sizeBytes(): Promise<number>;
   /** Fills `into` from `position` on and returns the number of bytes read. */
@@ -15,17 +15,17 @@ export interface BoltSource {
 
 /** Provides pages by their IDs. */
 export interface PageSource {
-  /** The pages of these ids, in this order. */
+  /** Yields the pages with these IDs, in the given order. */
   pages(ids: readonly number[]): AsyncGenerator<Page>;
   readonly pageCount: number;
 }
 
 /** The maximum size of adjacent pages that are read in one call. */
 const runBytesMax = 1024 * 1024;
-/** Pages at most this far apart count as adjacent, because the gap is usually the overflow of the first. */
+/** The maximum distance between two pages that still count as adjacent. The gap is usually the first page's overflow. */
 const gapBytesMax = 64 * 1024;
 
-/** A read in progress: the pages from `first` on, for the IDs from `start` to before `end`. */
+/** A pending read of adjacent pages, which begins at page `first` and covers `ids.slice(start, end)`. */
 interface Run {
   readonly first: number;
   readonly start: number;
@@ -82,7 +82,7 @@ export class PageReader implements PageSource {
     return { first, start, end, bytes };
   }
 
-  /** Bytes of `count` pages from `first` on. */
+  /** Reads `count` consecutive pages, starting at page `first`, and returns their bytes. */
   async read(first: number, count: number): Promise<Uint8Array> {
     const offset = first * this.pageSizeBytes;
     if (first < 2 || first + count > this.pageCount) {

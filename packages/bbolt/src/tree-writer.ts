@@ -1,5 +1,5 @@
 /**
- * Writes one B+tree from entries in key order: each leaf and each branch as soon as it is full. Only one page per level
+ * Writes one B+tree from entries in key order. Each leaf and branch is written as soon as it is full. Only one page per level
  * is in memory.
  */
 import { BranchLevels } from "./branch-levels.ts";
@@ -36,7 +36,7 @@ export class TreeWriter {
     if (!this.#leaf.add(item)) this.#addLarge(item);
   }
 
-  /** Returns the whole tree as an inline page for its parent, if it is within bbolt's size limit for that. */
+  /** Returns the whole tree as an inline page for its parent, or undefined if it exceeds bbolt's size limit for inline buckets. */
   finishInline(): Uint8Array[] | undefined {
     const isSmall = this.#branches.isEmpty && this.#leaf.sizeBytes <= this.#pageSizeBytes / 4;
     return isSmall ? this.#leaf.finish(0) : undefined;
@@ -67,7 +67,7 @@ export class TreeWriter {
     this.#branches.add({ key, page: this.#output.page(this.#leaf.finish(this.#output.pageCount)) });
   }
 
-  /** Writes an entry that is longer than any leaf draft, by itself. */
+  /** Writes an entry that is too large for a `LeafDraft` as a leaf of its own. */
   #addLarge({ key, value, flags }: LeafItem): void {
     const head = new Uint8Array(pageHeadBytes + elementBytes);
     const view = new DataView(head.buffer);
@@ -101,7 +101,7 @@ export class TreeWriter {
   }
 }
 
-/** Bytes of a child in its branch. */
+/** Returns the number of bytes that a child with this key occupies in its branch page. */
 function childBytes(key: Uint8Array): number {
   return elementBytes + key.length;
 }

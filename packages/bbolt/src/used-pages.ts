@@ -5,7 +5,7 @@ import type { PageReader, PageSource } from "./page-reader.ts";
 
 export class UsedPages implements PageSource {
   readonly #reader: PageReader;
-  /** A bit for each page. */
+  /** A bitmap with one bit per page ID, which is set once the page has been used. */
   readonly #used: Uint8Array;
 
   constructor(reader: PageReader) {

@@ -18,7 +18,7 @@ import type { Identity } from "./rpc/index.ts";
 
 /** Connection and authentication options of a client. Only `endpoints` is required. */
 export interface EtcdClientOptions {
-  /** Members: `http://host:2379`, `https://…`, `host:port`, `unix:///path`. With several, the client fails over. */
+  /** Member addresses: `http://host:2379`, `https://…`, `host:port`, `unix:///path`. With several, the client fails over. */
   readonly endpoints: string | readonly string[];
   /** TLS settings. If set, endpoints without a scheme use TLS. An `http://` endpoint does not, and causes a warning. */
   readonly tls?: TlsOptions;
@@ -37,7 +37,7 @@ export interface EtcdClientOptions {
   readonly keepaliveIntervalMs?: number;
   /** Timeout of a keepalive ping, after which the connection is closed. Default: 5 s; 0 disables it. */
   readonly keepaliveTimeoutMs?: number;
-  /** Also pings a connection without open calls. Default: false, because a member closes it after a few such pings. */
+  /** Whether to also ping a connection without open calls. Default: false, because a member closes it after a few such pings. */
   readonly keepaliveWithoutCalls?: boolean;
   /**
    * Called once for each likely mistake, such as an option that has no effect, and for a failed release of a lock. By default,
@@ -92,7 +92,7 @@ const checkPorts = optionsCheck({
   },
 });
 
-/** Checks credentials and copies them. An object without values, as from unset environment variables, means none. */
+/** Checks credentials and copies them. Returns undefined if all fields are undefined, as with unset environment variables. */
 export const checkIdentity: Check<Identity | undefined> = (value, name) => {
   if (value === undefined || value === null) return undefined;
 

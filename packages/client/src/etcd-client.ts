@@ -65,7 +65,7 @@ export class EtcdClient extends KeyClient {
   }
 
   /**
-   * Replaces the endpoints with the client URLs of the cluster's voting members. Keeps them if there are no such URLs.
+   * Replaces the endpoints with the client URLs of the cluster's voting members. If there are none, the endpoints stay unchanged.
    * Calls in flight finish on their connections.
    */
   async syncEndpoints(options?: CallOptions): Promise<void> {

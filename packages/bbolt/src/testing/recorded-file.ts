@@ -1,4 +1,4 @@
-/** The files of `testdata/`, unpacked. */
+/** Loads and decompresses the bbolt files in `testdata/`. */
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 

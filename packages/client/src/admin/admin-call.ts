@@ -3,7 +3,7 @@ import type { MethodInfo } from "@etcd-ts/proto";
 import { deeplySerializable } from "../kv/index.ts";
 import { type Caller, type CallOptions, callUsage } from "../rpc/index.ts";
 
-/** The options that each RPC has in addition to those of every call. */
+/** Map from an RPC's name to the options that it accepts in addition to `CallOptions`. */
 const ownOptions: Readonly<Record<string, readonly string[]>> = {
   HashKV: ["revision"],
   MemberAdd: ["isLearner"],

@@ -15,14 +15,14 @@ import {
 } from "./values.ts";
 import type { Warnings } from "./warnings.ts";
 
-/** A value to check, its name in messages, and where to report its unknown fields. */
+/** A value to check, its name in error messages, and where to report its unknown fields. */
 interface Argument {
   readonly value: unknown;
   readonly name: string;
   readonly warnings?: Warnings | undefined;
 }
 
-/** Returns a method that checks each request before it is encoded. */
+/** Returns a copy of a gRPC method descriptor that validates each request before it is encoded. */
 export function checkedMethod<Request, Response>(
   method: MethodInfo<Request, Response>,
   warnings: Warnings,

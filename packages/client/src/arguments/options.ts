@@ -6,7 +6,7 @@ import { type Check, checkRecord } from "./values.ts";
 
 type Checks = Readonly<Record<string, Check<unknown>>>;
 
-/** The type of the options that a table of checks returns. */
+/** The type of a validated options object: each option is optional, and has the return type of its check in `Table`. */
 export type Checked<Table extends Checks> = { -readonly [Name in keyof Table]?: ReturnType<Table[Name]> };
 
 /** Returns a checked copy of an options object. `names` lists the options that it knows. */
@@ -14,7 +14,7 @@ export type OptionsCheck<Options> = ((options: unknown) => Options) & { readonly
 
 /**
  * Returns a function that checks an options object and copies its known properties. An option that is undefined or null is absent.
- * `refused` maps the names that must not be given to what to do instead.
+ * `refused` maps each forbidden option name to the advice that its TypeError gives.
  */
 export function optionsCheck<Table extends Checks>(
   table: Table,

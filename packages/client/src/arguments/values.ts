@@ -10,7 +10,7 @@ const utf8 = new TextEncoder();
 const decimal = /^-?\d{1,20}$/;
 const loneSurrogate = /\p{Surrogate}/u;
 
-/** Returns the TypeError for an argument of the wrong kind. It never shows a string, which may be a secret. */
+/** Returns the TypeError for an argument of the wrong kind. The message never includes the value, which may be a secret. */
 export function wrongType(name: string, { wanted, value }: { wanted: string; value: unknown }): TypeError {
   return new TypeError(`${name} must be ${wanted}, but is ${kindOf(value)}`);
 }
@@ -63,7 +63,7 @@ export const checkStrings: Check<string[]> = (value, name) => {
   return Array.from(value as Iterable<unknown>, (item, index) => checkString(item, `${name}[${index}]`));
 };
 
-/** Returns a string as UTF-8, and bytes without copying them: the result must be used at once and never changed. */
+/** Encodes a string as UTF-8, or returns a Uint8Array without copying it. The result must be used at once and never changed. */
 export const borrowBytes: Check<Uint8Array> = (value, name) => {
   if (typeof value === "string") {
     // UTF-8 would turn every lone surrogate into U+FFFD, so that different strings became the same bytes.
@@ -71,11 +71,11 @@ export const borrowBytes: Check<Uint8Array> = (value, name) => {
     return utf8.encode(value);
   }
   if (!isBytes(value)) throw wrongType(name, { wanted: "a string or a Uint8Array", value });
-  // A transferred buffer looks empty; copying it throws.
+  // A detached (transferred) buffer has length 0. Copying it throws, so it is not mistaken for empty bytes.
   return value.length === 0 ? new Uint8Array(value) : value;
 };
 
-/** Returns a string as UTF-8, and bytes as a copy that the caller cannot change. */
+/** Encodes a string as UTF-8, or copies a Uint8Array, so that later changes to the argument do not affect the result. */
 export const copyBytes: Check<Uint8Array> = (value, name) => {
   const bytes = borrowBytes(value, name);
   return bytes === value ? new Uint8Array(bytes) : bytes;
@@ -120,7 +120,7 @@ export const checkId: Check<bigint> = (value, name) => {
 export const checkLease: Check<bigint> = (value, name) =>
   isRecord(value) ? checkId(value["id"], `${name}.id`) : checkId(value, name);
 
-/** Checks for milliseconds, given as a number or a decimal string. They may be negative or infinite. */
+/** Checks for a duration in milliseconds, given as a number or a decimal string. It may be negative or infinite. */
 export const checkMilliseconds: Check<number> = (value, name) => {
   if (typeof value === "string" && decimal.test(value)) return Number(value);
   if (typeof value !== "number") throw wrongType(name, { wanted: "a number of milliseconds", value });
@@ -141,7 +141,7 @@ export function checkFunction(value: unknown, name: string): void {
   if (typeof value !== "function") throw wrongType(name, { wanted: "a function", value });
 }
 
-/** Returns a check for one of a few strings. */
+/** Returns a check that accepts only the strings in `choices`. */
 export function oneOf<const Choice extends string>(choices: readonly Choice[]): Check<Choice> {
   return (value, name) => {
     const text = checkString(value, name);

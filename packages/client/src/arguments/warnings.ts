@@ -1,7 +1,7 @@
 /** Reports likely mistakes that do not justify an error, because a program that makes them may still be correct. */
 import { isRecord } from "./values.ts";
 
-/** Number of messages that are remembered, so that they are not repeated. */
+/** The maximum number of reported warnings that are remembered in order to suppress duplicates. */
 const rememberedMax = 1_000;
 
 /** Describes a call for `unusedOptions`: its name, and the options that have an effect on it. */
@@ -35,7 +35,7 @@ export class Warnings {
     if (this.#wantsNotices) this.warn(message);
   }
 
-  /** Reports those messages that are new. If the listener throws, that is an unhandled rejection and fails no call. */
+  /** Reports each message that was not reported before. An error from the listener becomes an unhandled rejection, and fails no call. */
   warn(...messages: readonly string[]): void {
     for (const message of messages) {
       if (this.#reported.has(message)) continue;

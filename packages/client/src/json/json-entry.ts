@@ -3,7 +3,7 @@ import { wrongType } from "../arguments/index.ts";
 import type { Entry } from "../kv/index.ts";
 import type { SchemaIssue, StandardSchema } from "./standard-schema.ts";
 
-/** Strips a byte order mark. Invalid bytes are an error: replacing them would change the strings in a value. */
+/** A decoder that strips a byte order mark and throws on invalid UTF-8, because replacing bytes would change a value's strings. */
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 
 /** The error for a value that is not JSON or does not match its schema. */
@@ -69,7 +69,7 @@ export async function parseValue<Output>(
 /** Returns a value as JSON. Throws a TypeError for undefined or a promise, and a RangeError for NaN or an infinity. */
 export function stringifyValue(value: unknown): string {
   const json: string | undefined = JSON.stringify(value, (_name, item: unknown) => {
-    // JSON.stringify would silently store these as null and {}.
+    // JSON.stringify would silently turn a non-finite number into null, and a Promise, Map or Set into {}.
     if (typeof item === "number" && !Number.isFinite(item)) throw new RangeError(`JSON cannot represent ${item}`);
     if (item instanceof Promise || item instanceof Map || item instanceof Set)
       throw wrongType("value", { wanted: "JSON data", value: item });

@@ -1,11 +1,11 @@
 /** JSON as a tree that keeps the text of its scalars, so that a number which JavaScript would round is written back exactly. */
 
-/** The text of a scalar, or an array or object of sources. */
+/** A node of a JSON tree: the original JSON text of a scalar, or an array or object of nodes. */
 export type Source = string | readonly Source[] | { readonly [name: string]: Source };
 
 const scalarOrName = /"[^"\\]*(?:\\.[^"\\]*)*"(\s*:)?|[\w.+-]+/g;
 
-/** Returns the tree of a text that is known to be valid JSON. */
+/** Parses text that is known to be valid JSON into a `Source` tree. */
 export function parseSource(json: string): Source {
   const quoted = json.replace(scalarOrName, (token, colon) => (colon === undefined ? JSON.stringify(token) : token));
   return JSON.parse(quoted) as Source;
@@ -20,12 +20,12 @@ export function formatSource(source: Source): string {
   return `{${fields.join()}}`;
 }
 
-/** Returns the fields of an object or the elements of an array, by name or index. Anything else has none. */
+/** Returns the fields of an object or the elements of an array, by name or index. For a scalar or undefined, the map is empty. */
 export function childrenOf(source: Source | undefined): Map<string, Source> {
   return new Map(typeof source === "object" ? Object.entries(source) : []);
 }
 
-/** Whether `whole` has everything that `part` has, with the same text. */
+/** Whether every scalar in `part` is also in `whole`, at the same path and with the same text. */
 export function isContained(part: Source, whole: Source | undefined): boolean {
   if (typeof part === "string" || typeof whole !== "object") return part === whole;
 

@@ -34,7 +34,7 @@ export class JsonUpdate {
     this.#shownJson = tryStringify(current);
   }
 
-  /** Resolves to the JSON to store for the function's result, and to that JSON as a value. The caller validates it. */
+  /** Takes the value that the user's function returned. Resolves to the JSON to store, as text and parsed. The caller validates it. */
   async apply<Value>(value: Value): Promise<{ json: string; value: Value }> {
     const storedJson = formatSource(this.#stored);
     if (storedJson === this.#shownJson) return { json: stringifyValue(value), value };
@@ -55,7 +55,7 @@ export class JsonUpdate {
     return { json, value: json === plainJson ? value : (JSON.parse(json) as Value) };
   }
 
-  /** Whether the schema's output can replace the stored JSON: it lacks nothing, and reading it again does not change it. */
+  /** Whether the schema's output can replace the stored JSON: it loses no field name or digit, and the schema leaves it unchanged. */
   async #canWriteOutput(storedJson: string): Promise<boolean> {
     if (this.#shownJson === undefined || !keepsNamesAndDigits(storedJson, this.#shownJson)) return false;
     return isSame(await this.#read(this.#shownJson), this.#shown);
@@ -75,7 +75,7 @@ export class JsonUpdate {
     );
   }
 
-  /** Resolves to what a reader would get, or to undefined if the JSON is invalid. */
+  /** Parses JSON through the schema. Resolves to a snapshot of the schema's output, or to undefined if the JSON is invalid. */
   async #read(json: string | undefined): Promise<Snapshot | undefined> {
     if (json === undefined) return undefined;
 
@@ -84,7 +84,10 @@ export class JsonUpdate {
   }
 }
 
-/** Returns a place where the merged value does not read as it should. `plain` is how the returned value reads without a merge. */
+/**
+ * Returns a path at which the merge is ambiguous or has the wrong result, or undefined if there is none. `merged` is the schema's
+ * output for the merged JSON, and `plain` is its output for the value that the user's function returned, without a merge.
+ */
 function findConflict(
   merge: Merge,
   { merged, plain }: { merged: Snapshot; plain: Snapshot | undefined },

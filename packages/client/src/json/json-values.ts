@@ -26,7 +26,7 @@ import type { StandardSchema } from "./standard-schema.ts";
 
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** A change of one key. A put of an invalid value is an event of its own, so that one bad write ends no watch. */
+/** A change of one key. A put of an invalid value is reported as an `invalid` event, so that one bad write does not end the watch. */
 export type JsonEvent<Value> = { readonly key: string; readonly revision: number } & (
   | { readonly type: "put"; readonly value: Value }
   | { readonly type: "delete" }
@@ -41,7 +41,7 @@ export interface JsonWatcher<Value> extends AsyncIterableIterator<JsonEvent<Valu
 
 /**
  * Reads and writes JSON values. With a schema, every value is validated before it is written and after it is read.
- * `Input` is what is stored, and `Output` is what the schema makes of it.
+ * `Input` is what is stored, and `Output` is what the schema converts it to on reading.
  */
 export class JsonValues<Input, Output = Input> {
   readonly #parts: RecipeParts;
@@ -75,7 +75,7 @@ export class JsonValues<Input, Output = Input> {
    * Changes a value atomically: `change` runs again if the key was modified meanwhile. It gets the schema's output, or undefined
    * if the key does not exist. Fields that it leaves unchanged, and those that the schema does not know, stay as they are stored.
    * Fields that it changes are stored as it returns them. The key keeps its lease, unless `lease` is given. Resolves to the value
-   * that was stored. Rejects with an InvalidValueError if that is invalid, or if the change would alter other stored data.
+   * that was stored. Rejects with an InvalidValueError if the new value is invalid, or if the change would alter other stored data.
    */
   async update(
     key: Bytes,

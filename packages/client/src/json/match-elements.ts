@@ -1,17 +1,20 @@
 /** Matches the elements of an array before and after a function has filtered, sorted, extended or edited it. */
 import { isSame, type Snapshot } from "./snapshot.ts";
 
-/** Bounds the search among edited copies, which compares every old element with every new one. */
+/** The maximum number of comparisons when matching edited copies, which compares every unmatched old element with every new one. */
 const comparisonsMax = 4_000_000;
 
-/** Where an element of the new array came from. */
+/** The element of the old array that an element of the new array came from. */
 export interface Match {
   readonly origin: Snapshot;
-  /** True if the element may equally be a new one that replaces `origin`. */
+  /** Whether the match is uncertain: the element could also be a new one that replaces `origin`. */
   readonly isGuess: boolean;
 }
 
-/** Returns the match of each element of `after`, or undefined for a new one. Returns nothing if there are too many edited copies. */
+/**
+ * Returns an array with the match in `before` for each element of `after`, or undefined for a new element.
+ * Returns undefined instead of an array if matching would take more than `comparisonsMax` comparisons.
+ */
 export function matchElements(
   before: readonly Snapshot[],
   after: readonly Snapshot[],
@@ -32,7 +35,7 @@ export function matchElements(
   return matches.map((match) => (match?.isGuess === true && edited.has(match.origin) ? undefined : match));
 }
 
-/** Matches the elements that are the same object, then those that are equal and in place, then those that are equal. */
+/** Returns the old element for each new one: the identical object, else an equal element at the same index, else any equal element. */
 function findUncopied(before: readonly Snapshot[], after: readonly Snapshot[]): (Snapshot | undefined)[] {
   const objects = new Map(before.filter(({ kind }) => kind !== "scalar").map((element) => [element.value, element]));
   const origins = after.map(({ value }) => objects.get(value));
@@ -56,7 +59,7 @@ function findUncopied(before: readonly Snapshot[], after: readonly Snapshot[]): 
   return all.map((origin, index) => (mayBeChance && origin?.kind !== "scalar" ? origins[index] : origin));
 }
 
-/** Matches a copy to the element at its index, if they share a field and no other element is more similar. */
+/** Matches an edited copy to the old element at its index, if they share a field and none is more similar. Otherwise it guesses. */
 function matchCopy(
   element: Snapshot,
   { candidates, inPlace, isShorter }: { candidates: Set<Snapshot>; inPlace: Snapshot | undefined; isShorter: boolean },

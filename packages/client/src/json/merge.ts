@@ -7,7 +7,7 @@ import { childrenOf, isContained, parseSource, type Source } from "./json-source
 import { matchElements } from "./match-elements.ts";
 import { isSame, type Path, type Snapshot } from "./snapshot.ts";
 
-/** A part of the value: what the function was shown of it, and what it returned. */
+/** The part of a value at one path, as it was passed to the user's function (`shown`) and as the function returned it. */
 export interface Part {
   readonly path: Path;
   readonly shown: Snapshot | undefined;
@@ -24,7 +24,7 @@ export class Merge {
   readonly assumed: Part[] = [];
   /** Unchanged fields that the schema has added, and that stay out of the stored JSON. */
   readonly defaulted: Part[] = [];
-  /** The places where it is unknown which stored data belongs to the returned value. */
+  /** The paths at which it is unknown which stored data belongs to the returned value. */
   readonly ambiguous: Path[] = [];
   readonly result: Source;
   readonly #stored = new Map<Snapshot | undefined, Source>();
@@ -35,7 +35,7 @@ export class Merge {
     this.result = this.#merge({ path: [], shown, returned });
   }
 
-  /** Records the stored form of each shown part, as far as both have the same structure. */
+  /** Maps each part of the schema's output to its stored JSON in `#stored`, descending as long as the two have the same structure. */
   #align(shown: Snapshot, stored: Source): void {
     this.#stored.set(shown, stored);
     if (shown.kind !== "scalar") this.#shownObjects.set(shown.value, shown);
@@ -71,7 +71,7 @@ export class Merge {
     return returned.kind === "array" ? this.#mergeArray(comparable) : this.#mergeObject(comparable);
   }
 
-  /** Lists the fields within an unchanged part that are not stored. */
+  /** Adds to `defaulted` the fields within an unchanged part that are missing from the stored JSON. */
   #noteDefaults({ path, shown }: Part): void {
     for (const [name, child] of shown?.children ?? []) {
       const part = { path: [...path, name], shown: child, returned: child };

@@ -5,7 +5,7 @@ export interface Snapshot {
   /** The value itself, which identifies an object after it has been moved or modified. */
   readonly value: unknown;
   readonly kind: "object" | "array" | "scalar";
-  /** Equal for values with equal contents, in whichever order their fields are. */
+  /** A canonical string of the contents. It is the same for values with equal contents, regardless of the order of their fields. */
   readonly fingerprint: string;
   /** The fields by name, or the elements by index. */
   readonly children: ReadonlyMap<string, Snapshot>;

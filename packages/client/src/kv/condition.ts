@@ -28,7 +28,7 @@ export type Condition = ({ readonly key: Bytes } | KeyRange) & {
   readonly lease?: Comparison<bigint>;
 };
 
-/** An `Entry` is a valid condition, so its other properties are allowed too. */
+/** The property names that a condition may have. They include `keyBytes` and `valueBytes`, because an `Entry` is a valid condition. */
 const properties: ReadonlySet<string> = new Set([
   ...["key", "prefix", "from", "to", "keyBytes", "valueBytes"],
   ...["exists", "value", "version", "createRevision", "modRevision", "lease"],
@@ -88,7 +88,7 @@ export function comparesOf(condition: Condition, keys: KeySpace): Compare[] {
   return compares;
 }
 
-/** Returns the key of a guard or an entry in the namespace that it came from, unless the caller has replaced the key. */
+/** Returns the full key, with its original namespace, of an `Entry` or of a `pinned` condition whose key is unchanged; else undefined. */
 function pinnedKeyOf(condition: Readonly<Record<string, unknown>>): Uint8Array | undefined {
   const origin = (condition as Pinned)[pin];
   return origin !== undefined && origin.key === condition["key"] ? origin.fullKey : Entry.fullKeyOf(condition);

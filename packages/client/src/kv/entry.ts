@@ -4,7 +4,7 @@ import { Inspectable, ownGetters } from "./inspectable.ts";
 import type { KeySpace } from "./key-space.ts";
 import { base64Of } from "./serializable.ts";
 
-/** A leading byte order mark is part of a key or value. */
+/** A decoder that keeps a leading byte order mark, because the mark is part of the key or value. */
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 const strictUtf8 = new TextDecoder("utf-8", { ignoreBOM: true, fatal: true });
 
@@ -51,7 +51,7 @@ export class Entry extends Inspectable {
   }
 
   /**
-   * Returns the key of an entry with its namespace, and undefined for any other object.
+   * Returns the key of an `Entry` including its namespace prefix, or undefined if `value` is not an `Entry`.
    * @internal
    */
   static fullKeyOf(value: object): Uint8Array | undefined {

@@ -14,7 +14,7 @@ export abstract class Inspectable {
   }
 }
 
-/** Returns a function that makes these getters of a class enumerable properties of an instance. They stay lazy. */
+/** Returns a function that copies the named getters of a class onto an instance as enumerable properties, without calling them. */
 export function ownGetters<Instance extends object>(
   prototype: Instance,
   names: readonly (keyof Instance)[],

@@ -47,7 +47,7 @@ const usages = {
 export interface PageOptions extends ReadOptions, CallOptions {
   /** Maximum number of entries per page. Default: 500. */
   readonly pageSize?: number;
-  /** Returns only the keys, with empty values. */
+  /** Whether to return only the keys, with empty values. */
   readonly keysOnly?: boolean;
 }
 

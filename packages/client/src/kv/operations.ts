@@ -34,7 +34,7 @@ import { type Bytes, checkTarget, type KeyRange, type KeySpace, type KeyTarget, 
 export interface ReadOptions {
   /** Revision to read at. Default: the latest revision. */
   readonly revision?: number | undefined;
-  /** Reads from the member's local state instead of linearizably: lower latency, but the data may be stale. */
+  /** Whether to read the member's local state instead of reading linearizably. The latency is lower, but the data may be stale. */
   readonly serializable?: boolean | undefined;
 }
 
@@ -44,7 +44,7 @@ export interface RangeOptions extends ReadOptions {
   readonly limit?: number | undefined;
   readonly sortBy?: "key" | "version" | "createRevision" | "modRevision" | "value" | undefined;
   readonly descending?: boolean | undefined;
-  /** Returns only the keys, with empty values. */
+  /** Whether to return only the keys, with empty values. */
   readonly keysOnly?: boolean | undefined;
   readonly minModRevision?: number | undefined;
   readonly maxModRevision?: number | undefined;
@@ -56,15 +56,15 @@ export interface RangeOptions extends ReadOptions {
 export interface PutOptions {
   /** Lease to attach the key to: a `Lease` or its id. The key is deleted when the lease expires or is revoked. */
   readonly lease?: bigint | { readonly id: bigint } | undefined;
-  /** Keeps the key's current lease. The key must exist. */
+  /** Whether to keep the key's current lease. The key must exist. */
   readonly keepsLease?: boolean | undefined;
-  /** Returns the key's previous entry in `previous`. */
+  /** Whether to return the key's previous entry in the result's `previous`. */
   readonly wantsPrevious?: boolean | undefined;
 }
 
 /** Options for deleting a key or a range. */
 export interface DeleteOptions {
-  /** Returns the deleted entries in `previous`. */
+  /** Whether to return the deleted entries in the result's `previous`. */
   readonly wantsPrevious?: boolean | undefined;
 }
 
@@ -100,7 +100,7 @@ export interface Operation<Result> {
   request(keys: KeySpace): RequestOp;
   read(response: ResponseOp, keys: KeySpace): Result;
   /**
-   * Warnings about the arguments, for the client that gets the operation.
+   * Warnings about the operation's arguments. The client reports them when it commits a transaction with this operation.
    * @internal
    */
   readonly warnings?: readonly string[];
@@ -160,7 +160,7 @@ export const optionNames = {
   delete: checkDeleteFields.names,
 };
 
-/** Refuses the options that narrow a read. etcd has none of them for a delete, which would remove more than was asked. */
+/** Checks the options of a delete. Throws for a limit or a revision filter: etcd has none for deletes, and would delete too much. */
 function checkDeleteOptions(target: KeyTarget, options: DeleteOptions): DeleteOptions {
   const narrowing = isRecord(target) ? ["limit", ...revisionFilters] : revisionFilters;
   const name = firstSet(options, narrowing) ?? firstSet(target, narrowing);
@@ -171,7 +171,7 @@ function checkDeleteOptions(target: KeyTarget, options: DeleteOptions): DeleteOp
   return checkDeleteFields(options);
 }
 
-/** Returns the first of these options that is set. As in a read, 0 means that it is not. */
+/** Returns the first of `names` that is set in `options`. As in a Range request, 0 counts as not set. */
 function firstSet(options: unknown, names: readonly string[]): string | undefined {
   return isRecord(options) ? names.find((name) => Number(options[name] ?? 0) !== 0) : undefined;
 }

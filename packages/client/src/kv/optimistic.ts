@@ -77,7 +77,7 @@ export class Run implements Attempt {
     this.#write(key, { value: undefined, operation: op.delete(key) });
   }
 
-  /** Whether an error is from one of this attempt's reads, whose revision was compacted while it ran. */
+  /** Whether `error` is a `compacted` error from one of this attempt's reads, in which case the attempt can be retried. */
   isOutdatedBy(error: unknown): boolean {
     return this.#readErrors.has(error) && (error as EtcdError).code === "compacted";
   }

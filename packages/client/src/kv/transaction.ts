@@ -43,7 +43,7 @@ export class Transaction<Done extends readonly unknown[] = [], Else extends read
   readonly #plan: TransactionPlan;
   /** Whether this builder was committed or extended. */
   #isUsed = false;
-  /** The builder last derived from this one. If it is never used, the caller assumed that this one is mutable. */
+  /** The builder last derived from this one. If it goes unused, the caller probably mistook builders for mutable, and `commit` warns. */
   #derived: Transaction<readonly unknown[], readonly unknown[]> | undefined;
 
   constructor(caller: Caller, { keys, plan }: { readonly keys: KeySpace; readonly plan: TransactionPlan }) {

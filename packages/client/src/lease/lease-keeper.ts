@@ -29,11 +29,14 @@ const { LeaseGrant, LeaseRevoke, LeaseKeepAlive, LeaseTimeToLive } = services.Le
 const backoffMinMs = 50;
 const backoffMaxMs = 500;
 const checkIntervalMs = 20;
-/** Longest backoff during an outage, as a share of the time that the most urgent lease has left. */
+/** The maximum backoff during an outage, as a fraction of the time until the first lease with a pending renewal expires. */
 const backoffShareMax = 0.05;
-/** After this many refusals in a row, every unacknowledged lease is tried on its own rather than one per stream. */
+/**
+ * The number of consecutive refusals on the shared stream at which every lease with a pending renewal gets its own stream.
+ * Until then, each refusal isolates only the lease with the oldest pending renewal.
+ */
 const refusalsMax = 3;
-/** Longest time that a finished job waits for the revocation of its lease. */
+/** The maximum time that a cleanup, such as the release of a lock after `withLock`, waits for its lease to be revoked. */
 const cleanupWaitMs = 5_000;
 
 const checkLeaseOptions = optionsCheck({ id: checkId }, { ID: "use id" });
@@ -46,9 +49,9 @@ interface Held {
   expiresMs: number;
   /** Time of the next renewal; `Infinity` once the lease is released. */
   dueMs: number;
-  /** When the unacknowledged renewal was sent; undefined without one. */
+  /** When the unacknowledged renewal was sent; undefined if no renewal is pending. */
   sentMs: number | undefined;
-  /** Whether renewals use a stream of their own. */
+  /** Whether this lease is renewed on its own stream instead of the shared one. */
   isIsolated: boolean;
   ownStream: RenewalStream | undefined;
   /** Error of the last failed renewal; reported as the cause if the lease is lost. */
@@ -69,7 +72,7 @@ export class LeaseKeeper implements LeaseKeeping {
   /** The leases that keep the process alive: those that are renewed, and released ones whose signal is in use. */
   readonly #active = new Set<Lease>();
   readonly #observed = new WeakSet<Lease>();
-  /** The leases that `close` revokes: sessions, and leases whose revocation is in flight. */
+  /** The leases that closing the client revokes: those from `grantSession`, and those whose revocation is in flight. */
   readonly #revokedOnClose = new Set<Lease>();
   #stream: RenewalStream | undefined;
   /** Leases with an unacknowledged renewal on the shared stream, in the order sent. */
@@ -77,7 +80,7 @@ export class LeaseKeeper implements LeaseKeeping {
   #refusalCount = 0;
   #timer: { cancel(): void; unref?(): void } | undefined;
   #timerMs = 0;
-  /** The shared stream is not reopened before this time. */
+  /** The earliest time at which the shared stream may be reopened after a failure. */
   #pausedUntilMs = 0;
 
   constructor(caller: Caller) {
@@ -140,7 +143,7 @@ export class LeaseKeeper implements LeaseKeeping {
     return this.awaitCleanup(this.revoke(lease));
   }
 
-  /** Waits a limited time for a revocation, which then continues in the background. A failure is only a notice. */
+  /** Waits up to `cleanupWaitMs` for a revocation, which then continues in the background. A failure only goes to `onWarning`. */
   awaitCleanup(revocation: Promise<void>): Promise<void> {
     const { ports, warnings } = this.#caller;
     const ended = revocation.catch((error: Error) => {
@@ -206,7 +209,7 @@ export class LeaseKeeper implements LeaseKeeping {
     this.#wakeAt(this.#timerMs);
   }
 
-  /** Once no lease is active, ends the shared stream and lets the process exit. */
+  /** Removes a lease from `#active`. If it was the last one, ends the shared stream and lets the process exit. */
   #deactivate(lease: Lease): void {
     if (!this.#active.delete(lease) || this.#active.size > 0) return;
     this.#timer?.unref?.();
@@ -312,7 +315,7 @@ export class LeaseKeeper implements LeaseKeeping {
     this.#abandonRenewal(held);
   }
 
-  /** The shared stream has ended: schedules its unacknowledged renewals again. */
+  /** Handles the end of the shared stream, by rescheduling the renewals that were not acknowledged on it. */
   #recover(error: EtcdError | undefined): void {
     const pending = [...this.#pending];
     this.#stream = undefined;
@@ -366,12 +369,12 @@ function intervalMsOf(lease: Lease): number {
   return (1000 * lease.ttlSeconds) / 3;
 }
 
-/** Returns when the member must have acknowledged the last renewal. */
+/** Returns the time by which the member must acknowledge the pending renewal, or `Infinity` if none is pending. */
 function deadlineMsOf({ lease, sentMs }: Held): number {
   return sentMs === undefined ? Number.POSITIVE_INFINITY : sentMs + intervalMsOf(lease) / 2;
 }
 
-/** Whether the member refused one lease: the user may no longer write one of its keys. */
+/** Whether a renewal failed with a permission error, which means that the user may no longer write one of the lease's keys. */
 function isRefusal(error: EtcdError | undefined): boolean {
   return error?.code === "permissionDenied" || error?.code === "authStorePermissionDenied";
 }

@@ -66,7 +66,7 @@ export class Lease {
     this.#lost.abort(reason);
   }
 
-  /** Returns the id as a decimal string, which every method accepts in place of a lease, and the TTL. */
+  /** Returns the id and the TTL, for `JSON.stringify`. The id is a decimal string, which every method accepts in place of a lease. */
   toJSON(): { id: string; ttlSeconds: number } {
     return { id: String(this.id), ttlSeconds: this.ttlSeconds };
   }

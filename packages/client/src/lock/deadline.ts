@@ -11,7 +11,7 @@ export class Deadline {
   /** Time at which the deadline expires; `Infinity` without a timeout. */
   readonly #dueMs: number;
   readonly #routing: CallOptions;
-  /** Describes what the wait is for. It becomes the `cause` of a timeout. */
+  /** A description of what currently blocks the wait. It becomes the `cause` of the timeout error. */
   obstacle: string | undefined;
 
   constructor(clock: WireClock, { signal, timeoutMs = Number.POSITIVE_INFINITY, ...routing }: CallOptions) {
@@ -40,7 +40,7 @@ export class Deadline {
     return { ...this.#routing, signal, timeoutMs: Math.max(1, this.#dueMs - this.#clock.nowMs()) };
   }
 
-  /** Also cancels the wait, with `reason()`, when the given signal aborts. */
+  /** Adds a signal that cancels the wait when it aborts. The wait then fails with the error that `reason` returns. */
   endWith(signal: AbortSignal, reason: () => EtcdError): void {
     const onAbort = (): void => this.#controller.abort(reason());
     if (signal.aborted) return onAbort();

@@ -15,9 +15,9 @@ const checkObserveOptions = optionsCheck({ wantsVacancies: checkBoolean });
 
 /** Options for observing the leader of an election. */
 export interface ObserveOptions {
-  /** Ends the loop when aborted. */
+  /** A signal that ends the iteration over `observe` when it aborts. */
   readonly signal?: AbortSignal;
-  /** Also yields undefined when there is no leader: at the start, or after the last candidate has gone. */
+  /** Whether to also yield undefined when there is no leader: at the start, or after the last candidate has gone. */
   readonly wantsVacancies?: boolean;
 }
 
@@ -68,7 +68,7 @@ export class Election {
     }
   }
 
-  /** Yields the leader, or undefined without one, whenever that may have changed. */
+  /** Yields the leader's entry, or undefined if there is no leader, whenever the leader or its value may have changed. */
   async *#leaders(signal: AbortSignal | undefined): AsyncGenerator<Entry | undefined, void, undefined> {
     const run = () => this.#first({ signal });
     const isAborted = (): boolean => signal?.aborted === true || this.#parts.caller.isClosed;

@@ -1,12 +1,13 @@
 /**
- * Detects foreign keys, which are in a queue but belong to no waiter. Every etcd client counts all keys below `NAME/` as the queue, so skipping
+ * Detects foreign keys: keys below the `NAME/` prefix of a lock or election that belong to no waiter.
+ * Every etcd client counts all keys below that prefix as the queue, so skipping
  * such a key would make this client disagree with the others on who is first.
  */
 import { grpcCodes } from "@etcd-ts/proto";
 import type { Entry } from "../kv/index.ts";
 import { EtcdError } from "../rpc/index.ts";
 
-/** Whether a key is not named after its lease, in hexadecimal or, as npm's `etcd3` does it, in decimal. */
+/** Whether a key belongs to no waiter. A waiter's key is `NAME/` and its lease id, in hexadecimal or (npm's `etcd3`) in decimal. */
 export function isForeign(name: string, { key, lease }: Entry): boolean {
   return lease === 0n || (key !== `${name}/${lease.toString(16)}` && key !== `${name}/${lease}`);
 }

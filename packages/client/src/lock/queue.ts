@@ -60,7 +60,7 @@ export interface TurnOptions extends CallOptions {
 
 /** Options for acquiring a lock. */
 export interface LockOptions extends TurnOptions {
-  /** Also holds the key that a lock of npm's `etcd3` with this name uses, so that the two exclude each other. */
+  /** Whether to also hold the key that npm's `etcd3` uses for a lock of this name, so that the two locks exclude each other. */
   readonly excludesEtcd3?: boolean;
 }
 
@@ -164,7 +164,7 @@ function readHolder(name: string): Operation<Page> {
   return op.getAll({ prefix: `${name}/` }, { sortBy: "createRevision", limit: 1 });
 }
 
-/** Throws if the first key of the queue never expires, and warns if it is another foreign key. */
+/** Throws if the first key of the queue has no lease, and warns if it has a lease but belongs to no waiter. */
 function checkHolder(
   { warnings }: Caller,
   { name, holder, deadline }: { name: string; holder: Entry | undefined; deadline: Deadline },
@@ -240,7 +240,7 @@ async function takeEtcd3Lock(
   }
 }
 
-/** Resolves when a key is deleted after a revision, or may have been: the caller must read again. */
+/** Resolves when `key` is deleted after revision `after`, or when the watch cannot resume. The caller must then read again. */
 async function waitForDelete(
   { watch }: QueueParts,
   { key, after, deadline }: { key: Bytes; after: number; deadline: Deadline },

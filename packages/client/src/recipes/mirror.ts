@@ -39,7 +39,7 @@ const checkOptions = optionsCheck({
 
 /** Options of a mirror: cancellation, timeout and error reporting. */
 export interface MirrorOptions {
-  /** Closes the mirror when aborted. */
+  /** A signal that closes the mirror when it aborts. */
   readonly signal?: AbortSignal | undefined;
   /** Timeout of each request that loads a page. */
   readonly timeoutMs?: number | undefined;
@@ -49,7 +49,7 @@ export interface MirrorOptions {
 
 /** Options of a mirror of JSON values. */
 export interface JsonMirrorOptions extends MirrorOptions {
-  /** Keeps a key's last valid entry while its stored value is invalid. Default: the key is left out. */
+  /** Whether to keep a key's last valid entry while its stored value is invalid. Default: the key is left out. */
   readonly keepsLastValid?: boolean | undefined;
 }
 
@@ -76,12 +76,12 @@ interface Slot<Item> {
   readonly item: Item | undefined;
 }
 
-/** A key's id with its new slot, or with undefined for a deletion. */
+/** A change to `#slots`: the key's id from `idOf`, and its new slot, or undefined if the key was deleted. */
 type Update<Item> = readonly [id: string, slot: Slot<Item> | undefined];
 
 /**
  * The entries of a range, in memory and kept up to date. Its contents are always those of one revision. During an outage
- * it keeps the last ones. After an error that it cannot recover from, such as `permissionDenied`, reads throw that error.
+ * it keeps its last contents. After an error that it cannot recover from, such as `permissionDenied`, reads throw that error.
  */
 export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> {
   readonly #parts: RecipeParts;
@@ -139,7 +139,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     return this.#size;
   }
 
-  /** Aborts when the mirror stops following the range: it was closed, or has failed with the signal's reason. */
+  /** Aborts when the mirror stops following the range: it was closed or has failed. After a failure, the reason is the error. */
   get signal(): AbortSignal {
     return this.#lifetime.signal;
   }
@@ -161,7 +161,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     return this.#sortedItems();
   }
 
-  /** Returns the revision and the entries; the last ones if the mirror has failed. */
+  /** Returns the revision and the entries, for `JSON.stringify` and `console.log`. A failed mirror returns its last contents. */
   toJSON(): { revision: number; entries: Item[] } {
     return { revision: this.#revision, entries: this.#sortedItems() };
   }
@@ -213,7 +213,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     if (this.#failure !== undefined) throwAtCaller(this.#failure);
   }
 
-  /** Waits until the mirror has the store's current state. Resolves to false after a reload, which may be from another history. */
+  /** Waits until the mirror has the store's current state. Resolves to false if it reloaded meanwhile, possibly after a restore. */
   async #catchUp(deadline: Deadline): Promise<boolean> {
     const { values, caller } = this.#parts;
     const loaded = this.#loaded;
@@ -240,7 +240,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     return false;
   }
 
-  /** Returns the highest revision among the keys. After a restore with a revision bump, it may be higher than the store's. */
+  /** Returns the highest `modRevision` of the mirrored keys. After a restore with a revision bump, it may exceed all of the store's. */
   #lastPut(): number {
     let revision = 0;
     for (const { stored } of this.#slots.values()) revision = Math.max(revision, stored.modRevision);
@@ -260,7 +260,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     });
   }
 
-  /** Runs until the mirror is closed or fails, and never rejects. */
+  /** Watches the range and applies its events, reloading it when needed. Runs until the mirror is closed or fails, and never rejects. */
   async #follow(): Promise<void> {
     const { signal } = this;
     const { caller, watch } = this.#parts;
@@ -368,7 +368,7 @@ function isSameEntry(entry: Entry, known: Entry | undefined): boolean {
   return value.length === knownValue.length && value.every((byte, index) => byte === knownValue[index]);
 }
 
-/** Returns a string that is unique to a key. Binary keys can decode to the same text, so they are spelled as numbers. */
+/** Returns a string that is unique to a key. Binary keys can decode to the same text, so their id lists their byte values. */
 function idOf(key: Uint8Array): string {
   const text = utf8.decode(key);
   return text.includes("\uFFFD") ? `\uFFFD${key.join()}` : text;

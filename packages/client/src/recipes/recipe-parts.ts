@@ -3,7 +3,7 @@ import { type Check, checkFunction } from "../arguments/index.ts";
 import type { QueueParts } from "../lock/index.ts";
 import { type Caller, closedError } from "../rpc/index.ts";
 
-/** The client components that a recipe uses: the same as a lock. */
+/** The client components that mirrors and registrations use. They are the same as those that locks use. */
 export type RecipeParts = QueueParts;
 
 /** Checks for a callback that takes an error. */

@@ -18,7 +18,7 @@ const checkOptions = optionsCheck(
 export interface RegistrationOptions {
   /** TTL of the lease, which bounds how long the key outlives a crashed process. Default: 10 s. */
   readonly ttlSeconds?: number | undefined;
-  /** Ends the registration when aborted. */
+  /** A signal that ends the registration when it aborts. */
   readonly signal?: AbortSignal | undefined;
   /** Timeout of each request that grants the lease or puts the key. */
   readonly timeoutMs?: number | undefined;
@@ -107,7 +107,7 @@ export class Registration<Value = Bytes> extends Inspectable {
     await this.#enqueue(async () => await this.#put(await encoded));
   }
 
-  /** Ends the registration and deletes the key. If it rejects, the key expires with its lease. */
+  /** Ends the registration and deletes the key. If this call rejects, the key expires with its lease. */
   async close(): Promise<void> {
     this.#lifetime.abort(errorOf("contextCanceled"));
     await this.#revoked;
@@ -128,7 +128,7 @@ export class Registration<Value = Bytes> extends Inspectable {
     return done;
   }
 
-  /** Puts the key, on a new lease if the last one is lost. */
+  /** Puts the key, and first grants a new lease if there is none or the current one is lost. */
   async #put(value: Bytes): Promise<void> {
     const { ttlSeconds = ttlSecondsDefault, timeoutMs } = this.#options;
     const options = { signal: this.#lifetime.signal, timeoutMs };
@@ -149,7 +149,7 @@ export class Registration<Value = Bytes> extends Inspectable {
     }
   }
 
-  /** Runs until the registration ends, and never rejects. */
+  /** Puts the key again whenever it is deleted or its lease is lost. Runs until the registration ends, and never rejects. */
   async #maintain(): Promise<void> {
     const { signal } = this.#lifetime;
     const { clock, random } = this.#parts.caller.ports;
@@ -167,7 +167,7 @@ export class Registration<Value = Bytes> extends Inspectable {
     }
   }
 
-  /** Resolves when the lease is lost or the key is deleted, or may have been. */
+  /** Resolves when the lease is lost, the key is deleted, or the watch cannot resume and may have missed a deletion. */
   async #waitForLoss({ lease, revision }: Placed): Promise<void> {
     const { signal } = lease;
     const watcher = this.#parts.watch(this.#key, { startRevision: revision + 1, only: "delete", signal });

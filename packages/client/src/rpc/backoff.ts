@@ -20,7 +20,7 @@ export class Backoff {
     return delayMs;
   }
 
-  /** Starts over, after an attempt has succeeded. */
+  /** Resets the delay to 0. Call it after an attempt has succeeded. */
   reset(): void {
     this.#delayMs = 0;
   }

@@ -19,9 +19,9 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /** Timeout for the whole call, including retries at other members. On expiry the call fails with `deadlineExceeded`. */
   readonly timeoutMs?: number | undefined;
-  /** Sends the call to this endpoint only, without failover. */
+  /** The only endpoint to send the call to. Setting it disables failover. */
   readonly endpoint?: string | undefined;
-  /** Fails the call or stream if the member has no leader, instead of waiting for one. */
+  /** Whether to fail the call or stream if the member has no leader, instead of waiting for one. */
   readonly requireLeader?: boolean | undefined;
   /** Additional gRPC metadata to send with the request. */
   readonly metadata?: Readonly<Record<string, string>> | undefined;
@@ -48,7 +48,7 @@ export const checkCallOptions: OptionsCheck<CallOptions> = optionsCheck(
   { timeout: "use timeoutMs", deadline: "use timeoutMs" },
 );
 
-/** Returns the usage of a call that accepts its own options and those of every call. */
+/** Returns the `Usage`, for warnings about unused options, of a call that accepts the options `own` and all `CallOptions`. */
 export function callUsage(call: string, own: readonly string[] = []): Usage {
   return { call, uses: [...own, ...checkCallOptions.names] };
 }

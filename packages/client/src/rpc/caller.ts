@@ -39,7 +39,7 @@ export class Caller {
   #isClosed = false;
   #closed: Promise<void> = Promise.resolve();
 
-  /** With `shared`, uses another caller's connection pool, which stays open when this caller is closed. */
+  /** Creates a caller. If `shared` is given, it uses that connection pool, which stays open when this caller is closed. */
   constructor(options: CallerOptions, ports: ClientPorts, shared?: ConnectionPool) {
     this.ports = ports;
     this.warnings = options.warnings;
@@ -74,7 +74,7 @@ export class Caller {
     return this.#options.retryTimeoutMs;
   }
 
-  /** The cluster id and revision of the latest response, except to calls that named their endpoint. */
+  /** The cluster id and revision of the latest response. Responses to calls with the `endpoint` option are ignored. */
   get lastSeen(): HistoryPoint {
     return this.#context.pool.lastSeen;
   }
@@ -116,7 +116,7 @@ export class Caller {
         pool.lastCalls.delete(ended);
         resolve();
       };
-      // Starts after `close` has cancelled the calls in flight, which may include a login that this one would share.
+      // Starts after `close` has cancelled the calls in flight, which may include a login that this call would share.
       clock.endOfTurn(() =>
         new UnaryCall(this.#context, { method, message, options, only: undefined, resolve: end, reject: end }).start(),
       );
@@ -196,7 +196,7 @@ export class Caller {
   }
 
   /**
-   * Returns a new token, or undefined if authentication is disabled: a client with credentials also works with such a
+   * Returns a new token, or undefined if authentication is disabled: a client with credentials also works with an unprotected
    * cluster.
    */
   async #authenticate(name: string, password: string): Promise<string | undefined> {

@@ -15,19 +15,19 @@ const staggerMs = 300;
 export class ConnectionPool {
   readonly #ports: ClientPorts;
   readonly #settings: ConnectionSettings;
-  /** Never empty; the preferred connection is first. */
+  /** The connections to the configured endpoints, with the preferred one first. Never empty. */
   #connections: readonly Connection[] = [];
   /** Connections to unlisted endpoints: former ones, and those that calls named in their `endpoint` option. */
   readonly #others = new Map<string, Connection>();
   #finding: Promise<Connection> | undefined;
   #isClosed = false;
-  /** The last calls of closed clients, which must end before the connections close. */
+  /** The calls that closing clients have sent with `Caller.callLast`. They must end before the connections close. */
   readonly lastCalls = new Set<Promise<void>>();
   /** The last retryable error, cleared when a call succeeds. It is the `cause` for calls that time out before they are sent. */
   lastError: EtcdError | undefined;
   /** The cluster id and revision of the latest response. A lagging member may have sent it, so the revision can decrease. */
   lastSeen: HistoryPoint = { clusterId: 0n, revision: 0 };
-  /** Number of links that were lost so far. The cluster may have been restored since each loss. */
+  /** Number of HTTP/2 connections (`MemberLink`s) that were lost so far. The cluster may have been restored since each loss. */
   lossCount = 0;
 
   constructor(targets: readonly Target[], { ports, settings }: { ports: ClientPorts; settings: ConnectionSettings }) {

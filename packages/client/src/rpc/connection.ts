@@ -38,7 +38,7 @@ export class Connection {
   readonly #parts: ConnectionParts;
   #client: MemberLink | undefined;
   #opening: Promise<MemberLink> | undefined;
-  /** The link that waits for the member's HTTP/2 settings. */
+  /** The link whose handshake is in progress: it is waiting for the member's HTTP/2 SETTINGS frame. */
   #connecting: MemberLink | undefined;
   /** Draining links: they accept no new calls but may have calls in flight. */
   #draining: MemberLink[] = [];
@@ -99,7 +99,7 @@ export class Connection {
     });
   }
 
-  /** A frozen member accepts TCP connections, so a link counts as open only after the HTTP/2 handshake. */
+  /** Creates a link, and resolves after its HTTP/2 handshake. A TCP connection is not enough, because a frozen member accepts those. */
   #handshake(stream: ByteStream): Promise<MemberLink> {
     const { ports, settings, onUnresponsive } = this.#parts;
     const { connectTimeoutMs, keepaliveIntervalMs, keepaliveTimeoutMs } = settings;

@@ -73,7 +73,8 @@ export class Credentials {
   }
 
   /**
-   * To be called after a request was sent. If a connection was lost since the last login, logs in again in the background, and calls
+   * Detects a token from before a restore. Call it after sending a request.
+   * If a connection was lost since the last login, logs in again in the background, and calls
    * `onVoid` if the request's token is from before a restore: no member will process that request. Requests do not wait for this
    * login, which needs a quorum.
    */
@@ -87,7 +88,7 @@ export class Credentials {
         if ((raftIndexOf(this.#token) ?? index) < index) onVoid();
       },
       (error: EtcdError) => {
-        // After an outage the next request tries again; a refused login would only be refused again.
+        // After a transient error, the next request repeats the login. A refused login is not repeated, because it would fail again.
         if (!isTransient(error)) this.#lossCount = this.#pool.lossCount;
       },
     );

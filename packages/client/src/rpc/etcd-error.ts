@@ -26,7 +26,7 @@ export class EtcdError extends Error {
   readonly endpoint: string | undefined;
   /** For a watch that failed with `compacted`: the oldest revision that is still available. */
   readonly compactRevision: number | undefined;
-  /** For a request that a rate limit or an overloaded member rejected unprocessed: how long to wait before a retry. */
+  /** How long to wait before a retry, if a rate limit or an overloaded member rejected the request without processing it. */
   readonly retryAfterMs: number | undefined;
 
   constructor(status: { readonly grpc: number; readonly text: string }, options: EtcdErrorOptions = {}) {

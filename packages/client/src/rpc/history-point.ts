@@ -1,7 +1,7 @@
 /** A position in the history of a cluster, by which a client detects a restore. */
 import type { ResponseHeader } from "@etcd-ts/proto";
 
-/** A revision that a cluster has reached. */
+/** A cluster's ID, and a revision that the cluster has reached. */
 export type HistoryPoint = Pick<ResponseHeader, "clusterId" | "revision">;
 
 /** Whether two points are from different clusters. An ID of 0 means unknown, because proxies omit it from some responses. */

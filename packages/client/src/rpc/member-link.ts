@@ -17,9 +17,9 @@ import {
   type WireClock,
 } from "@etcd-ts/wire";
 
-/** Silence after a request before the health check is sent. */
+/** How long the member may send nothing after a request, before the link sends a health check. */
 const probeDelayMs = 500;
-/** Further silence before the member counts as unresponsive. */
+/** How long the member may send nothing after a health check, before it counts as unresponsive. */
 const probeTimeoutMs = 1_000;
 
 /** Options of the gRPC client, and the callbacks of a link. */
@@ -81,7 +81,7 @@ export class MemberLink extends GrpcClient {
     if (this.#timer === undefined) this.#after(probeDelayMs, () => this.#check());
   }
 
-  /** Moves the calls that allow it to another connection, unless the member has responded meanwhile. */
+  /** Moves the calls in `movable` to another connection, unless the member has responded meanwhile. */
   failOver(): void {
     if (this.#silentSinceMs === undefined) return;
     for (const move of [...this.movable]) move();

@@ -26,7 +26,7 @@ export function parseEndpoint(text: string, isSecure: boolean): Target {
   return { url: text, host, port, path: undefined, isSecure: kind === "" ? isSecure : kind === "https" };
 }
 
-/** Expands the forms that Go's client also accepts. `unix:2379` stays a host and a port. */
+/** Expands the short forms `:port` and `unix:path`, which Go's client also accepts. `unix:2379` stays a host and a port. */
 function expandShortForm(text: string): string {
   return text.replace(/^(https?:\/\/)?(?=:\d+\/*$)/i, "$1localhost").replace(/^unixs?:(?!\/\/|\d*$)/i, "$&//");
 }

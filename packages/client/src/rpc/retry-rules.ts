@@ -54,7 +54,7 @@ export interface Failure {
   readonly hasPassword: boolean;
 }
 
-/** Decides whether a call may be made again, and what is needed first. */
+/** Returns what to do after a failed attempt: fail the call, retry it, or log in again and then retry it. */
 export function remedyFor({ path, error, isUnprocessed, hasOtherMembers, hasPassword }: Failure): Remedy {
   const { code, grpc } = error;
   if (isUnprocessed) return grpc === grpcCodes.unavailable ? "retry" : "fail";

@@ -38,7 +38,7 @@ export class StreamCall<Request, Response> {
   readonly #early: Uint8Array[] = [];
   #stream: ClientStream | undefined;
   #connection: Connection | undefined;
-  /** The link of the stream, if there is another member to fail over to. */
+  /** The link that carries the stream and is checked for responsiveness. Undefined if there is no other member to fail over to. */
   #monitored: MemberLink | undefined;
   /** The token that was sent when the stream was opened. */
   #token: string | undefined;

@@ -39,11 +39,11 @@ const backoffMaxMs = 500;
 /** Maximum jitter that is added to a retry delay that a member requested. */
 const spreadMaxMs = 1_000;
 /**
- * Retries after `authOldRevision` with a fixed token: enough for a race with a role change, while an outdated JWT still
+ * The maximum number of retries after `authOldRevision` with a fixed token. That covers a race with a role change; an outdated JWT still
  * fails.
  */
 const oldRevisionRetriesMax = 2;
-/** A blocking call that waited this long before it failed restarts its retry timeout. */
+/** The time after which an attempt of a blocking call, such as Lock, counts as having waited. Its failure restarts the retry timeout. */
 const blockedMs = 1_000;
 
 /** An in-flight unary call, including its retries. */
@@ -166,7 +166,7 @@ export class UnaryCall<Response> {
     client.movable.add(this.#onMove);
   }
 
-  /** Abandons an attempt that will get no response, and makes another. */
+  /** Cancels the current attempt, which is not expected to get a response, and starts a new attempt. */
   #repeat(): void {
     this.#endAttempt();
     this.#wireCall?.cancel();

@@ -2,7 +2,7 @@
 import { errorCodeOfText, grpcCodeNames, grpcCodes, type WatchResponse, wireErrors } from "@etcd-ts/proto";
 import { EtcdError } from "./etcd-error.ts";
 
-/** Parses the reason as Go prints it: `rpc error: code = PermissionDenied desc = etcdserver: permission denied`. */
+/** Returns the EtcdError for a cancelled watch. The reason may be in Go's format: `rpc error: code = PermissionDenied desc = …`. */
 export function errorOfCancel({
   compactRevision,
   cancelReason,

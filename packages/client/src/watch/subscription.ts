@@ -5,24 +5,24 @@ import type { EtcdError, HistoryPoint } from "../rpc/index.ts";
 
 /** Callbacks of one watch. `onEnd` is called at most once, and last. */
 export interface WatchListener {
-  /** The watch is established: it reports every change after this revision. */
+  /** Called when the watch is established. It will report every change after `revision`. */
   onStart(revision: number): void;
   /** Delivers the events of one or more complete revisions, in order. */
   onEvents(events: readonly Event[], revision: number): void;
   /** Reports that there are no further events up to this revision. */
   onProgress(revision: number): void;
   onEnd(error: EtcdError): void;
-  /** The stream failed; the watch resumes automatically. */
+  /** Called when the watch's stream has failed. The watch resumes automatically. */
   onInterrupted?(error: EtcdError | undefined): void;
 }
 
-/** The state of one watch in the hub. */
+/** The state of one watch in a `WatchHub`. */
 export class Subscription {
   readonly request: WatchCreateRequest;
   readonly listener: WatchListener;
   /** The first revision that was not reported yet; 0 until the watch is established for the first time. */
   nextRevision: number;
-  /** Its id on the current stream; undefined while it is not established there. */
+  /** The watch's id on the current stream; undefined while it is not established there. */
   watchId: number | undefined;
   /** Events of a revision whose last fragment has not arrived. */
   partial: Event[] = [];
@@ -33,7 +33,7 @@ export class Subscription {
    */
   seen: HistoryPoint | undefined;
   /**
-   * Whether a linearizable read has just shown that the cluster still has `reachedRevision`, so that a member below it only lags.
+   * Whether a linearizable read has just shown that the cluster still has `reachedRevision`, so a member below it is just lagging.
    * @internal
    */
   isConfirmed = false;
@@ -49,7 +49,7 @@ export class Subscription {
   }
 
   /**
-   * The revision that the watch has passed and the cluster has reached; a watch may start in the future.
+   * The highest revision that both the watch and the cluster are known to have reached. A watch may start at a future revision.
    * @internal
    */
   get reachedRevision(): number {

@@ -15,12 +15,12 @@ import { WatchStream } from "./watch-stream.ts";
 
 const backoffMinMs = 25;
 const backoffMaxMs = 1_000;
-/** A failure this long after the last stream was opened resets the backoff. */
+/** The time after which a newly opened stream counts as stable. A later failure resets the backoff. */
 const stableMs = 2 * backoffMaxMs;
-/** Beyond this many streams, the watches of the oldest move to the newest. */
+/** The maximum number of open streams. Opening one more closes the oldest stream, and moves its watches to the new one. */
 const streamCountMax = 16;
 /**
- * Retries after `authOldRevision` without a password: enough for a race with a role change, while an outdated JWT still
+ * The maximum number of retries after `authOldRevision` without a password. That covers a race with a role change; an outdated JWT still
  * fails.
  */
 const oldRevisionRetriesMax = 4;
@@ -31,7 +31,7 @@ export class WatchHub {
   readonly #backoff: Backoff;
   /** Every watch, with the number of times that it was refused with `authOldRevision`. */
   readonly #subscriptions = new Map<Subscription, number>();
-  /** Watches that wait for the timer to put them on a stream. */
+  /** Watches that are not on a stream. They are added to one when the backoff timer fires. */
   readonly #waiting = new Set<Subscription>();
   /** Watches that wait for a linearizable read, each with a handle that cancels the read. */
   readonly #confirming = new Map<Subscription, AbortController>();
@@ -114,7 +114,7 @@ export class WatchHub {
     this.#retry(subscription, error);
   }
 
-  /** Resumes a watch if its member only lags, and ends it if the cluster's revision went back. Never rejects. */
+  /** Makes a linearizable read, then resumes the watch if its member just lags, or ends it if the cluster was restored. Never rejects. */
   async #confirm(stream: WatchStream, subscription: Subscription): Promise<void> {
     if (stream.size === 0) this.#close(stream);
     const reading = new AbortController();

@@ -10,22 +10,22 @@ import type { Subscription } from "./subscription.ts";
 /** The watch id of responses that apply to all watches of a stream. */
 const everyWatch = -1;
 
-/** Callbacks of a stream. A watch that is passed to one has already been removed from the stream. */
+/** Callbacks of a stream. A watch that is passed to a callback has already been removed from the stream. */
 export interface WatchStreamListener {
-  /** The member refused or cancelled one watch. */
+  /** Called when the member has refused or cancelled one watch. */
   onCancelled(subscription: Subscription, error: EtcdError): void;
-  /** The member is below a revision that the watch has passed: it lags, or the cluster was restored. */
+  /** Called when the member is below a revision that the watch has passed: either the member lags, or the cluster was restored. */
   onBehind(subscription: Subscription): void;
-  /** The stream ended, with these watches on it. */
+  /** Called when the stream has ended, with the watches that were on it. */
   onLost(subscriptions: readonly Subscription[], error: EtcdError | undefined): void;
 }
 
-/** One create request. A watch that is removed and added again has a new one. */
+/** Identifies one create request for a watch. A watch that is removed and added again gets a new `Placement`. */
 interface Placement {
   readonly subscription: Subscription;
 }
 
-/** Carries watches until it breaks or is closed. */
+/** A gRPC Watch stream that carries several watches, until it fails or is closed. */
 export class WatchStream {
   /** Whether the member has delivered events or progress, which shows that the stream works. */
   hasDelivered = false;
@@ -66,7 +66,7 @@ export class WatchStream {
     return this.#placements.size;
   }
 
-  /** Creates a watch from its next revision. */
+  /** Sends the create request for a watch, starting at the watch's `nextRevision`. */
   add(subscription: Subscription): void {
     const placement = { subscription };
     this.#call.send({ createRequest: { ...subscription.request, startRevision: subscription.nextRevision } });
@@ -124,7 +124,7 @@ export class WatchStream {
     }
   }
 
-  /** Starts a watch that the member has created, unless the member's history may differ from the one it has followed. */
+  /** Starts a watch that the member has created, unless the member's history may differ from the one that the watch has followed. */
   #establish(placement: Placement, { watchId, header }: WatchResponse): void {
     const { subscription } = placement;
     const { seen, isConfirmed } = subscription;

@@ -14,11 +14,11 @@ import type { WatchHub } from "./watch-hub.ts";
 export interface WatchOptions {
   /** The first revision to report, inclusive. Default: the revision after the current one. */
   readonly startRevision?: number;
-  /** Includes the entry before each change in the event's `previous`. */
+  /** Whether to include the entry before each change in the event's `previous`. */
   readonly wantsPrevious?: boolean;
-  /** Reports only puts or only deletes. Default: both. */
+  /** The only type of event to report. Default: both puts and deletes. */
   readonly only?: "put" | "delete";
-  /** Cancels the watch when aborted. The loop over it ends without an error. */
+  /** A signal that cancels the watch when it aborts. The loop over the watch then ends without an error. */
   readonly signal?: AbortSignal;
 }
 
@@ -106,7 +106,7 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
     });
 
     while (!this.#isStarted && this.#end === undefined) {
-      // As for a call, the timeout limits the retries and not the first attempt.
+      // As with a unary call, `retryTimeoutMs` limits only the retries, so it ends the watch only after an attempt has failed.
       if (hasTimedOut && this.#startError !== undefined) this.#finish(this.#startError);
       else await this.#nextUpdate();
     }
@@ -134,7 +134,7 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
   }
 
   /**
-   * Resolves to all events that have arrived, at least one, or to none when the watch has ended. The events of one
+   * Waits for an event, and resolves to all buffered events, or to an empty array if the watch has ended. The events of one
    * transaction are never split over two batches.
    */
   async nextBatch(): Promise<WatchEvent[]> {
@@ -188,7 +188,7 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
     this.#takenCount = 0;
 
     for (const stored of events) {
-      // Converted now, because a small event is a view that would keep a whole network buffer alive.
+      // Convert the event now, because a small protobuf event is a view that would keep a whole network buffer alive.
       const event = new WatchEvent(stored, this.#keys);
       this.#waiting.push(event);
       this.#waitingBytes += sizeOf(event);

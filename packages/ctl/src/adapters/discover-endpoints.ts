@@ -4,7 +4,7 @@
  */
 import { promises as dns, type SrvRecord } from "node:dns";
 
-/** Returns the endpoints, those over TLS first; rejects when neither kind of record is there. */
+/** Returns the endpoints in a domain's SRV records, with the TLS endpoints first. Rejects if both lookups fail. */
 export async function discoverEndpoints(domain: string, serviceName: string): Promise<string[]> {
   const suffix = serviceName === "" ? "" : `-${serviceName}`;
   const kinds = [

@@ -7,10 +7,10 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { InputFile } from "../ports/index.ts";
 
-/** Shorter reads are synchronous, which is faster than passing them to the thread pool. */
+/** The minimum size of an asynchronous read. Shorter reads are synchronous, which is faster than passing them to the thread pool. */
 const asyncReadBytesMin = 16 * 1024;
 
-/** Opens a path, or `stdin` for `-`. A read rejects if the file has been modified since. */
+/** Opens a path, or `stdin` for `-`. A read rejects if the file has been modified since it was opened. */
 export async function openInputFile(path: string, stdin: AsyncIterable<Uint8Array>): Promise<InputFile> {
   const handle = path === "-" ? await spool(stdin) : await openSeekable(path);
   const { size, mtimeMs } = await handle.stat();

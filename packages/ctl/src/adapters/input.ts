@@ -1,5 +1,5 @@
 /**
- * Standard input of this process: all at once, by lines, or as a password typed at the terminal. It is opened on first
+ * Reads this process's standard input: all at once, by lines, or as a password typed at the terminal. It is opened on first
  * use, so that a command that reads nothing leaves it to other programs.
  */
 import { type Line, passwordOf } from "../ports/index.ts";
@@ -29,21 +29,21 @@ export class Input {
     this.#open = open;
   }
 
-  /** Reads everything up to the end. */
+  /** Reads the rest of standard input, up to EOF. */
   async readAll(): Promise<Uint8Array> {
     const parts: Uint8Array[] = [];
     for await (const chunk of this.chunks()) parts.push(chunk);
     return Buffer.concat(parts);
   }
 
-  /** Yields everything up to the end, as it arrives. */
+  /** Yields the rest of standard input in chunks, as they arrive. */
   async *chunks(): AsyncGenerator<Uint8Array> {
     yield this.#rest;
     this.#rest = new Uint8Array();
     for (let chunk = await this.#next(); chunk !== undefined; chunk = await this.#next()) yield chunk;
   }
 
-  /** Reads one line; undefined at the end. Skips the byte order mark that Windows tools write at the start of a text file. */
+  /** Reads one line, or returns undefined at EOF. Skips the byte order mark that Windows tools write at the start of a text file. */
   async readLine(): Promise<Line | undefined> {
     const line = await this.#readRawLine();
     const hasMark = this.#isAtStart && line?.text.startsWith("\ufeff") === true;

@@ -11,7 +11,7 @@ const syncBytes = 16 * 1024 * 1024;
 
 /** Creates or replaces a file that only its owner can read. A failed write or sync rejects a later `write`, or `finish`. */
 export async function createFileWriter(path: string): Promise<FileWriter> {
-  // A new inode: a second writer of the same path must not truncate the first one's file.
+  // Remove and recreate the file instead of truncating it, because another process may still be writing to the same path.
   await rm(path, { force: true });
   const file = await open(path, "wx", ownerOnly);
   const piece = new Uint8Array(pieceBytes);

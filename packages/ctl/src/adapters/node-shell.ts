@@ -55,7 +55,7 @@ export class NodeShell implements Shell {
     this.#output.write(2, piece);
   }
 
-  /** Ends the process once everything is written. */
+  /** Flushes the buffered output, and exits the process. */
   exit(code: number): never {
     this.#output.flush();
     process.exit(code);
@@ -164,7 +164,7 @@ export class NodeShell implements Shell {
 
   async rename(from: string, to: string): Promise<void> {
     await rename(from, to);
-    // The new name survives a power cut once its directory is synced. Some systems cannot open or sync a directory.
+    // Fsync the directory, so that the rename survives a power failure. Some systems cannot open or sync a directory.
     const directory = await open(dirname(to), "r").catch(() => undefined);
     try {
       await directory?.sync();
@@ -198,7 +198,7 @@ export class NodeShell implements Shell {
   }
 }
 
-/** Returns the arguments. Node decodes them as UTF-8 and replaces invalid bytes with U+FFFD; in that case the original bytes are read from Linux. */
+/** Returns the command-line arguments. If Node has replaced invalid UTF-8 in them with U+FFFD, rereads the bytes from /proc. */
 function wordsOfProcess(): string[] {
   const words = process.argv.slice(2);
   if (!words.some((word) => word.includes("\ufffd"))) return words;
@@ -216,7 +216,7 @@ function environmentOfProcess(): Shell["env"] {
   return env;
 }
 
-/** Reads a list of NUL-terminated texts about this process; undefined on systems other than Linux. */
+/** Returns the NUL-terminated strings of a file in `/proc/self`, or undefined on systems other than Linux. */
 function readProcList(name: "cmdline" | "environ"): string[] | undefined {
   try {
     return textOf(readFileSync(`/proc/self/${name}`))

@@ -1,4 +1,4 @@
-/** Connects the TLS flags of a command to the TLS implementation that members use. */
+/** Creates a `TlsDialer`, the TLS client that members also use, from the TLS flags of a command. */
 import { TlsDialer } from "@etcd-ts/wire/node";
 import type { PageTls } from "../ports/index.ts";
 

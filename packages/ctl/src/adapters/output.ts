@@ -1,5 +1,5 @@
 /**
- * Standard output and error of this process. Output is buffered until the end of the turn, so that a hundred thousand keys take a few
+ * Buffers stdout and stderr until the end of the event loop iteration, so that printing a hundred thousand keys takes few
  * writes, and the order between the two streams is kept. A closed pipe ends the process, as with other Unix tools.
  */
 import { writeSync } from "node:fs";

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import type { Ending } from "../ports/index.ts";
 import { stopProcessTree } from "./stop-process-tree.ts";
 
-/** Further environment variables of a child, and the signal that stops it. */
+/** Additional environment variables for a child process, and the AbortSignal that stops the child. */
 export interface ChildOptions {
   readonly env: Readonly<Record<string, string>>;
   readonly stop: AbortSignal | undefined;

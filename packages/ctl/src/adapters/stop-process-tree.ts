@@ -1,5 +1,5 @@
 /**
- * Stops a job together with the processes it has started: a shell script that gets SIGTERM leaves its current command running. The job
+ * Stops a child process and its descendants, because a shell script that gets SIGTERM leaves its current command running. The child
  * stays in our process group, so that Ctrl-C and the terminal reach it, and its descendants are therefore found in the process table.
  */
 import { execFileSync } from "node:child_process";
@@ -41,7 +41,7 @@ function withDescendants(pids: readonly number[]): number[] {
   return [...found];
 }
 
-/** Returns the parent of every process that is not a zombie; undefined where the system does not report them. */
+/** Returns a map from PID to parent PID for all processes except zombies, or undefined if the process table cannot be read. */
 function readParents(): Map<number, number> | undefined {
   try {
     const rows = process.platform === "linux" ? rowsOfProc() : rowsOfPs();

@@ -14,7 +14,7 @@ export interface Flag {
   /** The default value, as a user would type it. The items of a string slice are separated by commas. */
   readonly preset: string;
   readonly usage: string;
-  /** Left out of usages and completions. */
+  /** Whether the flag is left out of the help and usage text. */
   readonly hidden?: boolean;
   /** The values that shell completion offers. */
   readonly choices?: readonly string[];
@@ -22,7 +22,7 @@ export interface Flag {
   readonly isRequired?: boolean;
 }
 
-/** One command; `Context` is what its `run` gets. */
+/** The definition of one command. `Context` is the type of the argument that its `run` receives. */
 export interface Command<Context> {
   /** The usage line: the command's name, followed by its arguments. */
   readonly use: string;
@@ -49,7 +49,7 @@ export interface Command<Context> {
   readonly run?: (context: Context) => Promise<void> | void;
 }
 
-/** The path of commands from the root to a command. */
+/** A command and its ancestors, in order from the root command down. */
 export type CommandPath<Context> = readonly [Command<Context>, ...Command<Context>[]];
 
 /** Returns the command at the end of a path. */
@@ -57,12 +57,12 @@ export function lastOf<Context>(path: CommandPath<Context>): Command<Context> {
   return path[path.length - 1]!;
 }
 
-/** Returns the first word of a command's usage. */
+/** Returns a command's name, which is the first word of its usage line. */
 export function nameOf(command: { readonly use: string }): string {
   return command.use.split(" ", 1)[0]!;
 }
 
-/** Returns the names from the root down to a command, as one types them. */
+/** Returns the full name of a command, such as `etcdctl member list`. */
 export function spellPath<Context>(path: CommandPath<Context>): string {
   return path.map(nameOf).join(" ");
 }
@@ -80,7 +80,7 @@ export function helpFlag<Context>(path: CommandPath<Context>): Flag {
   };
 }
 
-/** Returns every flag that a command takes: its own, its common ones, and those of the commands above it. */
+/** Returns every flag that a command takes: its `flags` and `commonFlags`, and the `commonFlags` of its ancestors. */
 export function flagsOf<Context>(path: CommandPath<Context>): Flag[] {
   return [...localFlags(path), ...inheritedFlags(path)];
 }

@@ -4,13 +4,13 @@
  */
 import { type Command, type CommandPath, flagsOf, helpFlag, lastOf, nameOf } from "./command.ts";
 
-/** The command, and the words other than command names. */
+/** The command that a command line selects, and the words that remain after the command names are removed. */
 export interface Found<Context> {
   readonly path: CommandPath<Context>;
   readonly words: readonly string[];
 }
 
-/** Descends from the root for as long as the words name subcommands. */
+/** Returns the command that `words` select, by descending from the root for as long as the words name subcommands. */
 export function findCommand<Context>(root: Command<Context>, words: readonly string[]): Found<Context> {
   let path: CommandPath<Context> = [root];
   let left = words;

@@ -6,7 +6,7 @@ import { formatGoDuration, readGoDuration } from "@etcd-ts/proto";
 import { clampInteger, goQuote, parseBoolean, parseInteger, type Read } from "../text/index.ts";
 import type { Flag, FlagKind } from "./command.ts";
 
-/** A flag's value: numbers are 64 bits wide, durations are milliseconds. */
+/** A flag's parsed value. An integer is a bigint, and a duration is a number of milliseconds. */
 type Value = string | boolean | bigint | number | readonly string[];
 
 const readers: Readonly<Record<FlagKind, (text: string) => Read<Value>>> = {
@@ -38,7 +38,7 @@ export class FlagValues {
     return this.#flags.get(name);
   }
 
-  /** Finds a flag by its letter. */
+  /** Finds a flag by its one-letter shorthand. */
   flagOfLetter(letter: string): Flag | undefined {
     return letter === "" ? undefined : this.flags.find(({ short }) => short === letter);
   }
@@ -82,12 +82,12 @@ export class FlagValues {
     return clampInteger(this.integer(name));
   }
 
-  /** Returns a duration in milliseconds. */
+  /** Returns the value of a duration flag, in milliseconds. */
   durationMs(name: string): number {
     return this.#value(name, "duration") as number;
   }
 
-  /** Returns the items of a list. */
+  /** Returns the items of a `stringSlice` flag. */
   list(name: string): readonly string[] {
     return this.#value(name, "stringSlice") as readonly string[];
   }

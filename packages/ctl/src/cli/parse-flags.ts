@@ -15,7 +15,7 @@ export type Arguments =
     }
   | { readonly ok: false; readonly error: string };
 
-/** Sets the flags among `words` and returns the other words. */
+/** Parses the flags among `words` into `values`. Returns the positional arguments, or an error message. */
 export function parseFlags(words: readonly string[], values: FlagValues): Arguments {
   const args: string[] = [];
   const rest = words.toReversed();

@@ -29,14 +29,14 @@ export interface Invocation<Context> {
 /** A tree of commands, and how to run one. */
 export interface Program<Context> {
   readonly root: Command<Context>;
-  /** A line that follows every help. */
+  /** A line that is printed after the help text of every command. */
   readonly helpNote?: string;
   readonly output: Output;
   /** Creates the context that a command's `run` receives. */
   readonly contextOf: (invocation: Invocation<Context>) => Context;
 }
 
-/** Runs the words after the program's name; returns the exit code, and rejects with what the command itself throws. */
+/** Runs a command line, given as the words after the program's name. Returns the exit code, or rejects if the command throws. */
 export async function runProgram<Context>(program: Program<Context>, words: readonly string[]): Promise<number> {
   const { root, output } = program;
   if (words[0] === "__complete" || words[0] === "__completeNoDesc") {
@@ -95,7 +95,7 @@ function unknownCommand<Context>(root: Command<Context>, word: string): string {
   return `unknown command ${goQuote(word)} for ${goQuote(nameOf(root))}${hint}`;
 }
 
-/** Validates the arguments of commands that declare them. Most commands check their own later. */
+/** Returns an error message if `argumentCount`, `choices` or a required flag is violated. Most commands check their arguments later. */
 function wrongArguments<Context>(
   path: CommandPath<Context>,
   { args, flags }: { readonly args: readonly string[]; readonly flags: FlagValues },

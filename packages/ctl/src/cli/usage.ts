@@ -15,7 +15,7 @@ import {
 /** The minimum width of the name column. */
 const nameColumnMin = 11;
 
-/** Returns what `--help` shows of a command. */
+/** Returns a command's `--help` text: its description, followed by its usage. */
 export function formatHelp<Context>(path: CommandPath<Context>): string {
   const { long, short } = lastOf(path);
   const about = (long ?? short).trimEnd();

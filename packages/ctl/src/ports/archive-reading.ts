@@ -1,7 +1,7 @@
-/** The keys of a past revision, from a cluster or from a backup archive. */
+/** Types for reading the keys of a past revision, from a cluster or from a backup archive. */
 import type { RangeRequest, RangeResponse } from "@etcd-ts/proto";
 
-/** Serves one page of keys. */
+/** A function that executes a Range request, and resolves to one page of keys. */
 export type ReadPage = (
   request: Partial<RangeRequest>,
 ) => Promise<Pick<RangeResponse, "kvs" | "more"> & { readonly count?: number }>;
@@ -11,16 +11,16 @@ export interface ArchiveReading {
   readonly url: string;
   readonly keyFile: string | undefined;
   readonly timeline: string | undefined;
-  /** Without a revision or a time, the newest point is read. */
+  /** The revision to read. If neither this nor `toTimeMs` is set, the archive's newest state is read. */
   readonly toRevision: number | undefined;
   readonly toTimeMs?: number | undefined;
-  /** If set, reading rejects with an error named `UnrelatedArchiveError` unless the revision is part of this cluster's history. */
+  /** The expected cluster. If it is set and the revision is not in its history, reading rejects with an `UnrelatedArchiveError`. */
   readonly cluster: { readonly id: bigint; readonly timeline: string | undefined } | undefined;
   onProgress?(progress: { readonly done: number; readonly total?: number | undefined }): void;
   warn(message: string): void;
 }
 
-/** Reads a restored point. `ttlOf` returns the seconds for which a lease was granted, or 0 if it did not exist. */
+/** A callback that reads the state restored from an archive. `ttlOf` returns a lease's granted TTL in seconds, or 0 if it is unknown. */
 export type UseArchive<Result> = (
   read: ReadPage,
   point?: { readonly revision: number; ttlOf(lease: bigint): number },

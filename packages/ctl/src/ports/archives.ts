@@ -1,7 +1,7 @@
 /** The interface through which `etcdutl` commands access backup archives. */
 import type { Restoring } from "./data-files.ts";
 
-/** An archive, the point to read from it, and the receivers of progress and warnings. */
+/** A backup archive, the revision, time or log index to read it at, and callbacks for progress and warnings. */
 export interface ArchiveSource {
   readonly url: string;
   readonly keyFile?: string | undefined;
@@ -24,16 +24,16 @@ export interface ArchivePoint {
   readonly timeMs: number;
 }
 
-/** A point that was read, and its timeline. */
+/** The revision and time at which an archive was restored or exported, and the timeline that they belong to. */
 export interface RestoredPoint extends ArchivePoint {
   readonly timeline: string;
-  /** The index of the last log entry that it includes. */
+  /** The index of the last log entry that the restored state includes. */
   readonly index: number;
-  /** Whether this is the last point of the archive. */
+  /** Whether the restored state is the newest one in the archive. */
   readonly isAtEnd: boolean;
 }
 
-/** A timeline, with what can be restored from each of its snapshots. */
+/** A timeline of an archive, with the range of revisions that can be restored from each of its snapshots. */
 export interface ListedTimeline {
   readonly timeline: string;
   readonly parent: { readonly timeline: string; readonly revision: number } | undefined;

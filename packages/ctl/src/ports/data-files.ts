@@ -1,4 +1,4 @@
-/** The files of stopped members, as the `etcdutl` commands access them. */
+/** The interface through which `etcdutl` commands access snapshot files and the data directories of stopped members. */
 import type { BoltFile } from "@etcd-ts/bbolt";
 import type { KeyRecord } from "@etcd-ts/data";
 
@@ -25,7 +25,7 @@ export interface Restoring {
   readonly initialClusterToken: string;
   readonly advertisePeerUrls: readonly string[];
   readonly revisionBump: number;
-  /** Checks the snapshot, once the directory is marked as incomplete. */
+  /** Verifies the snapshot. The restore calls it after marking the new data directory as incomplete. */
   readonly verify?: () => Promise<void>;
 }
 
@@ -39,7 +39,7 @@ export interface Directory {
 export interface Exporting extends Directory {
   /** Whether v2 keys may be dropped if the target etcd release cannot store them. */
   readonly dropsV2: boolean;
-  /** If set, a snapshot is written to this file in place of the conversion. */
+  /** The path of a snapshot file to write. If it is set, the directory is not converted. */
   readonly snapshotPath?: string | undefined;
   /** Whether the snapshot holds the store alone, without the writes that are only in the WAL. */
   readonly skipsWal?: boolean;
@@ -54,15 +54,15 @@ export interface Exported {
     readonly quotas: readonly { readonly prefix: Uint8Array }[];
     readonly rateLimits: readonly { readonly name: string }[];
   };
-  /** Other state that was left out, one sentence each. */
+  /** Warnings about other state that the export left out, one sentence each. */
   readonly warnings?: readonly string[];
-  /** Set if the file is a snapshot to restore: the number of its entries that came from the WAL. */
+  /** The number of WAL entries that were applied to the exported file. Set only if that file is a snapshot. */
   readonly walEntryCount?: number;
 }
 
 /** Reads database files, and creates and maintains data directories. */
 export interface DataFiles {
-  /** Ends the quarantine of a data directory, and returns its cause and the data that only this directory has. */
+  /** Ends the quarantine of a data directory, and returns the quarantine's cause and a description of the data that only it has. */
   rejoin?(dataDir: string, options: { readonly keepsData: boolean }): Promise<{ reason: string; loses: string }>;
   open(path: string): Promise<DataFile>;
   /** Returns the SHA-256 of a file's first bytes. */

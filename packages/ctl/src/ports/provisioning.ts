@@ -22,10 +22,10 @@ export interface CaRequest extends Period {
 /** The contents of a certificate that is not a CA. */
 export interface CertificateRequest extends Period {
   readonly key: string;
-  /** Hexadecimal, and positive as an ASN.1 integer. */
+  /** The serial number, in hexadecimal. It must be positive when it is read as an ASN.1 integer. */
   readonly serial: string;
   readonly organization: string;
-  /** The subject's common name (CN), or else its organizational unit. */
+  /** The subject's common name (CN) if `hasCommonName` is true, and otherwise its organizational unit (OU). */
   readonly name: string;
   readonly hasCommonName: boolean;
   /** The subject alternative names (SANs): DNS names and IP addresses. */
@@ -52,7 +52,7 @@ export interface Pki {
   ): Promise<string>;
   /** Returns when a certificate expires, in Unix milliseconds. */
   expiryOf(cert: string): number;
-  /** Returns whether both parts can be parsed and belong together. */
+  /** Returns whether the certificate and the private key can be parsed, and match each other. */
   isPair(credentials: Credentials): boolean;
 }
 
@@ -81,7 +81,7 @@ export type ProbeResult =
   | { readonly ok: true; readonly text: string }
   | { readonly ok: false; readonly error: string; readonly isClosed: boolean };
 
-/** The platform of `etcdutl init` and `etcdutl cert`. */
+/** The cryptography, file and network access that `etcdutl init` and `etcdutl cert` need. */
 export interface Provisioning {
   readonly pki: Pki;
   /** Opens a cluster's folder. If it does not exist, the first `commit` creates it. */

@@ -6,12 +6,12 @@ import type { ClientPorts, Transport } from "@etcd-ts/client";
 import type { ArchiveReading, UseArchive } from "./archive-reading.ts";
 import type { InputFile } from "./data-files.ts";
 
-/** A chunk of output: bytes, or text in which `textOf` may have preserved invalid UTF-8. */
+/** A chunk of output: bytes, or a string. A string from `textOf` may contain escaped bytes that are not valid UTF-8. */
 export type Piece = string | Uint8Array;
 
 /** The exit status of a child process. */
 export interface Ending {
-  /** Its exit code; undefined if it was killed by a signal or could not be started. */
+  /** The child's exit code; undefined if it was killed by a signal or could not be started. */
   readonly code: number | undefined;
   /** Go's description of an unsuccessful exit: `exit status 3`. */
   readonly reason: string | undefined;
@@ -51,15 +51,15 @@ export interface Shell {
   err(piece: Piece): void;
   /** Reads standard input to its end. */
   readInput(): Promise<Uint8Array>;
-  /** Reads the next line; undefined at the end. A byte order mark at the start of the input is skipped. */
+  /** Reads the next line of standard input, or returns undefined at EOF. A byte order mark at the start of the input is skipped. */
   readLine(): Promise<Line | undefined>;
   /** Prompts for a secret without echoing it; from a pipe, reads a whole line. */
   promptSecret(prompt: string, stream?: "out" | "err"): Promise<string>;
   /** Calls `listener` instead of exiting when the program is interrupted or terminated. Returns a function that removes it. */
   onInterrupt(listener: () => void): () => void;
   /**
-   * Runs another program with our output, and with more environment variables. When `stop` aborts, the program and its descendants
-   * get SIGTERM and then SIGKILL; it resolves once they are gone.
+   * Runs a program that inherits stdout and stderr, with `env` added to its environment. When `stop` aborts, it and its descendants
+   * get SIGTERM and then SIGKILL, and the promise resolves once they are gone.
    */
   run(command: readonly string[], env: Readonly<Record<string, string>>, stop?: AbortSignal): Promise<Ending>;
   /** The version of etcd-ts, if it is known. */
@@ -115,7 +115,7 @@ export interface PageTls {
   readonly cert: string;
   readonly key: string;
   readonly cacert: string;
-  /** The name to verify instead of the host, unless it is empty. */
+  /** The name to verify in the server's certificate. If it is empty, the host is verified. */
   readonly serverName?: string;
   readonly insecureSkipVerify: boolean;
 }
@@ -130,7 +130,7 @@ export interface PageResponse {
   readonly certificateExpiresMs?: number | undefined;
 }
 
-/** Exits the program with a code, and prints `Error: message` on stderr unless there is no message. */
+/** An error that makes the program exit with `exitCode`. A non-empty message is printed on stderr as `Error: message`. */
 export class ExitError extends Error {
   readonly exitCode: number;
 

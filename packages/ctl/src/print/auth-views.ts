@@ -1,5 +1,5 @@
 /**
- * Responses about users, roles and permissions.
+ * Formats etcdctl's output for responses about users, roles and permissions.
  */
 import {
   type AuthRoleGetResponse,

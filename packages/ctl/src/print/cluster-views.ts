@@ -1,5 +1,5 @@
 /**
- * Responses about members and their endpoints.
+ * Formats etcdctl's output for responses about members and their endpoints.
  */
 import {
   type AlarmResponse,
@@ -53,7 +53,7 @@ export function memberAddView(response: MemberAddResponse): View {
   return memberChangeView(etcdserverpb.MemberAddResponse, response, words);
 }
 
-/** Formats IDs in hexadecimal, as the command line accepts them. */
+/** Returns a membership response as JSON with hexadecimal IDs, which is the form that the command line accepts. */
 function hexMembers(response: Change & { readonly member?: Member | undefined }): string {
   const { clusterId = 0n, memberId = 0n, revision = 0, raftTerm = 0 } = response.header ?? {};
   const header = {
@@ -184,7 +184,7 @@ function statusRow({ endpoint, response }: OfEndpoint<StatusResponse>): string[]
   ];
 }
 
-/** Shows the state of endpoints. */
+/** Shows the Status response of each endpoint, for `endpoint status`. */
 export function statusView(list: readonly OfEndpoint<StatusResponse>[]): View {
   return {
     simple: () => list.map((one) => `${statusRow(one).join(", ")}\n`),
@@ -220,7 +220,7 @@ export function statusView(list: readonly OfEndpoint<StatusResponse>[]): View {
   };
 }
 
-/** Shows the hashes of endpoints' keys. */
+/** Shows the HashKV response of each endpoint, for `endpoint hashkv`. */
 export function hashKvView(list: readonly OfEndpoint<HashKVResponse>[]): View {
   const table: Rows = {
     titles: ["endpoint", "hash", "hash_revision"],
@@ -251,7 +251,7 @@ export function moveLeaderView(response: MoveLeaderResponse, { from, to }: { fro
   };
 }
 
-/** Shows that a step of a downgrade was taken. */
+/** Shows that `downgrade validate`, `downgrade enable` or `downgrade cancel` succeeded. */
 export function downgradeView(response: DowngradeResponse, step: "validate" | "enable" | "cancel"): View {
   return {
     ...messageForms(DowngradeResponseType, response),

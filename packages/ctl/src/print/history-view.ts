@@ -8,7 +8,7 @@ import { leaseName, type View } from "./view.ts";
 const titles = ["revision", "change", "version", "lease", "value"];
 const authorTitles = ["time", "user", "certificate", "address"];
 
-/** Shows the changes of a key in their order. With `authors`, by revision, it also shows who made them. */
+/** Shows the changes of a key in order. If `authors`, a map from revision to audit record, is given, also shows who made each. */
 export function historyView(
   changes: readonly mvccpb.Event[],
   authors?: ReadonlyMap<number, inspectpb.AuditedChange>,

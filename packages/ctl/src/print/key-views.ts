@@ -1,5 +1,5 @@
 /**
- * Responses about keys and values: reads, writes, transactions and watches.
+ * Formats etcdctl's output for responses about keys and values: reads, writes, transactions and watches.
  */
 import {
   type DeleteRangeResponse,
@@ -92,7 +92,7 @@ export function txnView(response: TxnResponse): View {
   };
 }
 
-/** Formats a transaction's response. Each nested response is wrapped in an object `Response`, as before 3.7. */
+/** Returns a TxnResponse as JSON. Each nested response is wrapped in a `Response` object, as etcdctl did before 3.7. */
 function txnJson({ header, succeeded, responses }: TxnResponse): string {
   const members: string[] = [];
   if (header !== undefined) members.push(`"header":${messageJson(ResponseHeader, header)}`);
@@ -142,7 +142,7 @@ export function watchView(response: WatchResponse): View {
   };
 }
 
-/** Returns the kind of an event as etcd names it. */
+/** Returns the name of an event's type: `PUT` or `DELETE`. */
 export function eventName({ type }: mvccpb.Event): string {
   return ["PUT", "DELETE"][type] ?? String(type);
 }

@@ -1,4 +1,4 @@
-/** Usage reports, quotas and rate limits. Their JSON has every field, and shows prefixes as text. */
+/** Formats usage reports, quotas and rate limits. Their JSON includes fields with zero values, and shows prefixes as text. */
 import { quotapb } from "@etcd-ts/proto";
 import { goQuote, isUtf8, textOf } from "../text/index.ts";
 import { formatBinaryBytes } from "./format-bytes.ts";
@@ -11,7 +11,7 @@ export function printable(name: string): string {
   return name === "" ? '""' : goQuote(name).slice(1, -1);
 }
 
-/** Shows the directories, largest first, and then the total. */
+/** Shows the key count and size of each key prefix, largest first, and then the total. */
 export function usageView(response: quotapb.UsageResponse): View {
   const { header, total = quotapb.PrefixUsage.create(), rows, omitted } = response;
   const cells = ({ keys, liveBytes, historyBytes }: quotapb.PrefixUsage) => [
@@ -119,7 +119,7 @@ function limitText(limit: number, format: (limit: number) => string = String): s
   return limit === 0 ? "unlimited" : format(limit);
 }
 
-/** A prefix that is not UTF-8 is escaped, and also given exactly, in base64. */
+/** Returns the JSON fields for a prefix. If it is not valid UTF-8, `prefix` is escaped, and `prefix_base64` has the exact bytes. */
 function prefixJson(prefix: Uint8Array): { prefix: string; prefix_base64?: string } {
   const text = textOf(prefix);
   return isUtf8(text) ? { prefix: text } : { prefix: printable(text), prefix_base64: toBase64(prefix) };

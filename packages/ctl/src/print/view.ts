@@ -8,15 +8,15 @@ import { messageJson } from "./message-json.ts";
 export const formats = ["fields", "json", "protobuf", "simple", "table"] as const;
 export type Format = (typeof formats)[number];
 
-/** Returns a value as lines of text that are safe for a terminal. */
+/** A function that decodes a key's value into lines of text that are safe for a terminal. */
 export type ValueDecoder = (pair: { readonly key: Uint8Array; readonly value: Uint8Array }) => string;
 
 /** How bytes and IDs are formatted. */
 export interface Style {
   readonly isHex: boolean;
-  /** Omits the keys from the simple format. */
+  /** Whether the `simple` format omits the keys. */
   readonly valuesOnly: boolean;
-  /** Decodes the values in the simple format. */
+  /** The function that decodes values in the `simple` format. Without it, they are not decoded. */
   readonly decoder?: ValueDecoder | undefined;
 }
 
@@ -34,7 +34,7 @@ export type Shown =
   | { readonly ok: true; readonly pieces: Iterable<Piece> }
   | { readonly ok: false; readonly error: string };
 
-/** Returns what to print of a view. */
+/** Renders a view in the given format. Returns the pieces to print, or an error if the view does not support that format. */
 export function showView(view: View, { format, ...style }: Style & { readonly format: Format }): Shown {
   const pieces = ((): Iterable<Piece> | undefined => {
     switch (format) {
@@ -61,7 +61,7 @@ export interface MessageForms {
   protobuf(): Uint8Array;
 }
 
-/** Returns the two generic formats, which need no message-specific code. */
+/** Returns the JSON and protobuf formats of a message, which need no message-specific code. */
 export function messageForms<T>(type: MessageType<T>, message: T): MessageForms {
   return { json: () => messageJson(type, message), protobuf: () => type.encode(message) };
 }

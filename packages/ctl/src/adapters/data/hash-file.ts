@@ -1,4 +1,4 @@
-/** Computes the SHA-256 of a file on a thread of its own, so that a restore converts the file meanwhile. */
+/** Computes the SHA-256 of a file on a thread of its own, so that a restore can convert the file at the same time. */
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 

@@ -1,5 +1,6 @@
 /**
- * A cluster's folder on disk. A commit writes its files below `ca/staging`, renames that to `ca/pending`, and then moves them into
+ * The folder with a cluster's CA and configuration, which `etcdutl init` creates.
+ * A commit writes its files below `ca/staging`, renames that to `ca/pending`, and then moves them into
  * place. The rename is the commit point: the next command discards `staging` and completes `pending`.
  */
 import {

@@ -81,7 +81,7 @@ export const nodePki: Pki = {
       signingAlgorithm: algorithm,
     });
 
-    // The label of RFC 7468, which OpenSSL and Go require.
+    // "X509 CRL" is the PEM label from RFC 7468, which OpenSSL and Go require.
     return `${x509.PemConverter.encode(list.rawData, "X509 CRL")}\n`;
   },
 

@@ -1,4 +1,4 @@
-/** The platform of `etcdutl init` and `etcdutl cert`, on Node. */
+/** The Node implementation of the cryptography, file and network access that `etcdutl init` and `etcdutl cert` need. */
 import type { IncomingMessage } from "node:http";
 import { parseArchiveUrl } from "@etcd-ts/server/node";
 import { TlsDialer } from "@etcd-ts/wire/node";
@@ -8,7 +8,7 @@ import { nodePki } from "./node-pki.ts";
 
 const probeTimeoutMs = 10_000;
 const responseLengthMax = 1 << 20;
-/** The errors of a connection that the server has ended, with or without a TLS alert. */
+/** Matches the error codes of a connection that the server has closed, with or without a TLS alert. */
 const closedByServer = /^(ECONNRESET|EPIPE|ERR_SSL_.*ALERT.*)$/;
 
 /** Implements `Provisioning` with Node's cryptography, file system and network. */
