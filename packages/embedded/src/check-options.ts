@@ -4,13 +4,13 @@ import type { EtcdServerOptions } from "./server-options.ts";
 
 const optionNames = ["dataDir", "listen", "flags", "log", "onFailure", "onWarning"];
 
-/** Returns the options in their canonical form, and warns of those without effect. Throws a TypeError unless they are an object. */
+/** Returns the normalized options, and warns about each option that has no effect. Throws a TypeError if `given` is not an object. */
 export function checkOptions(given: EtcdServerOptions, { isCluster }: { isCluster: boolean }): EtcdServerOptions {
   if (typeof given !== "object" || given === null) {
     throw new TypeError(`options must be an object such as { dataDir }, not ${String(given)}`);
   }
 
-  // The flag alone would name a directory of the in-memory disk, whose data ends with the process.
+  // Treat the `data-dir` flag as `dataDir`. Otherwise it would name a directory on the in-memory disk, which is lost at exit.
   const { "data-dir": dataDir = given.dataDir, ...flags } = given.flags ?? {};
   const onWarning = given.onWarning ?? emitWarning;
   const options = { ...given, flags, ...(dataDir ? { dataDir: String(dataDir) } : {}) };

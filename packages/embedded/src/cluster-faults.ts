@@ -10,7 +10,7 @@ export class ClusterFaults {
   readonly #world: EmbeddedWorld;
   readonly #members: readonly RestartableMember[];
   readonly #isolated = new Set<RestartableMember>();
-  /** The errors of restarts. A restart without a quorum outlasts its call, so a later call may report them. */
+  /** Errors of failed restarts. Without a quorum, `restart` returns before the member is up, so a later call may throw the error. */
   readonly #startErrors: unknown[] = [];
   #isClosed = false;
 
@@ -56,7 +56,7 @@ export class ClusterFaults {
     await this.#settle();
   }
 
-  /** Refuses further restarts, and ends the waits. */
+  /** Makes further restarts fail, and makes pending calls stop waiting for a leader. */
   close(): void {
     this.#isClosed = true;
   }
@@ -66,7 +66,7 @@ export class ClusterFaults {
     return this.#members.filter((member) => (member.isRunning || member.isStarting) && !isCutOff(member));
   }
 
-  /** Checks for a quorum using the members' own member lists, which a client may have changed. */
+  /** Returns whether `group` is a quorum according to the member list of any of its members. A client may have changed the list. */
   #isQuorum(group: readonly RestartableMember[]): boolean {
     const ids = new Set(group.map(idOf));
     return group.some(({ latest }) => {

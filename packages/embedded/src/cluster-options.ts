@@ -2,7 +2,7 @@
 import type { EtcdServerOptions } from "./server-options.ts";
 
 const sizeMax = 9;
-/** Short Raft timeouts are safe here: in-process members have no network latency, and a busy process delays them all alike. */
+/** Default Raft timeouts in ms. They can be short: there is no network latency, and a busy process delays all members alike. */
 const raftTimeouts = { "heartbeat-interval": 10, "election-timeout": 100 };
 
 /**

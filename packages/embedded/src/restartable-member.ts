@@ -3,14 +3,14 @@ import type { EmbeddedMember, EmbeddedOptions } from "@etcd-ts/server";
 
 type Start = (options: EmbeddedOptions) => Promise<EmbeddedMember>;
 
-/** Starts and stops one member. The steps run in the order of the calls, and a stop cancels a start that waits for a quorum. */
+/** Starts and stops one member. Calls run one at a time, in order, and `stop` cancels a start that waits for a quorum. */
 export class RestartableMember {
   /** The options of the first start, and of any clone. */
   readonly options: EmbeddedOptions;
   readonly #start: Start;
   #latest: EmbeddedMember | undefined;
   #isUp = false;
-  /** Copies the in-memory data of the last start. Even one that failed may have voted and acknowledged entries. */
+  /** Copies the in-memory data of the last run. Even if its start failed, the member may have voted and acknowledged entries. */
   #copyData: EmbeddedMember["copyData"] | undefined;
   /** Cancels the start in progress, if any. */
   #starting: AbortController | undefined;

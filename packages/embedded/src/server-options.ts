@@ -21,7 +21,7 @@ export interface EtcdServerOptions {
   readonly log?: (entry: LogEntry) => void;
   /** Called on a fatal error, such as a full disk. The server serves no more requests afterwards. */
   readonly onFailure?: (error: Error) => void;
-  /** As the client's `onWarning`, for the server and the clients from `client()`. Also called during a wait for `dataDir`. */
+  /** Called with each warning of the server and of the clients from `client()`, for example while `dataDir` is still in use. */
   readonly onWarning?: (message: string) => void;
 }
 

@@ -1,6 +1,6 @@
-// `npm run generate -w packages/proto`: writes src/generated/*.ts from the .proto files in schema/. Straight-line code for every
-// message: a constructor, a size function, a writer that works from the back to the front, and a reader. The output is
-// checked in; a test generates again and compares.
+// `npm run generate -w packages/proto`: writes src/generated/*.ts from the .proto files in schema/. Each message gets straight-line code:
+// a constructor, a size function, a writer that works from the back to the front, and a reader. The output is
+// checked in; a test regenerates it and checks that it is unchanged.
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -8,7 +8,7 @@ import { readSchemas } from "./schema.mjs";
 
 const packageFolder = dirname(dirname(fileURLToPath(import.meta.url)));
 
-/** Generates all files: a map from file name to content. */
+/** Returns all generated files, as a map from file name to content. */
 export function generate(schemaFolder = join(packageFolder, "schema")) {
   const packages = readSchemas(schemaFolder);
   const files = new Map(packages.map((pkg) => [`${pkg.name}.ts`, fileOf(pkg)]));
@@ -25,7 +25,7 @@ function fileOf(pkg) {
   const used = (names) => names.filter((name) => new RegExp(`\\b${name}\\b`).test(body));
   const lines = [banner, "import {"];
   for (const name of used(runTimeNames)) lines.push(`  ${name},`);
-  // Under another name, because raftpb has a MessageType of its own.
+  // `MessageType` is imported as `Codec`, because raftpb has a MessageType of its own.
   lines.push("  type MessageType as Codec,", "  type Reader,", '} from "../codec/index.ts";');
   for (const name of pkg.imports) lines.push(`import * as ${name} from "./${name}.ts";`);
   return `${lines.join("\n")}\n\n${body}`;
@@ -175,7 +175,7 @@ function defaultOf(message, field) {
   return zeroOf(field);
 }
 
-/** Condition under which a singular field is written, for the value in `v`; empty when always. */
+/** Returns the condition, as code that tests `v`, under which a singular field is written; "" if it is always written. */
 function presentWhen(field) {
   if (field.presence === "always") return "";
   if (field.presence === "optional" || field.type === "message") return "v !== undefined";
@@ -192,7 +192,7 @@ function tagBytes(tag) {
   return [...bytes, rest];
 }
 
-/** Statements that write a tag before `p`. */
+/** Returns the statements that write a tag just before the offset `p`. */
 function writeTag(tag) {
   return tagBytes(tag)
     .reverse()
@@ -235,7 +235,7 @@ function sizeField(message, field) {
   return [`  { const v = ${access}; ${when ? `if (${when}) { ${count} }` : count} }`];
 }
 
-/** Size of the value in `v`, without tag and length. */
+/** Returns an expression for the encoded size of the value in `v`, without its tag and length prefix. */
 function sizeOfValue(message, field) {
   if (field.type === "message") return `${qualified(message, field, "size")}(v)`;
   if (field.type === "bytes") return "v.length";
@@ -282,7 +282,7 @@ function writeField(message, field) {
   return [`  { const v = ${access}; ${when ? `if (${when}) { ${write} }` : write} }`];
 }
 
-/** Statements that write the value in `v`, with its length but without its tag. */
+/** Returns the statements that write the value in `v`, with any length prefix but without its tag. */
 function writeValue(message, field) {
   const name = qualified;
   if (field.type === "message")
@@ -417,7 +417,7 @@ function serviceCode(pkg, service) {
 }
 
 function messageTypesFile(packages) {
-  // The raw views are other shapes of messages that are in the list already.
+  // The `raw` package is skipped, because it only has alternative views of messages that are already listed.
   const listed = packages.filter((pkg) => pkg.name !== "raw");
   const imports = listed.map((pkg) => `import * as ${pkg.name} from "./${pkg.name}.ts";`);
   const lines = listed.flatMap((pkg) => pkg.messages.map((message) => `  ${pkg.name}.${message.name},\n`));
@@ -431,7 +431,10 @@ ${lines.join("")}];
 `;
 }
 
-/** Returns the index file. It exports every package as a namespace, and the most used ones also directly, so their names must differ. */
+/**
+ * Returns the index file, which exports every package as a namespace. The types of the most used packages are also exported
+ * directly, so their names must not collide.
+ */
 function indexFile(packages) {
   const namespaces = packages.map((pkg) => `export * as ${pkg.name} from "./${pkg.name}.ts";\n`);
   const flat = packages

@@ -1,5 +1,5 @@
-// `node packages/proto/scripts/measure.mjs [protobufjs]`: nanoseconds per decode and encode of the three messages the codec was
-// chosen by, best of seven rounds each; with `protobufjs`, that library (a dependency of a development tool) is measured too.
+// `node packages/proto/scripts/measure.mjs [protobufjs]`: prints the nanoseconds per decode and encode of common messages,
+// as the best of seven rounds. With the argument `protobufjs`, that library (a development dependency) is measured too.
 import { randomBytes } from "node:crypto";
 import * as proto from "../dist/index.js";
 
@@ -94,7 +94,7 @@ report("raftpb.Entry", {
 });
 if (sink === undefined) throw new Error("nothing was measured");
 
-/** The same messages for protobufjs, made of our field descriptions. */
+/** Returns a function that converts one of our message types to the equivalent protobufjs type. */
 async function protobufjsTypes() {
   const { default: protobufjs } = await import("protobufjs");
   const root = new protobufjs.Root();

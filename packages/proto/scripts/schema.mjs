@@ -5,7 +5,7 @@ import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import protobuf from "protobufjs";
 
-/** The TypeScript module of each protobuf package whose name differs from the package's. */
+/** Map from a protobuf package to the name of its TypeScript module, where the two names differ. */
 const moduleNames = { "grpc.health.v1": "healthpb", etcdts: "inspectpb", "etcdts.raw": "raw" };
 /** Files that share a package, in the order in which their messages are generated. */
 const fileOrder = ["rpc.proto", "raft_internal.proto", "etcdserver.proto"];
@@ -53,7 +53,7 @@ function emptyPackage(protoName) {
   return { name: moduleNames[protoName] ?? protoName, protoName, imports: [], enums: [], messages: [], services: [] };
 }
 
-/** Adds a declaration and those nested in it to a package. `protoName` is its name within the package. */
+/** Adds a declaration and its nested declarations to a package. `protoName` is the declaration's name within the package. */
 function declare(pkg, node, protoName) {
   if (node instanceof protobuf.Service) pkg.services.push(serviceOf(node));
   else if (node instanceof protobuf.Enum) pkg.enums.push(enumOf(pkg, node, protoName));
@@ -178,7 +178,7 @@ function link(packages) {
   for (const pkg of packages) {
     for (const field of pkg.messages.flatMap(({ fields }) => fields).filter(({ targetNode }) => targetNode !== null)) {
       field.target = types.get(field.targetNode) ?? fail(field.targetNode, "types of other projects are not supported");
-      // Occurrences of a singular message field are merged, so its type needs a reader that can continue from a base.
+      // If a singular message field occurs twice, the values are merged, so its type's reader must accept the earlier value as `base`.
       if (field.type === "message" && !field.repeated) field.target.merged = true;
       const home = field.target.pkg;
       if (home !== pkg && !pkg.imports.includes(home.name)) pkg.imports.push(home.name);
@@ -186,7 +186,7 @@ function link(packages) {
   }
 }
 
-/** `range_end` → `rangeEnd`, `ID` → `id`, `peerURLs` → `peerUrls`, `RemainingTTL` → `remainingTtl`. */
+/** Returns a field's property name: `range_end` → `rangeEnd`, `ID` → `id`, `peerURLs` → `peerUrls`. */
 function localNameOf(protoName) {
   const words = protoName.replaceAll("URLs", "Urls").replaceAll("TTL", "Ttl").replaceAll("ID", "Id");
   const joined = words.replace(/_+(.)/g, (_, letter) => letter.toUpperCase());

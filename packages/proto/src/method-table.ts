@@ -17,27 +17,30 @@ export interface MethodRules {
   readonly kind: RequestKind;
   /** Whether the method never changes state, apart from creating a token. */
   readonly isReadOnly: boolean;
-  /** After a member fails, a client may `repeat` the call or `resume` the stream at another. */
+  /** The retry policy after a member fails: `repeat` the call at another member, `resume` the stream there, or `never` retry. */
   readonly retry: "never" | "repeat" | "resume";
   /** Set if every call releases a resource, so that rate limits exempt it. */
   readonly isRelease?: true;
   /** Set if etcd added the method after 3.4. */
   readonly isAfter34?: true;
-  /** Set if its log entry names no user, so that only the proposing member authorizes it. */
+  /** Set if the method's log entry names no user, so that only the proposing member authorizes the request. */
   readonly isProposedWithoutUser?: true;
-  /** Set if the token of an isolated member is valid for it. */
+  /** Set if the method accepts a local token, which a member issues while it is isolated from the cluster. */
   readonly allowsLocalLogin?: true;
-  /** Set if a learner serves every call. Of Range, it serves the serializable calls. */
+  /** Set if a learner serves every call of the method. Not set for Range, which a learner serves only if serializable. */
   readonly allowsLearner?: true;
   /** Set if a call waits until another client releases a lock or resigns. */
   readonly isBlocking?: true;
-  /** Set if the server implements it by KV, Lease and Watch calls on the client's behalf. */
+  /** Set if the server implements the method with KV, Lease and Watch calls on the client's behalf. */
   readonly isComposed?: true;
-  /** Set if it is a stream of finite length, which a graceful shutdown lets finish. */
+  /** Set if the method is a stream of finite length, which a graceful shutdown allows to finish. */
   readonly endsByItself?: true;
-  /** Set if its request contains a password, so that even its size must not be reported. */
+  /** Set if the request contains a password, in which case not even the request's size may be reported. */
   readonly hasPassword?: true;
-  /** Set if `etcd grpc-proxy` forwards it unchanged, so it must name no key. Other methods need a handler in the proxy to be served there. */
+  /**
+   * Set if `etcd grpc-proxy` forwards the method unchanged, which is correct only if its messages contain no keys. The proxy
+   * serves any other method only if it has a handler for it.
+   */
   readonly isForwarded?: true;
 }
 

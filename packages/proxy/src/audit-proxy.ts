@@ -1,13 +1,13 @@
 /**
  * The Audit service of the proxy. Each member has its own audit log, and a client of the proxy may neither know nor reach the members,
- * so the proxy searches them all.
+ * so the proxy searches the logs of all members.
  */
 import { type inspectpb, services } from "@etcd-ts/proto";
 import { type ForwardParts, optionsOf, serveUnary, statusOf } from "./forward.ts";
 import type { Namespace } from "./namespace.ts";
 
 const { Audit, Cluster, Maintenance } = services;
-/** A short probe keeps an unreachable member from using up the search's long timeout. */
+/** Timeout of the Status request sent before searching a member, so that an unreachable member cannot use up the search's timeout. */
 const probeTimeoutMs = 5_000;
 
 /** Serves FindChanges for the whole cluster, with the caller's token. */

@@ -25,12 +25,12 @@ export interface SharingCounts {
   coalescedEvents: number;
 }
 
-/** All watches of one range. */
+/** One upstream watch of a range, and the client watches that receive its events. */
 class Broadcast {
   readonly listeners = new Set<Listener>();
   readonly subscription: Subscription;
   readonly #counts: SharingCounts;
-  /** Called after each change, when this broadcast may have caught up. */
+  /** Called after each batch of events or progress notification, because this broadcast may have caught up with the shared one. */
   readonly #onAdvance: () => void;
 
   constructor(
@@ -92,7 +92,7 @@ function withoutPrevious(event: Event): Event {
 export class Broadcasts {
   readonly #hub: WatchHub;
   readonly #counts: SharingCounts;
-  /** The common broadcast of each range. */
+  /** Map from a range to its common broadcast, into which the other broadcasts of that range merge. */
   readonly #common = new Map<string, Broadcast>();
   readonly #homes = new Map<Listener, Broadcast>();
 
@@ -101,7 +101,7 @@ export class Broadcasts {
     this.#counts = counts;
   }
 
-  /** Sends a client's watch all events from its `nextRevision` on. */
+  /** Subscribes a client's watch to all events from its `nextRevision` on, using the common broadcast if possible. */
   add(listener: Listener): void {
     const name = nameOf(listener.request);
     const common = this.#common.get(name);
@@ -122,7 +122,7 @@ export class Broadcasts {
     this.#hub.add(broadcast.subscription);
   }
 
-  /** Removes a client's watch; removing the last one cancels the watch at the cluster. */
+  /** Removes a client's watch. If it was the last one of its broadcast, cancels the upstream watch. */
   remove(listener: Listener): void {
     const home = this.#homes.get(listener);
     if (home === undefined) return;
@@ -136,7 +136,7 @@ export class Broadcasts {
     broadcast.listeners.add(listener);
   }
 
-  /** Moves all watches to the common broadcast, once it covers every revision that they still need. */
+  /** Moves the watches of `broadcast` to the common broadcast of the range, if `broadcast` has caught up with it. */
   #join(name: string, broadcast: Broadcast): void {
     const common = this.#common.get(name);
     if (common === undefined || common === broadcast || broadcast.listeners.size === 0) return;

@@ -1,6 +1,6 @@
 /** Turns bytes into keys for a `Map`. */
 
-/** Far below the number of arguments that a call can take. */
+/** Number of bytes passed to one `String.fromCharCode` call, far below the engine's limit on arguments. */
 const chunkBytes = 4_096;
 
 /** Returns a string with one character per byte, for bytes of any length. */

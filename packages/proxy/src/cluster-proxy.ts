@@ -11,14 +11,14 @@ const retryMs = 1_000;
 
 /** How a proxy registers itself for discovery. */
 export interface Registration {
-  /** Address that is advertised to clients; empty to list the members. */
+  /** The proxy's address that MemberList advertises to clients. If empty, MemberList returns the cluster's members instead. */
   readonly advertisedUrl: string;
   readonly resolverPrefix: string;
   readonly ttlSeconds: number;
   readonly hostName: string;
 }
 
-/** Serves the list of members, or of proxies if one is advertised. */
+/** Serves MemberList, which returns the proxies if `advertisedUrl` is set, and the cluster's members otherwise. */
 export function serveCluster(parts: ForwardParts & { readonly client: EtcdClient }, registration: Registration): void {
   const { server, client } = parts;
   const { advertisedUrl, resolverPrefix, hostName } = registration;
@@ -32,7 +32,7 @@ export function serveCluster(parts: ForwardParts & { readonly client: EtcdClient
   });
 }
 
-/** Keeps the proxy registered for as long as the client is open; reports each new registration. */
+/** Keeps the proxy registered under `resolverPrefix` until the client is closed. Calls `onRegistered` after each registration. */
 export async function register(
   client: EtcdClient,
   {

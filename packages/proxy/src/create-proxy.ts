@@ -1,5 +1,5 @@
 /**
- * All services of the proxy on one gRPC server.
+ * Registers all services of the proxy on one gRPC server.
  */
 import type { EtcdClient } from "@etcd-ts/client";
 import { allMethods, methodRulesOf } from "@etcd-ts/proto";
@@ -26,7 +26,7 @@ export interface ProxyParts {
   readonly clock: WireClock;
   readonly namespace: string;
   readonly registration: Registration;
-  /** Whether no read may return an older revision than an earlier response. */
+  /** If true, a read never returns an older revision than an earlier response did. */
   readonly ordersReads?: boolean;
 }
 

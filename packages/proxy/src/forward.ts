@@ -1,6 +1,6 @@
 /**
- * Forwards calls with the caller's token and deadline, unchanged or through a translation of their messages. The caller gets what the
- * member responds, errors included.
+ * Forwards calls with the caller's token and deadline, unchanged or through a translation of their messages. The caller gets the
+ * member's response or error.
  */
 import { EtcdError } from "@etcd-ts/client";
 import { grpcCodes, type MessageType, type MethodInfo } from "@etcd-ts/proto";
@@ -58,7 +58,7 @@ export function statusOf(error: unknown): GrpcStatus {
   return { code, message, metadata: Metadata.of([["grpc-retry-pushback-ms", String(retryAfterMs)]]) };
 }
 
-/** The upstream to which calls are forwarded. */
+/** The dependencies of forwarding: the server that receives calls, the upstream clients, and the clock. */
 export interface ForwardParts {
   readonly server: GrpcServer;
   readonly identities: Identities;
@@ -81,7 +81,7 @@ export function serveUnary<Request, Response>(
   });
 }
 
-/** A method, and how its messages change on their way to the cluster and back; by default they do not. Both may throw. */
+/** A method, with optional functions that rewrite its requests (`outward`) and responses (`inward`). Either function may throw. */
 export interface Translation<Request, Response> {
   readonly method: MethodInfo<Request, Response>;
   readonly outward?: (request: Request) => Request;

@@ -13,7 +13,7 @@ export interface Identity {
   readonly client: EtcdClient;
 }
 
-/** Finds the client for a token. */
+/** An LRU cache of upstream clients, with one client for each token. */
 export class Identities {
   readonly #root: EtcdClient;
   /** Identities keyed by token, least recently used first. */

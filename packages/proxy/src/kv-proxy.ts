@@ -35,7 +35,7 @@ const { KV } = services;
 export interface KvProxyParts extends ForwardParts {
   readonly namespace: Namespace;
   readonly cache: RangeCache;
-  /** Set if the revisions of reads must not decrease. */
+  /** Tracks the highest revision returned so far. Set only if reads must never return an older revision. */
   readonly order: ReadOrder | undefined;
 }
 
@@ -110,7 +110,10 @@ export class KvProxy {
     }
   }
 
-  /** Translates a range of a transaction or stream. With `order` it becomes linearizable, because a stale response cannot be retried. */
+  /**
+   * Moves the range request of a Txn or RangeStream into the namespace. If `order` is set, also makes the request linearizable,
+   * because it cannot be retried after a stale response.
+   */
   #unrepeatableRange(request: RangeRequest): RangeRequest {
     const { namespace, order } = this.#parts;
     return namespace.rangeOf(order === undefined ? request : { ...request, serializable: false });

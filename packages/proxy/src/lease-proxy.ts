@@ -11,7 +11,7 @@ import type { Namespace } from "./namespace.ts";
 
 const { Lease } = services;
 const retryMs = 100;
-/** Consecutive connection failures after which the waiting clients get the error. */
+/** Number of consecutive connection failures after which the waiting clients get the error. */
 const attemptCountMax = 50;
 /** Maximum number of one client's keep-alives that await a response. Beyond it, reading from the client pauses. */
 const pendingCountMax = 1_000;

@@ -1,5 +1,5 @@
 /**
- * The Lock and Election services of the proxy. Their names and keys are keys of the store, so they are moved into the namespace.
+ * The Lock and Election services of the proxy. Lock names, election names and their keys are store keys, so they get the namespace prefix.
  */
 import { services, type v3electionpb } from "@etcd-ts/proto";
 import { type ForwardParts, translateStream, translateUnary } from "./forward.ts";

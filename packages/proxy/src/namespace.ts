@@ -20,13 +20,13 @@ export class Namespace {
     return this.#keys.prefix.length === 0;
   }
 
-  /** Returns the cluster's key for a client's. Throws etcd's error for an empty key, which the prefix would hide from the member. */
+  /** Prepends the prefix to a client's key. Throws `emptyKey` for an empty key, which the member could not detect once prefixed. */
   keyOf(key: Uint8Array): Uint8Array {
     if (key.length === 0 && !this.isRoot) throw new EtcdError(wireErrors.emptyKey);
     return this.#keys.keyOf(key);
   }
 
-  /** Returns the cluster's name for a lock or an election; it may be empty. */
+  /** Prepends the prefix to the name of a lock or an election. Unlike a key, the name may be empty. */
   nameOf(name: Uint8Array): Uint8Array {
     return this.#keys.keyOf(name);
   }
@@ -46,12 +46,12 @@ export class Namespace {
     return this.#keys.prefix.every((byte, at) => key[at] === byte);
   }
 
-  /** Returns the client's key for one of the cluster's that lies in the namespace. */
+  /** Removes the prefix from a cluster key, which must lie in the namespace. */
   ownKeyOf(key: Uint8Array): Uint8Array {
     return this.#keys.ownKeyOf(key);
   }
 
-  /** Returns a key-value pair under the client's key. */
+  /** Returns the key-value pair with the prefix removed from its key. */
   ownPairOf(kv: KeyValue): KeyValue {
     return this.isRoot ? kv : { ...kv, key: this.ownKeyOf(kv.key) };
   }

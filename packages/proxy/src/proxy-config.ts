@@ -1,5 +1,6 @@
 /**
- * The flags of `etcd grpc-proxy start`, with the names and defaults of etcd 3.7. Only `--max-send-bytes` has no limit by default.
+ * The flags of `etcd grpc-proxy start`, with the names and defaults of etcd 3.7, except that `--max-send-bytes`
+ * has no limit by default.
  */
 
 import { type FlagKind, parseFlagValue, parseSubcommandLine, splitListFlag } from "@etcd-ts/server";
@@ -70,7 +71,7 @@ export type ProxyFlags = { readonly [Name in FlagName]: Values[(typeof table)[Na
 /** The result of parsing a command line: flags, a help text, or an error. */
 export type ParsedFlags = { readonly flags: ProxyFlags } | { readonly help: string } | { readonly error: string };
 
-/** Parses a value with the server's parser, and so by Go's rules: `True` is true, `0x10` is sixteen, `1.5h` is a duration. */
+/** Parses a flag value with the server's parser, by Go's rules: `True` is true, `0x10` is sixteen, `1.5h` is a duration. */
 function parseValue(name: FlagName, text: string): ReturnType<typeof parseFlagValue> {
   const [kind, value] = table[name];
   if (kind === "list") return { ok: true, value: splitListFlag(text) };
@@ -126,7 +127,7 @@ function problemOf(flags: ProxyFlags): string | undefined {
   const ttl = flags["resolver-ttl"];
   if (flags["resolver-prefix"] !== "" && ttl < 1) return `invalid resolver-ttl ${ttl}`;
   if (flags["resolver-prefix"] === "" && ttl > 0) return 'invalid resolver-prefix ""';
-  // Proxies that share a leasing prefix serve reads from a cache, and would miss writes through a proxy that ignores it.
+  // Reject the flag: Go proxies with the same leasing prefix cache reads, and would miss the writes of a proxy that ignored it.
   if (flags["experimental-leasing-prefix"] !== "")
     return "--experimental-leasing-prefix is not supported by this proxy";
   return tlsProblemOf(flags);

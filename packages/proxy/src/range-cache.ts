@@ -7,12 +7,12 @@ import { bytesName } from "./bytes-name.ts";
 
 const entryCountMax = 2_048;
 const totalBytesMax = 64 * 1024 * 1024;
-/** Longer requests are not cached: they are rare, and slow as keys of a `Map`. */
+/** Maximum size of a request whose response is cached. Larger requests are rare, and slow as keys of a `Map`. */
 const requestBytesMax = 4_096;
 
-/** Encoded responses by their encoded request, with LRU eviction. */
+/** An LRU cache from encoded range requests to their encoded responses. */
 export class RangeCache {
-  /** The least recently used comes first. */
+  /** Map from request to response, with the least recently used entry first. */
   readonly #responses = new Map<string, Uint8Array>();
   #totalBytes = 0;
   #header: ResponseHeader | undefined;
@@ -26,7 +26,7 @@ export class RangeCache {
 
   /**
    * Returns the cached response to a request if it is still current. `validate` reads the range's header from a member as the caller,
-   * and its rejection is passed on.
+   * and if `validate` rejects, so does this method.
    */
   async get(request: Uint8Array, validate: () => Promise<ResponseHeader | undefined>): Promise<Uint8Array | undefined> {
     const name = request.length > requestBytesMax ? undefined : bytesName(request);
@@ -45,7 +45,7 @@ export class RangeCache {
     return undefined;
   }
 
-  /** Stores a copy of the response that came with a header. */
+  /** Caches a copy of `response` for `request`, unless either is too large or `header` is missing. */
   set(request: Uint8Array, { header, response }: { header: ResponseHeader | undefined; response: Uint8Array }): void {
     this.observe(header);
     if (header === undefined || request.length > requestBytesMax || response.length > totalBytesMax) return;
@@ -61,7 +61,7 @@ export class RangeCache {
     }
   }
 
-  /** Empties the cache if a response's header shows another state of the store. A restored cluster may repeat a revision. */
+  /** Empties the cache if the revision, cluster ID or term has changed. The revision alone may repeat after a cluster is restored. */
   observe(header: ResponseHeader | undefined): void {
     const known = this.#header;
     this.#header = header;

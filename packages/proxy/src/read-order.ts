@@ -1,14 +1,14 @@
 /** Keeps serializable reads from going back in time when the proxy switches to a member that lags. */
 
-/** The part of a response header that orders it. */
+/** A response header, of which only the revision is needed. */
 type Revisioned = { readonly revision: number } | undefined;
 
 /** Tracks the newest revision that the proxy has returned. */
 export class ReadOrder {
-  /** Unknown until the first linearizable response: an earlier process may have returned any revision. */
+  /** The newest revision returned. Undefined until the first linearizable response: an earlier process may have returned any revision. */
   #newest: number | undefined;
 
-  /** Records a response that the proxy returns. Call it for a serializable read only if `allows` accepts that. */
+  /** Records the revision of a response that the proxy returns. For a serializable read, call it only if `allows` returned true. */
   observe(header: Revisioned): void {
     if (header !== undefined) this.#newest = Math.max(this.#newest ?? 0, header.revision);
   }

@@ -54,7 +54,7 @@ class ProxiedStream {
   readonly #needsLeader: boolean;
   #nextId = 0;
   #isClosed = false;
-  /** Create requests get their responses in order, because clients match them to their watches by that order. */
+  /** The queue of pending create requests. They run one at a time, because clients match responses to their watches by order. */
   #creating: Promise<void> = Promise.resolve();
 
   constructor(call: StreamCall, parts: { speaker: Identity; broadcasts: Broadcasts; namespace: Namespace }) {

@@ -28,9 +28,9 @@ export interface RaftConfig {
   id: bigint;
   /** Ticks without a leader before an election; the actual number is random in `[electionTick, electionTick + electionJitterTick)`. */
   electionTick: number;
-  /** At least 1; absent means `electionTick`, as in the paper. */
+  /** Size in ticks of the random part of the election timeout, at least 1. Default: `electionTick`, as in the Raft paper. */
   electionJitterTick?: number | undefined;
-  /** Further ticks that this node waits before it campaigns, so that others go first. It delays no vote; absent means 0. */
+  /** Extra ticks that this node waits before it campaigns, so that other nodes campaign first. Voting is not delayed. Default: 0. */
   campaignDelayTick?: number | undefined;
   /** Ticks between heartbeats. It must be less than `electionTick`, ideally a tenth of it. */
   heartbeatTick: number;
@@ -40,17 +40,17 @@ export interface RaftConfig {
   applied?: number | undefined;
   /** Emits storage work as messages that are acknowledged independently of Readys, instead of by `advance`. */
   asyncStorageWrites?: boolean | undefined;
-  /** Bytes of entries in one append message; 0 means one entry a message. */
+  /** Maximum size in bytes of the entries in one append message; 0 means one entry per message. */
   maxSizePerMsg?: number | undefined;
-  /** Bytes of committed entries handed out and not yet applied; 0 or absent means `maxSizePerMsg`. */
+  /** Maximum size in bytes of the committed entries that are handed out and not yet applied; 0 or absent means `maxSizePerMsg`. */
   maxCommittedSizePerReady?: number | undefined;
-  /** Bytes of proposals a leader holds uncommitted before it drops more; 0 or absent means no limit. */
+  /** Maximum size in bytes of a leader's uncommitted proposals, beyond which it drops new ones; 0 or absent means no limit. */
   maxUncommittedEntriesSize?: number | undefined;
-  /** Append messages in flight to one follower. */
+  /** Maximum number of append messages in flight to one follower. */
   maxInflightMsgs?: number | undefined;
-  /** Bytes in flight to one follower, at least `maxSizePerMsg`; 0 or absent means no limit. */
+  /** Maximum number of bytes in flight to one follower, at least `maxSizePerMsg`; 0 or absent means no limit. */
   maxInflightBytes?: number | undefined;
-  /** A leader without responses from a quorum for an election timeout steps down; followers in touch with it refuse votes. */
+  /** If true, a leader steps down after an election timeout without a quorum, and nodes with an active leader ignore vote requests. */
   checkQuorum?: boolean | undefined;
   /** Hold a pre-vote before raising the term, so that a node that was cut off does not disturb the others (thesis, 9.6). */
   preVote?: boolean | undefined;
@@ -58,17 +58,17 @@ export interface RaftConfig {
   reportsLogWithVotes?: boolean | undefined;
   readOnlyOption?: ReadOnlyOption | undefined;
   /**
-   * A follower includes its term in a read that it forwards. That proves to the leader what a heartbeat response would, so with three voters a
+   * If true, a follower adds its term to a read that it forwards. The leader counts that as a heartbeat response, so with three voters a
    * read takes one message each way. etcd's library ignores the term and confirms the read with a round of heartbeats.
    */
   forwardsTermWithReads?: boolean | undefined;
   /** @deprecated Use `forwardsTermWithReads`. */
   tellsTermWithReads?: boolean | undefined;
-  /** Followers drop proposals instead of passing them to the leader. */
+  /** If true, followers drop proposals instead of forwarding them to the leader. */
   disableProposalForwarding?: boolean | undefined;
-  /** Leaves the order of membership changes to the application. */
+  /** If true, the leader does not check that a membership change may follow the previous one. The application must ensure that. */
   disableConfChangeValidation?: boolean | undefined;
-  /** A leader that is removed or made a learner steps down. */
+  /** If true, a leader steps down when it is removed or made a learner. */
   stepDownOnRemoval?: boolean | undefined;
   logger?: RaftLogger | undefined;
 }

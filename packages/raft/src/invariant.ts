@@ -7,7 +7,7 @@ export class RaftInvariantError extends Error {
   override readonly name = "RaftInvariantError";
 }
 
-/** Thrown when a leader's message contradicts this node's log. Usually, a node has run on an old copy of its storage. It must not go on. */
+/** Thrown when a leader's message contradicts this node's log, usually because a node ran on old storage. This node must stop. */
 export class LogMismatchError extends Error {
   override readonly name = "LogMismatchError";
   /** `lost`: this node lacks entries that it acknowledged. `diverged`: the leader lacks entries that this node committed. */

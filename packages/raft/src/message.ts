@@ -1,4 +1,4 @@
-// Messages between nodes, and between a node and those who write and apply its log. One flat shape for every type keeps the
+// Messages between nodes, and between a node and the components that write and apply its log. One flat shape for every type keeps the
 // objects monomorphic; fields a type does not use hold their zero value. Numbers are raftpb's (etcd's raft.proto).
 
 import { type Entry, noBytes, type Snapshot } from "./types.ts";
@@ -62,7 +62,7 @@ export const applyThread = 0xffff_ffff_ffff_fffen;
 const noEntries: Entry[] = Object.freeze([]) as unknown as Entry[];
 const noMessages: Message[] = Object.freeze([]) as unknown as Message[];
 
-/** Builds a message of the full shape, every other field zero. */
+/** Returns a message with the given type and recipient, and with every other field set to its zero value. */
 export function newMessage(type: MessageType, to: bigint): Message {
   // The fields are in wire order, as the decoders create them, because V8 is faster on objects of one shape.
   return {
@@ -128,7 +128,7 @@ export function isLocalType(type: MessageType): boolean {
   }
 }
 
-/** Returns whether messages of this type are responses, which a sender outside the membership must not send. */
+/** Returns whether messages of this type are responses, which are accepted only from members. */
 export function isResponseType(type: MessageType): boolean {
   switch (type) {
     case MessageType.appResp:

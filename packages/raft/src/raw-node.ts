@@ -174,7 +174,7 @@ export class RawNode {
     if (this.#config.asyncStorageWrites) this.#addStorageMessages(ready);
     else this.#addDeferredMessages(ready);
 
-    // Last, because the steps above read the queues that this clears.
+    // `#accept` must run last, because it clears the queues that the steps above read.
     this.#accept(ready);
     return ready;
   }
@@ -248,7 +248,7 @@ export class RawNode {
     return this.#raft.witness?.role ?? "none";
   }
 
-  /** Returns the full status of the node, which allocates. */
+  /** Returns the full status of the node. It allocates more than `basicStatus`. */
   status(): Status {
     return statusOf(this.#raft);
   }
@@ -279,7 +279,7 @@ export class RawNode {
     );
     raft.log.committed = changes.length;
 
-    // Applied now, so that the node can campaign before its owner has applied the entries.
+    // Apply the changes now, so that the node can campaign before its owner has applied the entries.
     for (const change of changes) applyConfChange(raft, change);
 
     // An empty previous state makes the first Ready carry the hard state.
@@ -327,7 +327,7 @@ export class RawNode {
     if (ready.committedEntries.length > 0) ready.messages.push(storageApply(raft, ready.committedEntries));
   }
 
-  /** Messages that wait for durability follow the others; those to this node itself are stepped in `advance`. */
+  /** Appends the messages that wait for durability to `ready.messages`. Those addressed to this node are kept for `advance`. */
   #addDeferredMessages(ready: Ready): void {
     const raft = this.#raft;
     for (const message of raft.messagesAfterAppend) {

@@ -16,14 +16,14 @@ export interface UnconfirmedRead {
   index: number;
 }
 
-/** The reads of one term of one leader. */
+/** The queue of a leader's reads that wait for a quorum in the current term. */
 export class ReadOnlyQueue {
   readonly #acks = new Map<bigint, number>();
   #waiting: UnconfirmedRead[] = [];
-  /** Number of the last confirmed read. */
+  /** Sequence number of the last confirmed read. */
   #confirmed = 0;
 
-  /** The number up to which each node has acknowledged. */
+  /** Map from a node ID to the highest read sequence number that the node has acknowledged. */
   get acks(): ReadonlyMap<bigint, number> {
     return this.#acks;
   }
@@ -54,7 +54,7 @@ export class ReadOnlyQueue {
     this.#acks.set(from, Math.max(this.#acks.get(from) ?? 0, number));
   }
 
-  /** Removes and returns the reads up to a confirmed number. */
+  /** Removes and returns the waiting reads whose sequence number is at most `number`. */
   confirm(number: number): UnconfirmedRead[] {
     if (number <= this.#confirmed) return [];
     const confirmed = this.#waiting.slice(0, number - this.#confirmed);

@@ -11,17 +11,17 @@ import type { WitnessRequest } from "./witness-record.ts";
 export interface Ready {
   /** The leader and role, when they changed; need not be stored. */
   softState: SoftState | undefined;
-  /** To be stored, when it changed. */
+  /** The term, vote and commit index to store, or undefined if they have not changed. */
   hardState: HardState | undefined;
   /** Reads that can be served once their index is applied. */
   readStates: ReadState[];
   /** Entries to store. They replace any stored entries from their first index on. */
   entries: Entry[];
-  /** To be stored and applied before anything else. */
+  /** A snapshot to store and apply before anything else in this Ready. */
   snapshot: Snapshot | undefined;
   /** Entries to apply, in order. Each is already stored, or is being stored. */
   committedEntries: Entry[];
-  /** To be sent. Without asynchronous storage writes: after everything above is durable. */
+  /** Messages to send. Without asynchronous storage writes, send them only after the hard state, entries and snapshot are durable. */
   messages: Message[];
   /** Whether the writes must be durable before anything else happens. */
   mustSync: boolean;
@@ -50,8 +50,8 @@ export function needsAppend(raft: Raft, ready: Ready): boolean {
 }
 
 /**
- * The request to the append thread: write, then deliver the responses. The node's own acknowledgement comes before the
- * notice that entries are stable, because it reads their terms, which are cheaper to find while they are unstable.
+ * Returns the request that makes the append thread write, and then deliver `responses`. The node's own `appResp` precedes the
+ * `storageAppendResp`, because handling it reads the entries' terms, which are cheaper to find while they are unstable.
  */
 export function storageAppend(raft: Raft, ready: Ready): Message {
   const request = newMessage(MessageType.storageAppend, appendThread);
@@ -69,8 +69,8 @@ export function storageAppend(raft: Raft, ready: Ready): Message {
 }
 
 /**
- * The notice that the log is durable up to its present end, if anybody needs to know. It is sent whenever something is
- * unstable, not only with new entries: a notice of an earlier term is ignored (its entries may have been replaced while
+ * Returns the `storageAppendResp` that reports the whole log as durable, or undefined if it already is. One is sent whenever something is
+ * unstable, not only with new entries: a response of an earlier term is ignored (its entries may have been replaced while
  * they were being written), and without another one those entries would stay in memory for ever.
  */
 export function storageAppendDone(raft: Raft, { snapshot }: Ready): Message | undefined {

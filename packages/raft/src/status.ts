@@ -1,4 +1,4 @@
-// The status of a node, for operators and tests. Copies, taken at one moment.
+// The status of a node, for operators and tests. Each status is a copy, which does not change afterwards.
 
 import type { Raft } from "./core/index.ts";
 import type { ProgressState } from "./tracker/index.ts";

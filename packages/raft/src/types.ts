@@ -22,7 +22,7 @@ export interface HardState {
   commit: number;
 }
 
-/** A membership: two sets of voters while changing jointly, one otherwise, and the learners. Ids ascend. */
+/** A membership: the voters and the learners, with IDs in ascending order. `votersOutgoing` is empty unless the membership is joint. */
 export interface ConfState {
   voters: bigint[];
   learners: bigint[];
@@ -77,7 +77,7 @@ export function emptyConfState(): ConfState {
   return { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 }
 
-/** Returns whether a hard state holds nothing worth writing. */
+/** Returns whether the term, vote and commit index of a hard state are all zero. */
 export function isEmptyHardState(state: HardState): boolean {
   return state.term === 0 && state.vote === noNode && state.commit === 0;
 }

@@ -1,7 +1,7 @@
 // The witness's whole state, and the rules by which it changes (ADR 0030). The witness runs no code: a node that needs it applies
 // `stepWitness` to the stored bytes and stores the result by compare-and-swap.
 //
-// The record is a lock on a casting vote. While it is held, its writer has every committed entry; while it is free, a majority has.
+// The record is a lock on a casting vote. While it is held, its writer has every committed entry; while it is free, a majority has them.
 // Invariant: (epoch, term, sequence) only grows, so a delayed write never undoes a later one.
 //
 // Layout, big-endian: | version 1 | isHeld | epoch: 8 bytes | term: 8 | sequence: 8 | writer: 8 |. A new record has no bytes.
@@ -13,7 +13,7 @@ export interface WitnessRecord {
   /** The index of the log entry since which the witness counts for the writer's voters. */
   readonly epoch: number;
   readonly term: number;
-  /** Orders the writes of one term. */
+  /** The writer's request counter, which orders the writes within one term. */
   readonly sequence: number;
   readonly writer: bigint;
   /** Whether the writer may have committed entries that only half of the voters have. */
@@ -63,14 +63,14 @@ export function isFenced(record: WitnessRecord): boolean {
   return record.epoch === fencedEpoch;
 }
 
-/** Returns whether, by the record, a half may have committed entries that both the survivor and a majority of its voters lack. */
+/** Returns whether, according to the record, the witness may have helped commit entries that the survivor and a majority both lack. */
 export function mayLackCommits(record: WitnessRecord, { from, epoch }: Survivor): boolean {
   if (isFenced(record)) return record.writer !== from || record.isHeld;
   if (record.epoch !== epoch) return record.epoch > epoch;
   return record.isHeld && record.writer !== from;
 }
 
-/** Returns the payload that refuses every later request. It preserves `mayLackCommits`, so a recovery can be repeated. */
+/** Returns a fenced record, which refuses all later requests. It preserves `mayLackCommits`, so a recovery can be repeated. */
 export function fenceWitness(record: WitnessRecord, survivor: Survivor): Uint8Array {
   const isHeld = mayLackCommits(record, survivor);
   return encode({ ...record, epoch: fencedEpoch, sequence: record.sequence + 1, writer: survivor.from, isHeld });
@@ -88,7 +88,7 @@ function encode(record: WitnessRecord): Uint8Array {
   return next;
 }
 
-/** Returns whether a request was granted, given the stored record after its step. */
+/** Returns whether a request was granted, given the record that is stored after `stepWitness` has handled it. */
 export function isGranted(record: WitnessRecord, request: WitnessRequest): boolean {
   if (request.type === "preVote") return permits(record, request);
   const { epoch, term, sequence, from } = request;

@@ -1,4 +1,4 @@
-/** The result of every format's reader, and the checks of fields that the formats share. All throw `KeyFileError`. */
+/** The types that every format's reader returns, and the field validators that the readers share, which throw `KeyFileError`. */
 import { decodeBase64, encodeText, type KeyRecord } from "../keys/index.ts";
 import type { ExportHeader } from "./export-writer.ts";
 import { KeyFileError } from "./key-file-error.ts";
@@ -8,9 +8,9 @@ export interface FileEntry extends KeyRecord {
   readonly line: number;
 }
 
-/** The facts about a file other than its keys. */
+/** The metadata of a key file: everything that a reader returns except the keys. */
 export interface FileFacts {
-  /** Set for an export that has its first and last line. */
+  /** The header of the export. Set only if the file is an export that has both its header and its trailer. */
   readonly header?: ExportHeader | undefined;
   /** Whether an export's key count differs from the count in its trailer. */
   readonly isEdited?: boolean;
@@ -31,12 +31,12 @@ export interface FieldPlace {
   readonly line: number;
 }
 
-/** Returns the entry of a permanent key without revisions. */
+/** Returns an entry that has no lease, and whose revisions and version are 0. */
 export function plainEntry({ key, value, line }: Pick<FileEntry, "key" | "value" | "line">): FileEntry {
   return { key, value, createRevision: 0, modRevision: 0, version: 0, lease: 0n, line };
 }
 
-/** Returns the UTF-8 of a field that must be a string. */
+/** Returns the UTF-8 bytes of a field that must be a string. */
 export function textField(value: unknown, place: FieldPlace): Uint8Array {
   const text = stringField(value, place);
   if (/\p{Surrogate}/u.test(text)) {

@@ -6,7 +6,7 @@ import { type JsonNode, parseJson } from "./parse-json.ts";
 
 type JsonFormat = "export" | "json" | "get" | "consul";
 
-/** Reads a text that is not blank. Throws `KeyFileError`. */
+/** Parses non-blank text in `givenFormat`, or else in the format detected from its content. Throws `KeyFileError`. */
 export function readJsonFormat(text: string, givenFormat: JsonFormat | undefined): FileContent {
   const nodes = parseJson(text);
   const root = nodes[0]!;

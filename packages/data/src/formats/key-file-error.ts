@@ -2,7 +2,7 @@
 
 const quotedLengthMax = 80;
 
-/** Names the line and the cause. The message has no control characters, whatever the file holds. */
+/** An error in a key file, with its line and cause. The message has no control characters, whatever the file holds. */
 export class KeyFileError extends Error {
   override readonly name = "KeyFileError";
   /** The faulty line, counted from 1. */

@@ -17,10 +17,10 @@ export const keyFileFormats = ["export", "json", "yaml", "get", "consul"] as con
 /** The name of one of the `keyFileFormats`. */
 export type KeyFileFormat = (typeof keyFileFormats)[number];
 
-/** A file that is valid from start to end. */
+/** A key file whose entire content has been validated. */
 export interface KeyFile extends FileFacts {
   readonly keyCount: number;
-  /** The key that needs the largest request. */
+  /** The entry with the largest combined size of key and value. */
   readonly largest: FileEntry | undefined;
   /** Returns the keys in key order. */
   records(): AsyncIterable<FileEntry> | Iterable<FileEntry>;
@@ -28,7 +28,7 @@ export interface KeyFile extends FileFacts {
 
 /** Hints for recognizing the format of a file. */
 export interface KeyFileOptions {
-  /** Default: recognized from the content. */
+  /** The format of the file. Default: detected from its content and name. */
   readonly format?: KeyFileFormat | undefined;
   /** The file's name, whose extension distinguishes flow-style YAML from JSON. */
   readonly name?: string | undefined;

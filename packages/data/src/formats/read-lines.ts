@@ -4,12 +4,12 @@ import { KeyFileError } from "./key-file-error.ts";
 /** The bytes of a file, in pieces of any size. */
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
-/** The limit for a line, and for a file that is read into memory. */
+/** Maximum length in characters of a line, and of a file that is read into memory. */
 export const textLengthMax = 256 * 1024 * 1024;
 
 const lineEnd = /\r\n|\n|\r/;
 
-/** Yields the lines in groups, without their endings. The last is the text after the last ending, and may be empty. */
+/** Yields batches of lines, without line endings. The final line is the text after the last line ending, and may be empty. */
 export async function* readLines(chunks: Chunks): AsyncGenerator<string[]> {
   let decoder: InstanceType<typeof TextDecoder> | undefined;
   let line = 1;

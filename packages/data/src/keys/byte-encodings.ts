@@ -17,7 +17,7 @@ export function readableText(bytes: Uint8Array): string | undefined {
   return text === undefined || controlCharacter.test(text) ? undefined : text;
 }
 
-/** Returns the UTF-8 of a text. Short results share a buffer, because allocating one costs more than encoding. */
+/** Encodes text as UTF-8. Short results share a buffer, because allocating a buffer costs more than encoding. */
 export function encodeText(text: string): Uint8Array {
   const bytesMax = 3 * text.length;
   if (bytesMax > slabBytes / 8) return encoder.encode(text);
@@ -29,7 +29,7 @@ export function encodeText(text: string): Uint8Array {
   return bytes;
 }
 
-/** Returns one character for each byte. Such texts sort like the bytes. */
+/** Returns a binary string, with one character for each byte. Binary strings sort in the same order as their bytes. */
 export function binaryText(bytes: Uint8Array): string {
   let binary = "";
   for (let at = 0; at < bytes.length; at += callArgumentsMax) {

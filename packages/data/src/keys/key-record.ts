@@ -7,7 +7,7 @@ export interface KeyRecord {
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
-  /** 0 for a permanent key. */
+  /** The ID of the key's lease, or 0 if the key has none. */
   readonly lease: bigint;
   /** The seconds for which the lease was granted: 0 if it has expired, undefined if that is unknown. */
   readonly ttl?: number | undefined;
@@ -16,7 +16,7 @@ export interface KeyRecord {
 /** Records in ascending order of their keys, each key once. */
 export type SortedRecords = AsyncIterable<KeyRecord> | Iterable<KeyRecord>;
 
-/** Orders keys as the server does. */
+/** Compares two keys byte by byte, which is the server's sort order. */
 export function compareBytes(left: Uint8Array, right: Uint8Array): number {
   const length = Math.min(left.length, right.length);
   for (let i = 0; i < length; i++) if (left[i] !== right[i]) return left[i]! - right[i]!;

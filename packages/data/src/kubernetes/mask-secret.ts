@@ -1,6 +1,6 @@
 /** Hides the data of a Secret. Only what is known to be harmless stays visible. */
 
-/** This is not Base64, so Kubernetes refuses a masked Secret instead of storing the mask. */
+/** The text that replaces a hidden value. It is not Base64, so Kubernetes refuses a masked Secret instead of storing the mask. */
 const mask = "<masked>";
 const visibleFields = new Set(["apiVersion", "kind", "metadata", "type", "immutable"]);
 
@@ -26,7 +26,7 @@ function maskMetadata(name: string, value: unknown): unknown {
   return mapValues(value, (annotation, text) => (visibleAnnotation.test(annotation) ? text : mask));
 }
 
-/** Maps the values of an object, and masks anything else whole. */
+/** Applies `map` to each value of an object. Returns null for null, and `mask` for an array or a primitive. */
 function mapValues(object: unknown, map: (name: string, value: unknown) => unknown): unknown {
   if (object === null) return null;
   if (typeof object !== "object" || Array.isArray(object)) return mask;

@@ -9,7 +9,7 @@ import { type WireFields, type WireValue, wireFields } from "./wire-fields.ts";
 
 const zeroValues = new Set(['""', "0", "false", "null", "{}"]);
 
-/** Unknown messages that are nested deeper than this are shown as Base64. */
+/** Maximum nesting depth to which unknown fields are decoded as messages. Deeper ones are shown as text or Base64. */
 const unknownDepthMax = 16;
 
 /** Returns the members of a message's JSON object, each as `"name":value`. */
@@ -49,7 +49,10 @@ function valueJson(type: Field["type"], value: WireValue): string | undefined {
   return fields && `{${jsonMembers(type, fields).join(",")}}`;
 }
 
-/** An unknown field of an inlined message is named `#OUTER.INNER`, because the parent may have the same number. */
+/**
+ * Returns the JSON members of an inlined message, joined by commas. An unknown field is named `#OUTER.INNER`, because the
+ * parent may have a field with the same number.
+ */
 function inlineMembers({ type, number }: Field, value: WireValue): string | undefined {
   const fields = fieldsOf(value);
   if (fields === undefined || typeof type === "string") return undefined;
@@ -74,7 +77,7 @@ function unknownMembers(fields: WireFields, depth: number): string[] {
   });
 }
 
-/** Guesses the type of a value: a number, a line of text, a message, other text, or bytes. */
+/** Returns the JSON of an unknown field's value, by guessing its type: a number, a line of text, a message, other text, or bytes. */
 function unknownJson(value: WireValue, depth: number): string {
   if (typeof value === "bigint") return String(value);
 

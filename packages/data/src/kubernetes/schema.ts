@@ -29,13 +29,13 @@ export interface Field {
 /** The fields of a message, in the order in which Kubernetes prints them. */
 export type Message = readonly Field[];
 
-/** Returns the message of a kind. Of an unknown kind it has only `metadata`, which is field 1 of every object. */
+/** Returns the fields of a Kubernetes kind. For an unknown kind, returns only `metadata`, which is field 1 of every object. */
 export type Schema = (apiVersion: string, kind: string) => Message;
 
-/** A message that contains itself is unrolled this often, which bounds the recursion of decoding. Deeper fields count as unknown. */
+/** Maximum depth to which a recursive message type is expanded, which bounds decoding. Deeper fields count as unknown. */
 const selfDepthMax = 16;
 
-/** Loads and parses the table, which no other code imports. */
+/** Imports the generated table on demand, and parses it into a `Schema`. */
 export async function loadSchema(): Promise<Schema> {
   const table = await import("./generated/table.ts");
 

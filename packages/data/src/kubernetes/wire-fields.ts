@@ -3,7 +3,7 @@
 /** A number of any width as a signed 64-bit integer, or the bytes of a length-delimited field. */
 export type WireValue = bigint | Uint8Array;
 
-/** The values of each field number, in the order of the message. */
+/** Map from a field number to that field's values, in the order in which they occur in the message. */
 export type WireFields = Map<number, WireValue[]>;
 
 const varintBytesMax = 10;
@@ -28,7 +28,7 @@ export function wireFields(bytes: Uint8Array): WireFields | undefined {
   return fields;
 }
 
-/** Each method returns undefined for malformed input. */
+/** Reads values in the protobuf wire format. Each method returns undefined for malformed input. */
 class WireReader {
   readonly #bytes: Uint8Array;
   #offset = 0;

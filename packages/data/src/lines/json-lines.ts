@@ -8,7 +8,7 @@ const indent = "  ";
 /** The maximum nesting depth, because indentation makes the output grow with the square of the depth. */
 const depthMax = 200;
 
-/** Returns JSON with a line for each member and element; undefined for a text that is no object or array in JSON, or nested too deeply. */
+/** Returns the JSON with one member or element per line; undefined if it is not a JSON object or array, or is nested too deeply. */
 export function jsonLines(text: string): string | undefined {
   if (!/^\s*[[{]/.test(text) || !isJson(text)) return undefined;
   let lines = "";

@@ -2,7 +2,7 @@
 
 const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Matches what could move a terminal's cursor or reorder text, except tabs and line feeds. */
+/** Matches the characters that could move a terminal's cursor or reorder text, except tabs and line feeds. */
 export const controlCharacters: RegExp = /(?![\n\t])[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;
 
 /** Returns the text of UTF-8 bytes, or undefined if they are not valid UTF-8. */

@@ -1,5 +1,5 @@
 // The codec runtime: everything that is not generated. The functions are for generated code and for code that assembles
-// messages from encoded parts. Of these, the package exports only the writers of varints and bytes.
+// messages from encoded parts. Of these functions, the package re-exports only those that write varints and bytes.
 export { DecodeError } from "./decode-error.ts";
 export {
   type DecodeLimits,

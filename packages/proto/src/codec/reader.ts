@@ -14,7 +14,7 @@ export const emptyBytes: Uint8Array = new Uint8Array(0);
 /** Maximum nesting depth of a decoded message. etcd's own limit on nested transactions is about half of this. */
 export const depthMax = 512;
 
-/** Base allowance of nested messages per input; each `bytesPerMessage` bytes of input add one. */
+/** Number of nested messages that any input may contain. The limit grows by one for every `bytesPerMessage` bytes of input. */
 const messagesMin = 65_536;
 const bytesPerMessage = 4;
 
@@ -32,7 +32,7 @@ export class Reader {
   /** Low and high 32 bits of the last varint read. */
   lo = 0;
   hi = 0;
-  /** Remaining allowance of nesting depth and of nested messages. */
+  /** Number of further nesting levels (`depth`) and of further nested messages (`messages`) that the input may have. */
   depth = depthMax;
   messages: number;
 

@@ -10,8 +10,8 @@ const encoder = new TextEncoder();
 const asciiSizeMax = 32;
 
 /**
- * Caches the encoding of the last long string. A string is written right after it is measured, and one native call for
- * both costs less than two loops over it.
+ * Caches the encoding of the last long string. A string is written right after it is measured, and encoding it once
+ * natively costs less than one loop to measure it and another to write it.
  */
 const scratch = new Uint8Array(16_384);
 let scratchText = "";
@@ -44,7 +44,7 @@ function decodeAscii(bytes: Uint8Array, start: number, end: number): string | un
   return text;
 }
 
-/** Bytes that `writeUtf8` will write. */
+/** Returns the number of bytes that `writeUtf8` writes for `text`. */
 export function sizeOfUtf8(text: string): number {
   if (isForScratch(text)) return encodeToScratch(text);
 

@@ -10,12 +10,12 @@ const littleEndian = new Uint8Array(new Uint16Array([1]).buffer)[0] === 1;
 const lowHalf = littleEndian ? 0 : 1;
 const highHalf = littleEndian ? 1 : 0;
 
-/** Bytes up to this size are copied by a loop, which then beats `set`. */
+/** Maximum number of bytes to copy with a loop. Up to this size, a loop is faster than `Uint8Array.set`. */
 const loopSizeMax = 24;
 
-/** Size of the slabs that small buffers share, because allocating a buffer costs more than filling it. */
+/** Size of a slab. Small arrays share a slab, because allocating a buffer costs more than filling it. */
 const slabSizeBytes = 16_384;
-/** Up to this size V8 stores a typed array's content on its own heap, which is cheaper than a slab. */
+/** Maximum size in bytes of a typed array whose content V8 stores on the JavaScript heap, which is cheaper than a slab. */
 const heapSizeMax = 64;
 let slab = new ArrayBuffer(0);
 let slabUsed = slabSizeBytes;
@@ -93,7 +93,7 @@ export function writeVarintBig(bytes: Uint8Array, end: number, value: bigint): n
   return writeHalves(bytes, end, halves[lowHalf]!, halves[highHalf]!);
 }
 
-// Four positional parameters, because an object would be allocated for every integer.
+// The parameters are positional, because an options object would have to be allocated for every integer written.
 function writeHalves(bytes: Uint8Array, end: number, low: number, high: number): number {
   let lo = low >>> 0;
   let hi = high >>> 0;

@@ -13,7 +13,7 @@ const nsPerUnit: ReadonlyMap<string, number> = new Map([
   ["h", 3.6e12],
 ]);
 const termPattern = /^(\d+\.?\d*|\.\d+)([^\d.]*)/;
-/** Go holds nanoseconds in 64 bits: about 292 years. */
+/** Upper limit of a duration in milliseconds, about 292 years, because Go stores nanoseconds in a signed 64-bit integer. */
 const msMax = 2 ** 63 / 1e6;
 
 /** A duration in milliseconds, or Go's error message. */

@@ -125,7 +125,7 @@ export const wireErrors = {
   // Returned by gRPC itself on cancellation or an expired deadline.
   contextCanceled: row(grpcCodes.canceled, "context canceled"),
   contextDeadlineExceeded: row(grpcCodes.deadlineExceeded, "context deadline exceeded"),
-  // Also from gRPC, which appends the actual and maximum sizes.
+  // Returned by gRPC itself, which appends the actual and maximum sizes.
   answerTooLarge: row(grpcCodes.resourceExhausted, "grpc: trying to send message larger than max"),
 
   // RangeStream rejects options that cannot be applied page by page.
@@ -148,8 +148,8 @@ export const wireErrors = {
   watcherDuplicateId: row(grpcCodes.unknown, "mvcc: duplicate watch ID provided on the WatchStream"),
   watcherNotExist: row(grpcCodes.unknown, "mvcc: watcher does not exist"),
 
-  // Errors of the auth store. Clients see the first; the others reach them only from maintenance calls before 3.6.
-  // All appear in logs.
+  // Errors of the auth store. Clients see `noPasswordUser`, but get the others only from maintenance RPCs before 3.6.
+  // All of these errors appear in logs.
   noPasswordUser: row(grpcCodes.unknown, "auth: authentication failed, password was given for no password user"),
   passwordTooLong: row(grpcCodes.unknown, "bcrypt: password length exceeds 72 bytes"),
   authStoreUserEmpty: row(grpcCodes.unknown, "auth: user name is empty"),

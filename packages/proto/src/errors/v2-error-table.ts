@@ -1,5 +1,5 @@
 // The numbered errors of the v2 API: message and HTTP status as in etcd 0.4 to 3.4, and the message of 0.2 where it
-// differs. A number has the same status on every `/v2` path. The handler supplies the cause and index.
+// differs. An error number has the same HTTP status on every `/v2` path. The handler supplies the cause and index.
 
 /** Text and HTTP status of one numbered error. */
 export interface V2Error {

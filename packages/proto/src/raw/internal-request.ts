@@ -61,7 +61,7 @@ for (const { number, localName } of InternalRaftRequest.fields) {
   requestTags.set(number * 8 + lengthDelimited, localName as InternalRequestField);
 }
 
-/** Encodes the entry data of a request; copies `raw`. */
+/** Returns the data of a log entry: an encoded InternalRaftRequest with the header and a copy of `parts.raw`. */
 export function wrapInternalRequest(parts: InternalRequestParts): Uint8Array {
   const number = numbers.get(parts.field)!;
   const header = { id: parts.headerId, username: parts.username ?? "", authRevision: parts.authRevision ?? 0 };

@@ -9,7 +9,7 @@ const letterZ = 0x5a;
 
 /**
  * Returns the ID of an entry that starts like a v2 request (an ID, then an uppercase method name), and otherwise
- * undefined. In a v3 request field 2 is a message, which never starts with such a byte in our encoding or Go's.
+ * undefined. In a v3 request field 2 is a message, which never starts with an uppercase letter in our encoding or Go's.
  */
 export function peekV2RequestId(data: Uint8Array): bigint | undefined {
   if (data[0] !== idTag) return undefined;

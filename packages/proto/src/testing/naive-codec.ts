@@ -4,7 +4,7 @@ import type { FieldInfo, MessageType } from "../codec/index.ts";
 
 type AnyMessage = Record<string, unknown>;
 
-/** Encodes field by field, in the order of `fields`; an order that does not ascend is legal protobuf, too. */
+/** Encodes a message field by field, in the order of `fields`. Protobuf allows fields in any order. */
 export function naiveEncode(type: MessageType<unknown>, message: unknown, fields = type.fields): number[] {
   const bytes = fields.flatMap((field) => encodeField(field, (message as AnyMessage)[field.localName]));
   return [...bytes, ...((message as { unknownFields?: Uint8Array }).unknownFields ?? [])];
@@ -37,12 +37,12 @@ function encodeValue(field: FieldInfo, value: unknown): number[] {
   return varint(BigInt(value as number | bigint | boolean));
 }
 
-/** Writes the length before the bytes. */
+/** Returns the bytes, prefixed with their length as a varint. */
 export function delimited(bytes: number[]): number[] {
   return [...varint(BigInt(bytes.length)), ...bytes];
 }
 
-/** Seven bits a byte, the lowest first, negative numbers in 64-bit two's complement. */
+/** Encodes a varint: seven bits per byte, least significant first. Negative numbers use 64-bit two's complement. */
 export function varint(value: bigint): number[] {
   const bytes: number[] = [];
   let rest = BigInt.asUintN(64, value);

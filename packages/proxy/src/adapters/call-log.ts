@@ -1,8 +1,8 @@
-/** The log of `--experimental-enable-grpc-logging`. Messages are left out, because they hold values, passwords and tokens. */
+/** The log of `--experimental-enable-grpc-logging`. It omits requests and responses, because they hold values, passwords and tokens. */
 import type { Logger } from "@etcd-ts/server/node";
 import type { WireClock, WireObserver } from "@etcd-ts/wire";
 
-/** Returns an observer that logs each finished call, and passes all events on. */
+/** Returns an observer that logs each finished call, and forwards all events to `observer`. */
 export function withCallLog(observer: WireObserver, { log, clock }: { log: Logger; clock: WireClock }): WireObserver {
   return {
     onCallStarted: (...event) => observer.onCallStarted(...event),

@@ -1,5 +1,5 @@
 /**
- * The process `etcd grpc-proxy start`: reads its flags, serves, and shuts down gracefully on a signal. Exit code 1 when
+ * The process `etcd grpc-proxy start`: reads its flags, serves, and shuts down gracefully on a signal. It exits with code 1 if
  * it cannot start.
  */
 import type { X509Certificate } from "node:crypto";
@@ -217,7 +217,7 @@ function serverTls(flags: ProxyFlags): ProxyTls {
   };
 }
 
-/** Periodically fetches the cluster's members, and uses them as endpoints. */
+/** Periodically sets the client's endpoints to the cluster's members. Returns a function that cancels the timer. */
 function syncEndpoints(
   client: EtcdClient,
   { clock, log, intervalMs }: { clock: NodeClock; log: Logger; intervalMs: number },

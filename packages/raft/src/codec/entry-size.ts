@@ -4,21 +4,21 @@
 import type { Entry } from "../types.ts";
 import { varintSize } from "./varint.ts";
 
-/** Returns the bytes one entry takes in a message or in the log. */
+/** Returns the encoded size in bytes of one entry, in a message or in the log. */
 export function entrySize(entry: Entry): number {
   const length = entry.data.length;
   const body = length === 0 ? 0 : 1 + varintSize(length) + length;
   return (entry.type === 0 ? 0 : 2) + 2 + varintSize(entry.term) + varintSize(entry.index) + body;
 }
 
-/** Returns the bytes a run of entries takes. */
+/** Returns the total encoded size of the entries, in bytes. */
 export function entriesSize(entries: readonly Entry[]): number {
   let size = 0;
   for (let i = 0; i < entries.length; i++) size += entrySize(entries[i]!);
   return size;
 }
 
-/** Returns the bytes of data alone; an empty entry counts as nothing. */
+/** Returns the total size in bytes of the entries' `data` fields. An empty entry counts as 0. */
 export function payloadsSize(entries: readonly Entry[]): number {
   let size = 0;
   for (let i = 0; i < entries.length; i++) size += entries[i]!.data.length;

@@ -1,5 +1,5 @@
 // Protobuf variable-length integers: seven bits a byte, least significant first, the high bit meaning "more follows".
-// Source: the protobuf encoding specification. Only what entries and membership changes need.
+// Source: the protobuf encoding specification. This file implements only what entries and membership changes need.
 
 /** Returns how many bytes a non-negative safe integer takes as a varint: 1 to 8. */
 export function varintSize(value: number): number {
@@ -19,7 +19,7 @@ export function writeVarint(out: number[], value: bigint): void {
   out.push(Number(rest));
 }
 
-/** A position in a buffer; `failed` turns true on the first malformed or truncated field and stays so. */
+/** Reads protobuf fields from a buffer. `failed` becomes true at the first malformed or truncated field, and stays true. */
 export class VarintReader {
   readonly #bytes: Uint8Array;
   offset = 0;

@@ -1,5 +1,5 @@
 // The three ways a membership changes: by at most one voter at once, by entering a joint configuration, and by leaving it.
-// Pure functions from a membership to a membership; a change that is not allowed is a value that says why.
+// These are pure functions that return the new membership, or the reason why the change is not allowed.
 // Source: Raft thesis, sections 4.1 (single-server changes) and 4.3 (arbitrary changes).
 
 import type { ConfState } from "../types.ts";
@@ -26,7 +26,7 @@ export function changeMembership(from: ConfState, change: ConfChange | ConfChang
   return enterJoint(from, { changes: v2.changes, autoLeave: kind === "enter-joint-and-leave" });
 }
 
-/** Applies changes that move at most one voter. */
+/** Applies changes without a joint configuration. Together they may add or remove at most one voter. */
 export function changeSimply(from: ConfState, changes: readonly ConfChangeSingle[]): ChangeResult {
   if (isJoint(from)) return refused("can't apply simple config change in joint config");
   const draft = new MembershipDraft(from);
@@ -53,7 +53,7 @@ export function enterJoint(
   return accepted(draft);
 }
 
-/** Leaves a joint configuration for its incoming half. */
+/** Leaves a joint configuration, keeping only the incoming voters. */
 export function leaveJoint(from: ConfState): ChangeResult {
   if (!isJoint(from)) return refused("can't leave a non-joint config");
   const draft = new MembershipDraft(from);
@@ -74,7 +74,7 @@ export function restoreMembership(from: ConfState): ChangeResult {
   return { ok: true, confState, fresh: new Set([...from.voters, ...from.votersOutgoing, ...from.learners]) };
 }
 
-/** Returns the inconsistency in a membership, if any: each node has one role, and staged roles need a joint configuration. */
+/** Returns why a membership is invalid, if it is: a voter is also a learner, or `learnersNext` or `autoLeave` lacks outgoing voters. */
 function contradiction(of: ConfState): string | undefined {
   const voters = new Set([...of.voters, ...of.votersOutgoing]);
   for (const id of of.learners) if (voters.has(id)) return `${id} is a learner and a voter`;

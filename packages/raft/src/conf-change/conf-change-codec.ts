@@ -74,7 +74,7 @@ function decodeSingle(outer: VarintReader, changes: ConfChangeSingle[]): void {
   changes.push(single);
 }
 
-/** Hands every field's tag to `take`, which must consume the field. Returns false for malformed input. */
+/** Calls `take` with the tag of each field; `take` must consume the field's value. Returns false for malformed input. */
 function readFields(bytes: Uint8Array, take: (field: number, reader: VarintReader) => void): boolean {
   const reader = new VarintReader(bytes);
   while (!reader.done) take(Number(reader.varint()), reader);

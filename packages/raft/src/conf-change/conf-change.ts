@@ -35,7 +35,7 @@ export function isConfChangeV2(change: ConfChange | ConfChangeV2): change is Con
   return "changes" in change;
 }
 
-/** Returns whether a change concerns the witness. It is an update of node 0, which changes no voter; its context is the application's. */
+/** Returns whether a change concerns the witness. Such a change is an update of node 0, with details in the opaque `context`. */
 export function isWitnessChange({ type, nodeId }: ConfChangeSingle): boolean {
   return type === ConfChangeType.updateNode && nodeId === 0n;
 }
@@ -50,7 +50,7 @@ export function asConfChangeV2(change: ConfChange | ConfChangeV2): ConfChangeV2 
 /** How a change takes effect. */
 export type ConfChangeKind = "simple" | "enter-joint-and-leave" | "enter-joint" | "leave-joint";
 
-/** Decides how a change takes effect: several nodes at once always go through a joint configuration. */
+/** Returns how a change takes effect. A change to several nodes at once always uses a joint configuration. */
 export function confChangeKind({ transition, changes }: ConfChangeV2): ConfChangeKind {
   if (transition === ConfChangeTransition.jointExplicit) return "enter-joint";
   if (transition === ConfChangeTransition.jointImplicit) return "enter-joint-and-leave";

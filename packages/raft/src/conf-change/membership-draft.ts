@@ -45,7 +45,7 @@ export class MembershipDraft {
     }
   }
 
-  /** Keeps the present voters as the outgoing set. */
+  /** Copies the current voters to the outgoing set, which starts a joint configuration. */
   splitVoters(): void {
     for (const id of this.#voters) this.#outgoing.add(id);
   }
@@ -65,7 +65,7 @@ export class MembershipDraft {
     return voters.length + this.#voters.size - 2 * kept;
   }
 
-  /** Returns the membership reached so far, ids ascending. */
+  /** Returns the draft as a `ConfState`, with the IDs in ascending order. */
   toConfState(): ConfState {
     return {
       voters: ascending(this.#voters),

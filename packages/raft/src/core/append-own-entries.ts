@@ -29,7 +29,7 @@ export function appendOwnEntries(raft: Raft, entries: Entry[]): boolean {
   return true;
 }
 
-/** Counts a proposal against the limit. The first is always admitted whatever its size, and empty entries are free. */
+/** Adds `sizeBytes` to the uncommitted size, or returns false if that exceeds the limit. Always succeeds if either size is 0. */
 function admitSize(raft: Raft, sizeBytes: number): boolean {
   const total = raft.uncommittedSize + sizeBytes;
   if (raft.uncommittedSize > 0 && sizeBytes > 0 && total > raft.config.maxUncommittedEntriesSize) return false;

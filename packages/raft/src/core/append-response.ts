@@ -1,4 +1,4 @@
-// Append responses, on the leader (Raft paper, 5.3): advance and commit what a quorum has, or back up to where the logs
+// The leader's handling of append responses (Raft paper, 5.3): it commits what a quorum has, or backs up to where the logs
 // agree. The leader acknowledges its own entries here too, once they are durable; on a single member that is the only acknowledgement.
 
 import { type Message, MessageType, newMessage } from "../message.ts";
@@ -40,7 +40,7 @@ function takeAcknowledgement(raft: Raft, from: Progress, index: number): void {
     sendAppend(raft, from);
   }
   if (from.id === raft.id) return;
-  // The response may have made room for more than one message. Bounded: each one advances `next`, or fills the window.
+  // The response may have made room for several messages. The loop ends, because each message advances `next` or fills the window.
   while (sendNewEntries(raft, from));
   if (from.id === raft.transferee && from.match === raft.log.lastIndex()) sendTimeoutNow(raft, from.id);
 }

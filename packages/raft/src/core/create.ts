@@ -7,7 +7,7 @@ import { installConfState } from "./membership.ts";
 import { Raft } from "./raft.ts";
 import { becomeFollower } from "./roles.ts";
 
-/** Creates a node as a follower of the term it remembers. */
+/** Creates a node that starts as a follower in its stored term. */
 export function createRaft(config: CheckedConfig): Raft {
   const { hardState, confState } = config.storage.initialState();
   const raft = new Raft(config);
@@ -18,7 +18,10 @@ export function createRaft(config: CheckedConfig): Raft {
   return raft;
 }
 
-/** The stored commit index may be below the snapshot's, because it need not be synced when it advances. The snapshot then takes precedence. */
+/**
+ * Restores the term, vote and commit index. The stored commit index is not always fsynced, so it may be below the snapshot's
+ * index, which then takes precedence.
+ */
 function loadHardState(raft: Raft, { term, vote, commit }: HardState): void {
   const last = raft.log.lastIndex();
   if (commit > last) fail(`stored commit ${commit} lies beyond the last index ${last}`);

@@ -11,12 +11,12 @@ import { becomeCandidate, becomePreCandidate } from "./roles.ts";
 /** The kind of election that a node starts. */
 export type Campaign = "pre-election" | "election" | "transfer";
 
-/** Context of vote requests in a leadership transfer, which a follower grants even while its leader is active; etcd's text. */
+/** The `context` of vote requests in a leadership transfer, as in etcd. A follower may grant them even while its leader is active. */
 const transferContext = new TextEncoder().encode("CampaignTransfer");
 
 /** Starts an election if this node is eligible. */
 export function hup(raft: Raft, campaign: Campaign): void {
-  // A witness request may outlast an election timeout. The application enforces its deadline.
+  // Do not campaign again while the witness's vote is pending. That may outlast an election timeout; the application times it out.
   if (raft.role === Role.leader || raft.witness?.awaited?.type === "vote") return;
   if (!raft.promotable) {
     raft.config.logger?.warn(`${raft.id} is unpromotable and can not campaign`);
@@ -29,12 +29,12 @@ export function hup(raft: Raft, campaign: Campaign): void {
   startCampaign(raft, campaign);
 }
 
-/** The campaign that an election timeout starts. */
+/** Returns the kind of campaign that an election timeout starts. */
 export function timeoutCampaign(raft: Raft): Campaign {
   return raft.config.preVote ? "pre-election" : "election";
 }
 
-/** Requests the vote of every voter, this node included; its own counts once it is durable. */
+/** Requests the vote of every voter, including this node, whose own vote counts once it is durable. */
 export function startCampaign(raft: Raft, campaign: Campaign): void {
   const pre = campaign === "pre-election";
   if (pre) becomePreCandidate(raft);
@@ -59,7 +59,7 @@ export function startCampaign(raft: Raft, campaign: Campaign): void {
   }
 }
 
-/** Returns the voters, plus any learner whose promotion is in the log: a half also needs a majority of the next voters. */
+/** Returns the voters, plus any learner whose promotion is in the log: winning with the witness also needs a majority of `nextVoters`. */
 function electorate({ tracker, witness }: Raft): Progress[] {
   const next = witness?.nextVoters;
   return typeof next === "object"
@@ -72,7 +72,7 @@ function hasUnappliedConfChange(raft: Raft): boolean {
   const { log } = raft;
   const end = log.committed + 1;
   for (let at = log.cursor.applied + 1; at < end; ) {
-    // Page by page, because there may be many; a page has at least one entry.
+    // Read the entries in pages, because there may be many. A page has at least one entry.
     const page = log.slice(at, end, log.cursor.limitBytes);
     if (typeof page === "string" || page.length === 0) return true;
     for (const entry of page) if (entry.type !== EntryType.normal) return true;

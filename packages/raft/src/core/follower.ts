@@ -117,7 +117,7 @@ function takeSnapshot(raft: Raft, message: Message): void {
   acknowledge(raft, message.from, restored ? raft.log.lastIndex() : raft.log.committed);
 }
 
-/** Restores from a snapshot. Returns false if it contains nothing new or is not meant for this node. */
+/** Restores from a snapshot. Returns false if the log already covers the snapshot, or if its membership excludes this node. */
 function restore(raft: Raft, snapshot: Snapshot): boolean {
   const { index, term, confState } = snapshot.metadata;
   raft.log.requireAgreement({ index, term });

@@ -1,4 +1,4 @@
-// The quorum that the witness adds: half of the voters, this node among them (ADR 0030). A half intersects every majority of the same
+// The witness adds a quorum, called a "half": half of the voters, including this node (ADR 0030). It intersects every majority of the same
 // voters, but not every majority after a membership change. So while the log holds an unapplied change, which other nodes may have
 // applied, a half counts only together with a majority of the next voters.
 
@@ -12,7 +12,7 @@ import type { WitnessState } from "./witness-state.ts";
 /** Returns the number, such as an index, that one node has acknowledged. For a yes-or-no question it returns 1 or 0. */
 export type Acknowledged = (progress: Progress) => number;
 
-/** Returns the highest number that a half has acknowledged. The caller must have the witness's grant before it relies on that. */
+/** Returns the highest number that half of the voters, including this node, acknowledged. It counts only with the witness's grant. */
 export function halfAgreedOn(
   raft: Raft,
   acknowledged: Acknowledged,
@@ -28,7 +28,7 @@ export function halfAgreedOn(
   return nextVoters === "unchanged" ? half : Math.min(half, committedIndex(nextVoters.map(of)));
 }
 
-/** Returns the highest number that a quorum of this leader has acknowledged, according to the given records; absent means 0. */
+/** Returns the highest number that a quorum has acknowledged. `acknowledged` maps node IDs to numbers; a missing node counts as 0. */
 export function quorumAgreedOn(raft: Raft, acknowledged: ReadonlyMap<bigint, number>): number {
   const majority = raft.tracker.agreedOn(acknowledged);
   if (raft.witness?.role !== "holding") return majority;
@@ -36,17 +36,20 @@ export function quorumAgreedOn(raft: Raft, acknowledged: ReadonlyMap<bigint, num
   return Math.max(majority, half);
 }
 
-/** Returns whether a witness can count for this membership: an even number of voters, in one set. */
+/** Returns whether a witness can count for this membership: it has an even number of voters, and is not joint. */
 export function hasHalves({ tracker: { confState } }: Raft): boolean {
   return confState.voters.length > 0 && confState.voters.length % 2 === 0 && !isJoint(confState);
 }
 
-/** Updates `nextVoters` from the unapplied entries. A leader or candidate calls it whenever those gain or lose a membership change. */
+/**
+ * Recomputes `witness.nextVoters` from the unapplied entries. A leader or candidate calls it for a new campaign or witness epoch,
+ * and a leader again whenever it appends or applies a membership change.
+ */
 export function findNextVoters(raft: Raft): void {
   const { witness, log } = raft;
   if (witness === undefined) return;
   witness.nextVoters = "blocked";
-  // After a restart the owner may know an epoch before this node has applied the membership of that epoch.
+  // After a restart, the application may set a witness epoch before this node has applied the membership of that epoch.
   if (witness.epoch > log.cursor.applied) return;
   const changes: Entry[] = [];
   const end = log.lastIndex() + 1;
@@ -59,7 +62,10 @@ export function findNextVoters(raft: Raft): void {
   if (changes.length <= 1) witness.nextVoters = changes[0] === undefined ? "unchanged" : votersAfter(raft, changes[0]);
 }
 
-/** Returns what a membership change requires of a half. Only a majority may change the witness or enter a joint configuration. */
+/**
+ * Returns the value of `nextVoters` for a membership change: the new voters, "unchanged", or "blocked" if only a majority may
+ * commit the change, as for a change of the witness or a joint configuration.
+ */
 export function votersAfter({ tracker: { confState } }: Raft, entry: Entry): WitnessState["nextVoters"] {
   const change = entry.type === EntryType.confChange ? decodeConfChange(entry.data) : undefined;
   if (change === undefined || isWitnessChange(change)) return "blocked";

@@ -1,5 +1,5 @@
-// Activating a membership: when a change is applied, when a snapshot is restored, and at the start
-// (Raft thesis, chapter 4; unlike there, a membership is in force when it is applied, not when it is appended).
+// Activates a membership when a change is applied, when a snapshot is restored, and at startup
+// (Raft thesis, chapter 4; unlike in the thesis, a membership takes effect when it is applied, not when it is appended).
 
 import {
   type ChangeResult,
@@ -18,7 +18,7 @@ import { becomeFollower } from "./roles.ts";
 
 /**
  * Applies a committed change. An invalid one means that the members have diverged, which is fatal. While a snapshot
- * waits to be stored, its membership is already in effect, so a change applied then is from before it.
+ * waits to be stored, its membership is already in effect, so changes are ignored: they predate the snapshot.
  */
 export function applyConfChange(raft: Raft, change: ConfChange | ConfChangeV2): ConfState {
   if (raft.log.unstable.snapshot !== undefined) return raft.tracker.confState;
@@ -34,7 +34,7 @@ export function installConfState(raft: Raft, confState: ConfState): ConfState {
 function install(raft: Raft, result: ChangeResult): ConfState {
   if (!result.ok) fail(`membership of ${raft.id}: ${result.reason}`);
   const { confState, fresh } = result;
-  // A half of the new voters need not intersect a majority of the old ones, so the witness needs a new epoch.
+  // Half of the new voters need not overlap a majority of the old voters, so the witness needs a new epoch.
   if (raft.witness !== undefined && !hasSameVoters(raft.tracker.confState, confState)) raft.witness = undefined;
   raft.tracker.install({ confState, fresh, lastIndex: raft.log.lastIndex() });
   const self = raft.tracker.progress(raft.id);

@@ -1,4 +1,4 @@
-// Where messages leave a node. A message that grants a vote or acknowledges entries is a promise that survives a crash, so
+// Queues outgoing messages. A message that grants a vote or acknowledges entries is a promise that survives a crash, so
 // it waits until everything it relies on is durable (Raft thesis, section 3.8); all others may leave at once, even before
 // the local disk has the same entries.
 

@@ -19,7 +19,7 @@ import { wouldBlockHalf } from "./witness-policy.ts";
 /** Whether a proposal was accepted (appended here or forwarded to the leader), or dropped, so that the proposer must retry. */
 export type ProposeResult = "accepted" | "dropped";
 
-/** Appends proposals on the leader; the log takes ownership of the entries. It accepts all or none, except for `wouldBlockHalf`. */
+/** Appends all proposals or none, after dropping those for which `wouldBlockHalf` is true. The log takes ownership of the entries. */
 export function proposeOnLeader(raft: Raft, proposed: Entry[]): ProposeResult {
   // A removed leader knows no quorum for new entries, and one that transfers leadership must not grow its log any more.
   if (raft.tracker.progress(raft.id) === undefined || raft.transferee !== noNode) return "dropped";

@@ -32,21 +32,21 @@ export class Raft {
 
   /** The target of the leadership transfer in progress, if any. */
   transferee = noNode;
-  /** No membership change may be proposed while the applied index is below this. */
+  /** The highest index that may hold an unapplied membership change. No further change may be proposed until it is applied. */
   pendingConfIndex = 0;
-  /** Estimate of the bytes of uncommitted proposals; never too high. */
+  /** Estimated size in bytes of the uncommitted proposals. The estimate may be too low, but is never too high. */
   uncommittedSize = 0;
   readonly readOnly = new ReadOnlyQueue();
   /** Reads that wait until this leader has committed an entry of its own term. */
   pendingReads: Message[] = [];
-  /** Set while a witness counts for the membership in force. */
+  /** The witness state, or undefined if the current membership does not use a witness. */
   witness: WitnessState | undefined;
 
   /** Ticks since the last election timeout, or since this follower last received a message from its leader. */
   electionElapsed = 0;
   /** Ticks since the last heartbeat; leaders only. */
   heartbeatElapsed = 0;
-  /** The election timeout of the present period. */
+  /** The current randomized election timeout, in ticks. `reset` draws a new one. */
   electionTimeout = 0;
 
   constructor(config: CheckedConfig) {

@@ -76,12 +76,12 @@ function isProvenByRequest(raft: Raft, { from, logTerm }: Message): boolean {
   return quorumAgreedOn(raft, new Map<bigint, number>().set(raft.id, 1).set(from, 1)) === 1;
 }
 
-/** Whether this node is the only voter. A single voter is not enough: on a removed leader, that voter is another node. */
+/** Whether this node is the only voter. `isSingleton` alone does not show that: on a removed leader, the one voter is another node. */
 function isOnlyVoter({ tracker, id }: Raft): boolean {
   return tracker.isSingleton && tracker.isVoter(id);
 }
 
-/** Whether this node alone is a quorum. While one of two voters holds the witness, the other needs its vote to be elected. */
+/** Whether this node alone is a quorum. While one of two voters holds the witness, the other cannot win without the holder's vote. */
 function isHalfAlone(raft: Raft): boolean {
   return raft.witness?.role === "holding" && halfAgreedOn(raft, ({ id }) => Number(id === raft.id)) === 1;
 }

@@ -10,7 +10,7 @@ import { halfAgreedOn } from "./half-quorum.ts";
 import { send } from "./outbox.ts";
 import type { Raft } from "./raft.ts";
 
-/** Sends a follower what it is missing and the commit index; false when the follower is paused. */
+/** Sends a follower its missing entries and the commit index. Returns false if nothing was sent, for example while it is paused. */
 export function sendAppend(raft: Raft, to: Progress): boolean {
   return sendAppendIf(raft, to, true);
 }
@@ -40,8 +40,8 @@ function sendAppendIf(raft: Raft, to: Progress, evenEmpty: boolean): boolean {
 }
 
 /**
- * The entries to send next; none while the inflight window is full, undefined when they are compacted. An append without
- * entries still goes through a full window: if everything in flight was lost, it is what brings the follower back.
+ * Returns the entries to send next: none while the inflight window is full, undefined when they are compacted. An append without
+ * entries is sent even if the window is full, so that replication resumes if every message in flight was lost.
  */
 function nextEntries(raft: Raft, to: Progress): Entry[] | undefined {
   if (to.state === ProgressState.replicate && to.inflights.full) return [];
@@ -90,7 +90,7 @@ function sendHeartbeat(raft: Raft, to: Progress, context: Uint8Array): void {
   to.sentCommit = commit;
 }
 
-/** Sets the limit of `RawNode.limitCommit`; a leader announces what that releases. */
+/** Implements `RawNode.limitCommit`. If the new limit releases committed entries, a leader broadcasts the new commit index. */
 export function limitCommit(raft: Raft, limit: number | undefined): void {
   const before = raft.log.released;
   raft.log.commitLimit = limit;

@@ -17,7 +17,7 @@ export function becomeFollower(raft: Raft, term: number, leader: bigint): void {
   raft.config.logger?.info(`${raft.id} became follower at term ${raft.term}`);
 }
 
-/** Stands for election in the next term, with its own vote. */
+/** Becomes a candidate: increments the term, and votes for itself. */
 export function becomeCandidate(raft: Raft): void {
   if (raft.role === Role.leader) fail(`leader ${raft.id} cannot become candidate at term ${raft.term}`);
   raft.reset(raft.term + 1);

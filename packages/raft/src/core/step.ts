@@ -68,8 +68,8 @@ function isFromSecondLeader({ leader, term }: Raft, message: Message): boolean {
 }
 
 /**
- * A term has two leaders only if a voter has forgotten its vote, or the witness was copied. Their entries cannot be told apart by term
- * and index, so one side must stop: that of the leader with the higher ID.
+ * Handles a message from a second leader in the same term, which exists only if a voter forgot its vote or the witness was copied.
+ * The two leaders' entries cannot be distinguished by term and index, so the leader with the higher ID and its followers throw.
  */
 function takeSecondLeader({ leader, term }: Raft, { from }: Message): void {
   if (from > leader) return;

@@ -29,7 +29,7 @@ function tickLeader(raft: Raft): void {
   if (raft.electionElapsed >= raft.config.electionTick) {
     raft.electionElapsed = 0;
     if (raft.config.checkQuorum) checkQuorum(raft);
-    // A transfer that took this long has failed.
+    // Abort any leadership transfer that has not completed within an election timeout.
     raft.transferee = noNode;
   }
   if (raft.role !== Role.leader || raft.heartbeatElapsed < raft.config.heartbeatTick) return;

@@ -6,10 +6,10 @@ import { type Acknowledged, halfAgreedOn, votersAfter } from "./half-quorum.ts";
 import type { Raft } from "./raft.ts";
 import type { WitnessState } from "./witness-state.ts";
 
-/** Election timeouts for which a leader without a majority waits for the witness before it steps down. */
+/** Number of election timeouts for which a leader without a majority waits for the witness before it steps down. */
 const holdTimeouts = 2;
 
-/** Advances the leader's counters by one tick. */
+/** Advances by one tick the leader's counters of how long its followers have been silent, lagging or healthy. */
 export function observeFollowers(raft: Raft, witness: WitnessState): void {
   const { tracker, config } = raft;
   for (const progress of tracker.all) if (progress.id !== raft.id) progress.silentTicks++;
@@ -44,13 +44,13 @@ export function needsHoldForDeparture(raft: Raft, witness: WitnessState): boolea
   return witness.departing.size > 0 && witness.role !== "holding" && !isMajority(raft, heardRecently(raft));
 }
 
-/** Returns whether a half could commit now. Otherwise holding the witness would only keep the other half from using it. */
+/** Returns whether half of the voters could commit now with the witness. If not, holding it would only block the other half. */
 export function isHalfHealthy(raft: Raft, { lagIndex }: WitnessState): boolean {
   const isHeard = heardRecently(raft);
   return halfAgreedOn(raft, (progress) => (progress.match >= lagIndex ? isHeard(progress) : 0)) === 1;
 }
 
-/** Returns whether a leader without an active majority stays: a half is active, and it holds the witness or may still get it. */
+/** Returns whether a leader may go on without a majority: half of the voters are active, and it holds or may still get the witness. */
 export function leadsWithHalf(raft: Raft): boolean {
   const { witness, config } = raft;
   if (witness === undefined || witness.stalledTicks > holdTimeouts * config.electionTick) return false;

@@ -12,16 +12,19 @@ export type WitnessRole = "none" | "holding" | "recovering" | "released";
 export class WitnessState {
   readonly epoch: number;
   role: WitnessRole = "none";
-  /** The number of the last request; never reset, because a candidate and the leader that it becomes share a term. */
+  /** Sequence number of the last witness request. It is never reset, because a candidate keeps its term when it becomes the leader. */
   sequence = 0;
-  /** The request whose response counts. Responses to all others are ignored. */
+  /** The witness request whose response this node waits for. Responses to earlier requests are ignored. */
   awaited: WitnessRequest | undefined;
-  /** The request for the next Ready. */
+  /** The witness request that the next Ready hands to the application, if any. */
   unsent: WitnessRequest | undefined;
   /** Ticks until a request may be sent. */
   waitTicks = 0;
   isPreVoteGranted = false;
-  /** The voters after an unapplied change, of which a half must include a majority. `blocked`: no half is a quorum. */
+  /**
+   * The voters after an unapplied membership change. A quorum that uses the witness must also include a majority of them.
+   * `unchanged`: there is no such requirement. `blocked`: the witness cannot be used in any quorum.
+   */
   nextVoters: readonly bigint[] | "unchanged" | "blocked" = "blocked";
 
   /** An index that was durable on the leader `lagTicks` ago, and that a majority has not acknowledged since. */

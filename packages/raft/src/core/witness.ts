@@ -16,7 +16,10 @@ import { becomeFollower, becomeLeader } from "./roles.ts";
 import { isHalfHealthy, needsHoldForDeparture, observeFollowers } from "./witness-policy.ts";
 import { WitnessState } from "./witness-state.ts";
 
-/** Healthy ticks before a release. Their heartbeats carry the commit index, which a follower needs to know that the epoch has begun. */
+/**
+ * Number of ticks for which a majority must be healthy before the leader releases the witness. The heartbeats sent meanwhile
+ * carry the commit index, from which a follower learns that the witness epoch has begun.
+ */
 const releaseTicks = 2;
 
 /** Implements `RawNode.setWitness`, which documents the epoch. */
@@ -50,7 +53,7 @@ export function seekCastingVote(raft: Raft): void {
   }
 }
 
-/** Handles the record that was stored after a request, or undefined if the outcome is unknown. */
+/** Handles the outcome of a witness request. `record` is what the witness stores afterwards, or undefined if that is unknown. */
 export function takeWitnessResponse(raft: Raft, sent: WitnessRequest, record: WitnessRecord | undefined): void {
   const { witness } = raft;
   if (witness === undefined || witness.awaited !== sent) return;
@@ -88,7 +91,7 @@ function takeGrant(raft: Raft, witness: WitnessState, { type, supporters }: Witn
     case "vote":
       if (raft.role !== Role.candidate) fail(`${raft.role} ${raft.id} awaited the witness's vote`);
       becomeLeader(raft);
-      // A new leader otherwise presumes a healthy majority, and would accept a membership change that needs one.
+      // Mark the other voters as silent. Otherwise the new leader would accept a membership change that needs a healthy majority.
       for (const voter of raft.tracker.voters())
         if (!supporters.includes(voter.id)) voter.silentTicks = raft.config.electionTick;
       witness.role = "holding";
@@ -116,7 +119,7 @@ function tickLeader(raft: Raft, witness: WitnessState): void {
     witness.role = "recovering";
     request(raft, witness, "hold");
   } else if (witness.role === "recovering" && witness.awaited === undefined && witness.healthyTicks >= releaseTicks) {
-    // Until it has committed in its own term, a leader may not know of all that a half committed before.
+    // Until it has committed in its own term, a leader may not know every entry that was committed with the witness.
     const isOnMajority = log.matchesTerm(log.committed, raft.term) && tracker.committedIndex() >= log.committed;
     if (isOnMajority) request(raft, witness, "release");
   }

@@ -17,7 +17,7 @@ export class ApplyCursor {
     this.applied = applied;
   }
 
-  /** Whether sizes matter at all; without a limit they are not computed. */
+  /** Whether a size limit is set. Without one, callers do not compute entry sizes. */
   get limited(): boolean {
     return this.#limitBytes !== Number.POSITIVE_INFINITY;
   }
@@ -26,7 +26,7 @@ export class ApplyCursor {
     return this.#limitBytes;
   }
 
-  /** The bytes that may still be handed out; positive unless paused. */
+  /** Number of bytes of entries that may still be handed to the application. It is positive unless `paused` is set. */
   get roomBytes(): number {
     return this.#limitBytes - this.#outstandingBytes;
   }

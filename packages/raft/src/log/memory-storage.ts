@@ -15,7 +15,7 @@ import {
 } from "../types.ts";
 import type { InitialState, Storage, StorageError } from "./storage.ts";
 
-/** A storage whose content is an array. Entries handed in or out are shared, never copied. */
+/** A `Storage` that keeps the log in an array. It shares entries with its callers, and never copies them. */
 export class MemoryStorage implements Storage {
   #hardState: HardState = { term: 0, vote: 0n, commit: 0 };
   #snapshot: Snapshot = { data: noBytes, metadata: { confState: emptyConfState(), index: 0, term: 0 } };

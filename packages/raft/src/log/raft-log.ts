@@ -1,5 +1,5 @@
 // The log as Raft sees it: the durable part in the storage, followed (and, after a change of leader, overwritten) by the
-// unstable part. Knows what is committed; the cursor knows what is applied.
+// unstable part. `RaftLog` tracks the commit index, and its `ApplyCursor` tracks the applied index.
 // Invariants: applied <= committed <= last index; the log has no gap; committed entries never change (Raft paper, 5.3, 5.4).
 
 import { entriesSize, fittingEnd } from "../codec/index.ts";
@@ -29,7 +29,7 @@ export class RaftLog {
   readonly unstable: UnstableLog;
   readonly cursor: ApplyCursor;
   committed: number;
-  /** Committed entries above this index are neither applied nor announced; see `RawNode.limitCommit`. */
+  /** The highest index that may be applied or announced as committed, or undefined for no limit; see `RawNode.limitCommit`. */
   commitLimit: number | undefined;
 
   constructor(storage: Storage, maxApplyingBytes: number) {
@@ -54,7 +54,7 @@ export class RaftLog {
     return this.unstable.lastIndex() || this.storage.lastIndex();
   }
 
-  /** The term of an entry, or of the entry just compacted. */
+  /** Returns the term of the entry at `index`, which may be the last compacted entry, or the reason why it is unknown. */
   term(index: number): number | StorageError {
     const unstable = this.unstable.term(index);
     if (unstable !== undefined) return unstable;
@@ -187,13 +187,13 @@ export class RaftLog {
     return typeof entries === "string" ? fail(`committed entries from ${lo} on are ${entries}`) : entries;
   }
 
-  /** The entries from an index on, as many as fit but at least one; empty at the end of the log. */
+  /** Returns the entries from `index` on: as many as fit `maxSizeBytes`, but at least one. Returns none past the end of the log. */
   entriesFrom(index: number, maxSizeBytes: number): Entry[] | StorageError {
     const end = this.lastIndex() + 1;
     return index >= end ? [] : this.slice(index, end, maxSizeBytes);
   }
 
-  /** Entries `[lo, hi)`, as many as fit but at least one. */
+  /** Returns the entries `[lo, hi)`: as many as fit `maxSizeBytes`, but at least one. */
   slice(lo: number, hi: number, maxSizeBytes: number): Entry[] | StorageError {
     if (lo < this.firstIndex()) return "compacted";
     if (lo > hi || hi > this.lastIndex() + 1) fail(`slice [${lo}, ${hi}) of a log that ends at ${this.lastIndex()}`);
@@ -209,7 +209,7 @@ export class RaftLog {
     return this.#extend(stable, hi, maxSizeBytes);
   }
 
-  /** Adds unstable entries to a full run of stable ones, as far as they still fit. */
+  /** Returns `stable`, followed by as many unstable entries below `hi` as still fit `maxSizeBytes`. */
   #extend(stable: Entry[], hi: number, maxSizeBytes: number): Entry[] {
     const { offset, entries } = this.unstable;
     if (maxSizeBytes === Number.POSITIVE_INFINITY) return stable.concat(entries.slice(0, hi - offset));
@@ -231,7 +231,7 @@ export class RaftLog {
     return allowUnstable ? this.released : Math.min(this.released, this.unstable.offset - 1);
   }
 
-  /** The position of the first given entry that this log does not hold; the number of entries when it holds all. */
+  /** Returns the position in `entries` of the first entry that this log lacks, or `entries.length` if it has them all. */
   #firstNew(entries: readonly Entry[]): number {
     for (let i = 0; i < entries.length; i++) {
       const { index, term } = entries[i]!;

@@ -26,7 +26,7 @@ export class UnstableLog {
     return this.snapshot === undefined ? 0 : this.snapshot.metadata.index;
   }
 
-  /** The term of an index, undefined when it is not here. */
+  /** Returns the term at `index`, or undefined if neither an unstable entry nor the snapshot has that index. */
   term(index: number): number | undefined {
     if (index >= this.offset) return this.entries[index - this.offset]?.term;
     if (this.snapshot !== undefined && this.snapshot.metadata.index === index) return this.snapshot.metadata.term;

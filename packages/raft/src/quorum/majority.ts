@@ -8,7 +8,7 @@ export const VoteResult = { pending: "pending", lost: "lost", won: "won" } as co
 /** One of the values of `VoteResult`. */
 export type VoteResult = (typeof VoteResult)[keyof typeof VoteResult];
 
-/** Reused by every call: calls never overlap, and the memberships of one process are small. */
+/** The buffer in which `committedIndex` sorts. All calls can share it, because they never overlap and memberships are small. */
 const scratch: number[] = [];
 
 /** Returns the highest index that a majority has reached, given one acknowledged index per voter; infinity without voters. */
@@ -20,7 +20,7 @@ export function committedIndex(acked: readonly number[]): number {
   return scratch[count >> 1]!;
 }
 
-/** Places a value among the first `count` values of the scratch space, which descend. */
+/** Inserts a value into the first `count` elements of `scratch`, keeping them in descending order. */
 function insertDescending(value: number, count: number): void {
   let at = count;
   while (at > 0 && scratch[at - 1]! < value) {
@@ -50,7 +50,7 @@ export function jointCommittedIndex(incoming: readonly number[], outgoing: reado
   return Math.min(committedIndex(incoming), committedIndex(outgoing));
 }
 
-/** Combines the outcomes of both majorities: one refusal loses, both must agree to win. */
+/** Combines the outcomes of both majorities: the election is lost if either is lost, and won only if both are won. */
 export function jointVoteResult(incoming: VoteResult, outgoing: VoteResult): VoteResult {
   if (incoming === outgoing) return incoming;
   if (incoming === VoteResult.lost || outgoing === VoteResult.lost) return VoteResult.lost;

@@ -3,7 +3,7 @@
 /** A seed that is known to show an effect, and how to look for that effect. */
 export interface PinnedSeed {
   readonly seed: number;
-  /** The last seed to try if the pin has gone stale. */
+  /** The highest seed to try if `seed` no longer shows the effect. */
   readonly seedsMax: number;
   /** Runs the schedule of a seed, and returns whether the effect occurred. */
   shows(seed: number): boolean | Promise<boolean>;

@@ -8,7 +8,7 @@ import { type Entry, emptyConfState, noBytes, type ReadState } from "../types.ts
 import { stepWitness, type WitnessRequest } from "../witness-record.ts";
 import { SeededRandom } from "./seeded-random.ts";
 
-/** A group; the log of each node holds entries of the given terms after the first snapshot, which is index 1, term 1. */
+/** Options of a `Group`. `logs` has, for each node, the terms of the entries after the initial snapshot (index 1, term 1). */
 export interface GroupOptions {
   voters: number;
   logs?: readonly (readonly number[])[];
@@ -58,13 +58,13 @@ export class Group {
     return this.storages[id - 1]!;
   }
 
-  /** The terms in a node's log after the first snapshot. */
+  /** Returns the term of each entry in a node's log after the initial snapshot. */
   terms(id: number): number[] {
     const storage = this.storage(id);
     return Array.from({ length: storage.lastIndex() - 1 }, (_, i) => Number(storage.term(i + 2)));
   }
 
-  /** Partitions these nodes from all others. Without arguments, heals the partition. */
+  /** Isolates each of the given nodes from every other node. Without arguments, ends the isolation. */
   cut(...ids: number[]): void {
     this.#cut = new Set(ids.map(BigInt));
   }

@@ -5,7 +5,7 @@
 
 const two32 = 2 ** 32;
 
-/** A random source that repeats itself for the same seed. Invalid arguments throw a `RangeError`. */
+/** A pseudorandom generator that yields the same sequence for the same seed. Invalid arguments throw a `RangeError`. */
 export class SeededRandom {
   readonly #state = new Uint32Array(4);
 
@@ -44,12 +44,12 @@ export class SeededRandom {
     return this.#next() / two32;
   }
 
-  /** Returns true in `chance` of a hundred calls. */
+  /** Returns true with a probability of `chance` percent. */
   percent(chance: number): boolean {
     return this.below(100) < chance;
   }
 
-  /** Returns one of the items, which must not be empty. */
+  /** Returns a random element of `items`, which must not be empty. */
   pick<Item>(items: readonly Item[]): Item {
     return items[this.below(items.length)]!;
   }

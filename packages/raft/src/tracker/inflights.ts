@@ -14,7 +14,7 @@ export class Inflights {
   #count = 0;
   #bytes = 0;
 
-  /** The byte limit is soft: one message may cross it. Infinity means no limit. */
+  /** Creates an empty window. `maxBytes` is a soft limit, which one message may exceed; Infinity means no limit. */
   constructor(maxMessages: number, maxBytes: number) {
     this.#maxMessages = maxMessages;
     this.#maxBytes = maxBytes;
@@ -57,7 +57,7 @@ export class Inflights {
     this.#bytes = 0;
   }
 
-  /** Doubles the ring, which stays a power of two, and unrolls its content to the front. */
+  /** Doubles the capacity of the ring buffer, which is always a power of two, and moves its content to the front. */
   #grow(): void {
     const old = this.#indexes.length;
     const indexes = new Array<number>(Math.max(1, old * 2)).fill(0);

@@ -56,12 +56,12 @@ export class ProgressTracker {
     return this.#byId.get(id);
   }
 
-  /** Returns whether a node votes in either half of the membership. */
+  /** Returns whether a node is an incoming or an outgoing voter. */
   isVoter(id: bigint): boolean {
     return this.#confState.voters.includes(id) || this.#confState.votersOutgoing.includes(id);
   }
 
-  /** Every voter of both sets once, in the order of ids. */
+  /** Returns the progress of every incoming and outgoing voter, without duplicates, sorted by ID. */
   voters(): Progress[] {
     return this.#all.filter((progress) => !progress.isLearner);
   }
@@ -83,14 +83,14 @@ export class ProgressTracker {
     this.#outgoing = confState.votersOutgoing.map((id) => byId.get(id)!);
   }
 
-  /** The highest index that the voters have acknowledged jointly. */
+  /** Returns the highest index that a majority has acknowledged. A joint configuration needs a majority of both voter sets. */
   committedIndex(): number {
     const incoming = this.#incoming;
     if (incoming.length === 1 && this.#outgoing.length === 0) return incoming[0]!.match;
     return jointCommittedIndex(matches(incoming, this.#ackedIncoming), matches(this.#outgoing, this.#ackedOutgoing));
   }
 
-  /** The highest number that the voters have acknowledged jointly, according to the given records; absent means 0. */
+  /** Like `committedIndex`, but uses `acknowledged`, a map from node ID to the number it acknowledged. A missing node counts as 0. */
   agreedOn(acknowledged: ReadonlyMap<bigint, number>): number {
     const of = (progress: Progress) => acknowledged.get(progress.id) ?? 0;
     return jointCommittedIndex(this.#incoming.map(of), this.#outgoing.map(of));
@@ -125,7 +125,7 @@ export class ProgressTracker {
     return isJoint(this.#confState) ? jointVoteResult(incoming, majorityResult(this.#outgoing, vote)) : incoming;
   }
 
-  /** A new node counts as active, or the next quorum check would depose the leader before the node could respond. */
+  /** Creates a new node's progress. It starts as active, or the next quorum check could depose the leader before the node responds. */
   #newProgress(id: bigint, lastIndex: number): Progress {
     return new Progress({
       id,

@@ -22,7 +22,7 @@ export interface ProgressStart {
   maxInflightBytes: number;
 }
 
-/** The progress of one follower, and of the leader itself. */
+/** The replication progress of one node, which is a follower or the leader itself. */
 export class Progress {
   readonly id: bigint;
   match = 0;
@@ -78,7 +78,7 @@ export class Progress {
     this.next = this.match + 1;
   }
 
-  /** Waits for the snapshot at the given index. */
+  /** Enters the snapshot state, in which replication pauses until the follower has the snapshot at `index`. */
   becomeSnapshot(index: number): void {
     this.#enter(ProgressState.snapshot);
     this.pendingSnapshot = index;
@@ -86,7 +86,7 @@ export class Progress {
     this.sentCommit = index;
   }
 
-  /** Accounts for an append of this many entries starting at `next`; a full window or a probe pauses the flow. */
+  /** Records that `count` entries were sent, starting at `next`. Pauses appends if the window is now full, or after a probe. */
   sentEntries(count: number, sizeBytes: number): void {
     if (this.state === ProgressState.replicate) {
       if (count > 0) {
@@ -121,7 +121,7 @@ export class Progress {
       if (rejected <= this.match) return false;
       this.next = this.match + 1;
     } else {
-      // Outside replication one append is in flight at a time; any other index belongs to an older one.
+      // Outside the replicate state, only one append is in flight, so a rejection of any other index is stale.
       if (this.next - 1 !== rejected) return false;
       this.next = Math.max(Math.min(rejected, hint + 1), this.match + 1);
       this.appendsPaused = false;

@@ -75,7 +75,7 @@ export class SafetyChecker {
     this.#reads.set(name, this.highestApplied);
   }
 
-  /** Checks a read that is served. */
+  /** Checks that a read's index is at least the highest index that was applied when the read was requested. */
   answersRead(name: string, index: number): void {
     const atLeast = this.#reads.get(name) ?? 0;
     this.readsAnswered++;

@@ -47,7 +47,7 @@ export class SimulatedDisk {
   #snapshot: Snapshot | undefined;
   storage = new LiveStorage();
 
-  /** Starts with a first snapshot, or with nothing. */
+  /** Creates a disk that holds the snapshot `first`, or an empty disk if it is undefined. */
   constructor(first: Snapshot | undefined, mutation: Mutation) {
     this.#mutation = mutation;
     if (first === undefined) return;

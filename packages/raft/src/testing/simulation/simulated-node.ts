@@ -41,7 +41,7 @@ export class SimulatedNode {
     around.disk.storage.state = () => ({ applied: this.#applied, confState: this.#confState });
   }
 
-  /** The underlying node, for direct calls. Call `observe` after each. */
+  /** The underlying node, for direct calls. Call `observe` after each such call. */
   get raw(): RawNode {
     return this.#raw;
   }
@@ -60,7 +60,7 @@ export class SimulatedNode {
     return this.#confState;
   }
 
-  /** Whether a node has a vote in the membership that this node has reached. */
+  /** Returns whether `id` is a voter in the membership that this node has applied. */
   counts(id: bigint): boolean {
     return this.#confState.voters.includes(id) || this.#confState.votersOutgoing.includes(id);
   }

@@ -7,10 +7,10 @@ import { type ConfState, noBytes } from "../../types.ts";
 import { stepWitness, type WitnessRequest } from "../../witness-record.ts";
 import type { SeededRandom } from "../seeded-random.ts";
 
-/** The context of a witness change: its one byte. */
+/** The operations of a witness change, each with the single byte that encodes it in the change's `context`. */
 const operations = { resume: 0, replace: 1, remove: 2 } as const;
 
-/** The setting from one log index on. `name` identifies the record. */
+/** The witness setting that is in effect from log index `index` on. `name` identifies the witness record in use. */
 interface Setting {
   readonly index: number;
   readonly epoch: number;
@@ -20,7 +20,7 @@ interface Setting {
 interface Call {
   readonly node: RawNode;
   readonly request: WitnessRequest;
-  /** Set once the request has taken effect. */
+  /** The record that the response carries. Set once the request has taken effect. */
   payload?: Uint8Array;
 }
 
@@ -31,10 +31,10 @@ export class SimulatedWitness {
   readonly #records = new Map<number, Uint8Array>();
   readonly #settings: Setting[] = [{ index: 1, epoch: 1, name: 1 }];
   readonly #calls: Call[] = [];
-  /** How many votes and holds were stored. */
+  /** Number of `vote` and `hold` requests that were granted. */
   holds = 0;
 
-  /** With `rollsBack` the store acknowledges writes and loses some. */
+  /** If `rollsBack` is true, the store loses some of the writes that it acknowledges. */
   constructor(random: SeededRandom, rollsBack: boolean) {
     this.#random = random;
     this.#rollsBack = rollsBack;

@@ -22,7 +22,7 @@ export interface SimulationResult {
   reads: number;
   memberships: number;
   crashes: number;
-  /** Votes and holds that a witness stored. */
+  /** Number of `vote` and `hold` requests that a witness granted. */
   holds: number;
 }
 
@@ -96,7 +96,7 @@ export class Simulation {
 
   /**
    * Ends all faults, and returns whether the group commits a new entry on all members within `rounds`. A group whose
-   * leader was removed is excused: only that node may know that its vote is no longer needed, and it may refuse the
+   * leader was removed also returns true: only that node may know that its vote is no longer needed, and it may refuse the
    * vote because its log is longer. The README explains how to avoid this.
    */
   recovers(rounds: number): boolean {
@@ -115,7 +115,7 @@ export class Simulation {
     return this.#nodes.some((out) => !out.counts(out.id) && this.#nodes.some((other) => other.counts(out.id)));
   }
 
-  /** Only a few nodes start as members. The others may join through a membership change. */
+  /** Returns the initial snapshot, whose voters may be only some of the `count` nodes. The rest can join by a membership change. */
   #firstSnapshot(count: number): Snapshot {
     const drawn = this.#restless ? 3 : 1 + this.#random.below(count);
     const members = this.#witness === undefined ? drawn : Math.max(2, drawn - (drawn % 2));
@@ -159,7 +159,7 @@ export class Simulation {
     else this.#disturb();
   }
 
-  /** The witness is needed only after a timeout, so these schedules have more ticks and longer partitions. */
+  /** Runs the extra actions of a schedule with a witness, including more ticks and partitions: only a timeout makes the witness needed. */
   #actOnWitness(witness: SimulatedWitness): void {
     if (this.#random.percent(20)) witness.advance({ faulty: true });
     if (this.#random.percent(10)) this.#tick();
@@ -226,7 +226,7 @@ export class Simulation {
     if (leader.raw.proposeConfChange(change) === "accepted") this.#memberships++;
   }
 
-  /** Proposes a change of one node or of the witness, as a server does. A half commits no other kind. */
+  /** Proposes a change of one node or of the witness, as a server does. No other kind can be committed with the witness. */
   #changeOne(leader: SimulatedNode, witness: SimulatedWitness): void {
     const { confState } = leader;
     const isIdle = leader.raw.witnessRole === "none" && confState.voters.length % 2 === 0;

@@ -15,19 +15,19 @@ export function parseBool(text: string): boolean {
   throw new SyntaxError(`strconv.ParseBool: parsing ${JSON.stringify(text)}: invalid syntax`);
 }
 
-/** The numbers among the arguments without values: node ids. */
+/** Returns the node IDs of a command, which are its arguments that have no `=value`. */
 export function nodeIds(args: readonly TraceArgument[]): number[] {
   return args.filter(({ values }) => values.length === 0).map(({ key }) => parseCount(key));
 }
 
-/** The first argument as a node id. */
+/** Returns the first argument, parsed as a node ID. Throws if there is none. */
 export function firstNodeId({ args, directive }: TraceCase): number {
   const first = args[0];
   if (first === undefined) throw new SyntaxError(`no node id: ${directive}`);
   return parseCount(first.key);
 }
 
-/** The single value of a named argument. */
+/** Returns the value of the argument `key=value`. Throws if it is missing. */
 export function argumentValue({ args, directive }: TraceCase, key: string): string {
   const value = args.find((arg) => arg.key === key)?.values[0];
   if (value === undefined) throw new SyntaxError(`no argument ${key}: ${directive}`);

@@ -9,7 +9,7 @@ const letters: Record<string, ConfChangeType> = {
   u: ConfChangeType.updateNode,
 };
 
-/** Reads changes separated by spaces; returns the text of the error for something else. */
+/** Parses space-separated membership changes. Returns an error message for invalid input. */
 export function parseConfChanges(text: string): ConfChangeSingle[] | string {
   const changes: ConfChangeSingle[] = [];
   if (text.trim() === "") return changes;

@@ -8,7 +8,7 @@ import { parseConfChanges } from "./conf-change-text.ts";
 import { formatMembership, formatProgress } from "./membership-text.ts";
 import type { TraceCase } from "./trace-file.ts";
 
-/** Returns a function that runs one case after the other on one configuration and returns what each prints. */
+/** Returns a function that runs a trace case and returns its output. Successive calls modify the same configuration. */
 export function confChangeTrace(): (of: TraceCase) => string {
   const tracker = new ProgressTracker({ maxInflightMsgs: 10, maxInflightBytes: Number.POSITIVE_INFINITY });
   let lastIndex = 0;

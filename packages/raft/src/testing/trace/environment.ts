@@ -11,7 +11,7 @@ export interface Recipient {
   drop: boolean;
 }
 
-/** Nodes are numbered from 1 in the order they were added. */
+/** The nodes, message queue and output of one trace. Nodes are numbered from 1, in the order in which they were added. */
 export class TraceEnvironment {
   readonly nodes: TraceNode[] = [];
   messages: Message[] = [];

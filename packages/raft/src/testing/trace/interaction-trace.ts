@@ -1,4 +1,4 @@
-// Traces of whole nodes that talk to each other.
+// Runs interaction traces, in which complete Raft nodes exchange messages.
 
 import { commands } from "./commands/index.ts";
 import { TraceEnvironment } from "./environment.ts";

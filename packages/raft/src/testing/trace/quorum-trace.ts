@@ -1,4 +1,4 @@
-// Traces of quorum arithmetic: what a majority, or two, have committed or voted for.
+// Runs quorum traces, which compute the commit index or the vote result of a majority or of a joint quorum.
 
 import {
   committedIndex,
@@ -12,9 +12,9 @@ import type { TraceCase } from "./trace-file.ts";
 
 interface QuorumCase {
   incoming: number[];
-  /** Undefined for a plain majority. */
+  /** The outgoing voters of a joint quorum; undefined for a plain majority. */
   outgoing: number[] | undefined;
-  /** The vote or index of each voter; none for a voter that is silent. */
+  /** Map from a voter's ID to its vote or acknowledged index. A voter that has not responded has no entry. */
   said: Map<number, string>;
 }
 

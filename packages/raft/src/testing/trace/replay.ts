@@ -5,13 +5,13 @@ import { interactionTrace } from "./interaction-trace.ts";
 import { quorumTrace } from "./quorum-trace.ts";
 import { parseTraceFile, type TraceCase } from "./trace-file.ts";
 
-/** The text that one case printed. */
+/** A trace case, with its actual output and whether that matched the expected output. */
 export interface ReplayedCase extends TraceCase {
   actual: string;
   passed: boolean;
 }
 
-/** Runs every case of a trace file, of whatever kind it is. A case that throws prints the error. */
+/** Runs every case of a trace file, of whatever kind it is. If a case throws, the error becomes its output. */
 export function replayTrace(text: string): ReplayedCase[] {
   const cases = parseTraceFile(text);
   const run = runnerFor(cases);
@@ -36,15 +36,15 @@ function printOf(run: (of: TraceCase) => string, of: TraceCase): string {
   }
 }
 
-/** Blanks at the ends of lines and after the last line do not count. */
+/** Removes trailing whitespace from each line, and trailing blank lines, so that comparisons ignore them. */
 function trimEnd(text: string): string {
   return text.replace(/[ \t]+$/gm, "").replace(/\n+$/, "");
 }
 
-/** How many lines of a difference are shown. */
+/** Maximum number of removed lines, and of added lines, that a diff shows. */
 const maxShown = 20;
 
-/** Shows the first lines in which a case differs, with up to two lines before. */
+/** Returns a diff of a case's expected and actual output, with up to two lines of context before it. */
 export function diffOf({ expected, actual }: ReplayedCase): string {
   const wanted = trimEnd(expected).split("\n");
   const got = actual.split("\n");

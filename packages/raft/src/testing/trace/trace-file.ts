@@ -5,7 +5,7 @@
 /** One argument of a command: `key`, `key=value` or `key=(a,b)`. */
 export interface TraceArgument {
   key: string;
-  /** Empty for an argument without `=`. */
+  /** The values after `=`; empty for an argument without `=`. */
   values: string[];
 }
 

@@ -1,4 +1,4 @@
-// One node of a trace, with a storage in memory and a state machine that only remembers: every applied entry appends its
+// One node of a trace, with an in-memory storage and a minimal state machine: every applied entry appends its
 // data to a history, and the latest state of the history is the snapshot.
 
 import { decodeConfChange, decodeConfChangeV2 } from "../../conf-change/index.ts";
@@ -48,7 +48,7 @@ class HistoryStorage implements Storage {
   }
 }
 
-/** Work for the log of a node. */
+/** One batch of writes to a node's storage. */
 export interface AppendWork {
   hardState: HardState;
   entries: readonly Entry[];

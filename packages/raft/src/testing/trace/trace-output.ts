@@ -24,7 +24,7 @@ export class TraceOutput {
     if (!this.quiet) this.#text += text;
   }
 
-  /** Runs something whose lines are indented by two spaces. */
+  /** Calls `run`, and indents the lines that it writes by two spaces. */
   indented<T>(run: () => T): T {
     const before = this.#text;
     this.#text = "";
@@ -35,7 +35,7 @@ export class TraceOutput {
     return result;
   }
 
-  /** Sets the level by its name; returns the text of the error for any other name. */
+  /** Sets the log level by name. Returns an error message if the name is unknown. */
   setLevel(name: string): string | undefined {
     const level = levelNames.indexOf(name.toUpperCase());
     if (level < 0) return `log levels must be either of [${levelNames.join(" ")}]`;

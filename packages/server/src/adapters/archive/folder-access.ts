@@ -7,12 +7,12 @@ import { FolderProcess } from "./folder-process.ts";
 /** The maximum number of child processes. A limit is needed, because a hung mount can keep even a killed one from exiting. */
 const processesMax = 16;
 const localCalls = createFolderCalls(fs);
-/** Fallback if no child process can be started, as in a sandbox. It leaves two of libuv's four threads free for the WAL. */
+/** Limits in-process calls, used if no child can be started, as in a sandbox. Two of libuv's four threads stay free for the WAL. */
 const localTurns = new Semaphore({ runningMax: 2, waitingMax: 64, tooMany: () => new Error("it does not respond") });
 /** The children that may still exist, newest last. */
 let processes: FolderProcess[] = [];
 
-/** Returns calls that reject when the signal aborts, and are not made after that. Keep the event loop alive while one is in flight. */
+/** Returns file system calls that reject once `signal` aborts. The caller must keep the event loop alive while a call is in flight. */
 export function folderCallsUntil(signal: AbortSignal): FolderCalls {
   const names = Object.keys(localCalls) as (keyof FolderCalls)[];
   const calls = names.map((name) => [name, (...args: unknown[]) => call({ name, args }, signal)]);

@@ -9,12 +9,12 @@ import type * as NodeFs from "node:fs";
 /** File system calls whose arguments and results can be sent between processes. They reject with the `code` of Node's error. */
 export interface FolderCalls {
   stat(path: string): Promise<Pick<NodeFs.Stats, "size" | "dev" | "mtimeMs">>;
-  /** Returns the names in a folder. Those of folders end in `/`. */
+  /** Returns the names of a folder's entries. The names of subfolders end in `/`. */
   list(path: string): Promise<string[]>;
   readFile(path: string): Promise<Uint8Array>;
-  /** Writes and fsyncs a file with this mode, whatever the umask. */
+  /** Writes and fsyncs a file, with the permissions `mode` regardless of the umask. */
   writeFile(path: string, file: { bytes: Uint8Array; mode: number }): Promise<void>;
-  /** Creates a folder for files of this mode: it is searchable wherever the files are readable. The parent must exist. */
+  /** Creates a folder with the permissions `fileMode`, plus an execute bit for each read bit. The parent must exist. */
   makeFolder(path: string, fileMode: number): Promise<void>;
   syncFolder(path: string): Promise<void>;
   rename(from: string, to: string): Promise<void>;
@@ -38,7 +38,7 @@ export interface FolderResponse {
   readonly error?: { readonly message: string; readonly code: string | undefined };
 }
 
-/** Returns the calls, made in the current process. */
+/** Returns an implementation of `FolderCalls` that runs in the current process. */
 export function createFolderCalls({ promises: fs }: typeof NodeFs): FolderCalls {
   const ownerOnly = 0o600;
   const setgidBit = 0o2000;
@@ -85,10 +85,10 @@ export function createFolderCalls({ promises: fs }: typeof NodeFs): FolderCalls 
 /** Runs the child: sends `"started"`, then makes its parent's calls until the parent is gone. */
 export function serveFolderCalls(fs: typeof NodeFs, calls: FolderCalls): void {
   process.title = "etcd-folder-io";
-  // A normal exit would wait for hung calls.
+  // Exit by SIGKILL, because a normal exit would wait for hung calls.
   process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));
   process.on("uncaughtException", () => process.kill(process.pid, "SIGKILL"));
-  // systemd signals all processes of a service, and the parent's graceful shutdown still needs this one.
+  // Ignore signals: systemd sends them to every process of a service, but the parent's graceful shutdown still needs this child.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2"]) process.on(signal, () => {});
 
   // Close inherited files: holding LMDB's file open would keep its disk space in use after a defragmentation.

@@ -10,7 +10,7 @@ const threadCount = 32;
 const abandonedMax = threadCount / 2;
 const idleMs = 60_000;
 
-/** One child and its calls in flight. It does not keep the parent alive. */
+/** One child process and its in-flight calls. The child does not keep the parent's event loop alive. */
 export class FolderProcess {
   /** Resolves with whether the child could be started. */
   readonly started: Promise<boolean>;
@@ -26,7 +26,7 @@ export class FolderProcess {
     this.started = this.#start().catch(() => false);
   }
 
-  /** Whether new calls must go to another child. This one is killed once no caller waits for it. */
+  /** Whether new calls must go to another child. A retired child is killed once no caller waits for it. */
   get isRetired(): boolean {
     return this.#isRetired;
   }

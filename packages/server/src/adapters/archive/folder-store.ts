@@ -1,7 +1,7 @@
 /**
  * An object store in a folder. An object is written to a hidden temporary file, fsynced and renamed.
  *
- * Operations run one at a time, because a deletion removes empty folders. One that times out is abandoned, and makes no further call.
+ * Operations run one at a time, because a deletion removes empty folders. An operation that times out makes no further call.
  */
 import { randomBytes } from "node:crypto";
 import { basename, dirname, resolve } from "node:path";
@@ -13,15 +13,15 @@ import { folderCallsUntil, unlessMissing } from "./folder-access.ts";
 import { TimedOperations } from "./timed-operations.ts";
 
 const timeoutMs = 60_000;
-/** Each backup round starts with a small folder listing, so a short timeout for it reports a hung mount sooner. */
+/** Timeout of `folders`. Each backup round starts with that small listing, so a short timeout reports a hung mount sooner. */
 const foldersTimeoutMs = 20_000;
 /** Free space that backups leave on the file system of the data directory: room for several WAL segments. */
 const reservedBytes = 512 * 1024 * 1024;
-/** A temporary file of this age was left by a crash. */
+/** Age after which a temporary file is assumed to be left over from a crash, and may be deleted. */
 const abandonedMs = 3_600_000;
 const temporaryPattern = /^\..*\.tmp$/;
 
-/** Stores objects as files with the mode of the location, whatever the umask. */
+/** Stores objects as files, with the permissions in `FolderLocation.mode` regardless of the umask. */
 export class FolderStore implements ObjectStore {
   readonly url: string;
   readonly #root: string;
@@ -119,7 +119,7 @@ export class FolderStore implements ObjectStore {
     }
   }
 
-  /** Returns the sorted names in a folder. Those of folders end in `/`, which makes them sort like the objects in them. */
+  /** Returns the sorted names in a folder. Subfolder names end in `/`, so that they sort like the objects inside them. */
   async #namesIn(folder: string): Promise<string[]> {
     const names = await unlessMissing(this.#files.list(`${this.#root}/${folder}`));
     return names?.sort() ?? [];

@@ -7,9 +7,9 @@ import { readKeyFiles } from "./read-key-file.ts";
 /** The location of an archive and its encryption key. */
 export interface ArchiveAccess {
   readonly url: string;
-  /** One path, or several separated by commas. The first key encrypts, and all decrypt. */
+  /** The path of the key file, or several paths separated by commas. The first key encrypts, and every key can decrypt. */
   readonly keyFile?: string | undefined;
-  /** The data directory of the member that writes to the archive. A folder archive never fills its file system. */
+  /** The data directory of the member that writes to the archive. A folder archive never fills that directory's file system. */
   readonly dataDir?: string | undefined;
 }
 

@@ -41,7 +41,7 @@ export async function readKeyFile(path: string): Promise<Uint8Array> {
   );
 }
 
-/** Reads one byte more than a key may have. The file may be a pipe. */
+/** Reads up to `keyBytesMax + 1` bytes, so that the caller can detect an oversized file. The file may be a pipe. */
 async function readStart(path: string): Promise<Buffer> {
   const file = await open(path);
   try {

@@ -14,7 +14,7 @@ import {
 } from "../http/proxy-agents.ts";
 import { parseProxy } from "../http/proxy-tunnel.ts";
 
-/** The limits for connecting and for a silent connection. */
+/** Timeouts in milliseconds for establishing a connection, and for a connection without traffic. */
 const timeouts = { connectionTimeout: 5_000, socketTimeout: 15_000 };
 const pooling = { keepAlive: true, maxSockets: 50 };
 
@@ -50,7 +50,7 @@ export async function s3ConfigOf(
 
 /** Returns the content of an upload, with its checksum and the server-side encryption that the location requests. */
 export function putRequest({ sse, kmsKeyId }: S3Location, bytes: Uint8Array): Partial<PutObjectCommandInput> {
-  // Buckets with Object Lock require a checksum, and this is the one that every server knows.
+  // Buckets with Object Lock require a checksum, and Content-MD5 is the one that every S3 server supports.
   const ContentMD5 = createHash("md5").update(bytes).digest("base64");
   return { Body: bytes, ContentMD5, ServerSideEncryption: sse, SSEKMSKeyId: kmsKeyId };
 }
@@ -91,7 +91,7 @@ function setting(name: string, variables: readonly string[]): Promise<string | u
   })();
 }
 
-/** Returns the CAs that replace Node's own, as they replace those of the AWS CLI. */
+/** Returns the PEM bundle named by `AWS_CA_BUNDLE` or the profile, if any. As in the AWS CLI, it replaces the default CAs. */
 async function readCaBundle(): Promise<string | undefined> {
   const path = await setting("ca_bundle", ["AWS_CA_BUNDLE"]);
   if (path === undefined) return undefined;

@@ -7,7 +7,7 @@ import { loadSharedConfigFiles } from "@smithy/core/config";
 import type { S3Location } from "../../features/backup/archive/index.ts";
 import { s3ConfigOf } from "./s3-client.ts";
 
-/** Minimum interval between routine reads of the files, and between credential refreshes after denials with unchanged files. */
+/** Minimum interval between routine reads of the AWS files, and between client replacements that only an access denial causes. */
 const reloadIntervalMs = 10_000;
 /** Names of access-denied errors that have neither HTTP status 401 nor 403. */
 const denialNames = ["CredentialsProviderError", "ExpiredToken", "InvalidToken", "TokenRefreshRequired"];
@@ -16,7 +16,7 @@ const denialNames = ["CredentialsProviderError", "ExpiredToken", "InvalidToken",
 export class S3Connection {
   readonly #config: S3ClientConfig;
   #client: S3Client;
-  /** The content of the files when the client was created. */
+  /** The content of the AWS credentials and configuration files at the time when `#client` was created. */
   #files: string;
   #readMs = performance.now();
   #replacedMs = Number.NEGATIVE_INFINITY;
@@ -69,7 +69,7 @@ export class S3Connection {
   }
 }
 
-/** Returns the content of the files, and refreshes the SDK's cache of them. */
+/** Returns the content of the AWS credentials and configuration files, and refreshes the SDK's cache of them. */
 async function readAwsFiles(): Promise<string> {
   return JSON.stringify(await loadSharedConfigFiles({ ignoreCache: true }));
 }

@@ -19,7 +19,7 @@ import { describeS3Failure, putRequest } from "./s3-client.ts";
 import { S3Connection } from "./s3-connection.ts";
 import { TimedOperations } from "./timed-operations.ts";
 
-/** The limit for a whole operation, including its retries. */
+/** Timeout of a whole operation, including its retries. */
 const timeoutMs = 120_000;
 /** The backoff delays before a download is retried. The SDK retries only until the response begins, and for well under a second. */
 const backoffsMs = [100, 400, 1_000, 2_500];
@@ -31,7 +31,7 @@ export class S3Store implements ObjectStore {
   readonly #location: S3Location;
   readonly #connection: S3Connection;
   readonly #operations: TimedOperations;
-  /** False for a server that sorts listings by time and ignores `StartAfter`, as rclone does. Found out at the first long listing. */
+  /** Whether the server lists by name and honours `StartAfter`, which rclone does not. Undefined until the first truncated listing. */
   #listsInOrder: boolean | undefined;
 
   /** Creates a client without contacting the server. `credentials` replace the AWS credential chain. */

@@ -10,7 +10,7 @@
  * Heartbeats are always plain, because a reader without the key must understand them.
  */
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from "node:crypto";
-// The asynchronous functions of lz4-napi 2.10 never free their native copy of the data.
+// Use the synchronous functions, because the asynchronous ones of lz4-napi 2.10 never free their native copy of the data.
 import { compressSync, uncompressSync } from "lz4-napi";
 import { isHeartbeatName } from "../../features/backup/archive/index.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
@@ -26,14 +26,14 @@ const kindEnd = magic.length + 1;
 const headerBytes = kindEnd + keyIdBytes + saltBytes;
 const nonce = Buffer.alloc(12);
 
-/** The keys of an archive. The first encrypts, and all decrypt. */
+/** The keys of an archive. The first key encrypts, and every key can decrypt. */
 export interface ArchiveKeys {
   readonly keys: readonly Uint8Array[];
   /** Reads the keys again. If there were keys before, the result is never empty. */
   reload?(): Promise<readonly Uint8Array[]>;
 }
 
-/** An object store that seals objects on `put` and verifies them on `get`. Listings report the stored sizes. */
+/** Wraps a store: `put` compresses, encrypts and checksums an object, and `get` reverses that. Listings report the stored sizes. */
 export class SealedStore implements ObjectStore {
   readonly url: string;
   readonly pinFolder: ObjectStore["pinFolder"];

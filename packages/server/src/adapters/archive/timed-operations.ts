@@ -1,11 +1,11 @@
 /** Applies a timeout to the operations of an object store, and converts their failures to `ObjectStoreError`. */
 import { ObjectStoreError } from "../../ports/index.ts";
 
-/** The store that the operations belong to. */
+/** The URL, default timeout and error formatting of the store whose operations `TimedOperations` runs. */
 export interface TimedStore {
   readonly url: string;
   readonly timeoutMs: number;
-  /** Describes a failure without credentials. Default: its message. */
+  /** Returns a description of an error that reveals no credentials. Default: the error's message. */
   readonly reasonOf?: (error: Error) => string;
 }
 

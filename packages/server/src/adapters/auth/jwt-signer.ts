@@ -17,7 +17,7 @@ export interface JwtSignerParts {
 }
 
 interface Keys {
-  /** Undefined in verify-only mode, when no private key is configured. */
+  /** The key that signs tokens. Undefined in verify-only mode, when no private key is configured. */
   readonly signing: KeyObject | Uint8Array | undefined;
   readonly verifying: KeyObject | Uint8Array;
 }

@@ -2,7 +2,7 @@
 import { createReadStream } from "node:fs";
 import { buffer } from "node:stream/consumers";
 
-/** The longest password that bcrypt accepts. */
+/** Maximum length in bytes of a password that bcrypt accepts. */
 export const passwordBytesMax = 72;
 const fileBytesMax = 4096;
 

@@ -25,12 +25,12 @@ interface ConnectionTargets extends HttpTargets {
 /** Listen address, TLS configuration and connection handlers of a `ClientListener`. */
 export interface ClientListenerOptions {
   readonly where: { readonly host: string; readonly port: number } | { readonly path: string };
-  /** Undefined for a listener without TLS. */
+  /** The certificates and TLS settings; undefined for a listener without TLS. */
   readonly tls: TlsMaterial | undefined;
   readonly targets: ConnectionTargets;
   /** Handlers for plaintext connections on a TLS address. If omitted, such connections are rejected. */
   readonly plainTargets?: ConnectionTargets | undefined;
-  /** Takes the TCP connections. Its gRPC server must be the one behind `onHttp2`. */
+  /** The I/O threads to which TCP connections are handed, if any. They must use the same gRPC server as `targets.onHttp2`. */
   readonly ioThreads?: IoThreads | undefined;
   /** Connection limit, shared by all listeners of the same kind. */
   readonly limit: ConnectionGate;
@@ -63,7 +63,7 @@ export class ClientListener {
     });
   }
 
-  /** Returns handlers that also register the HTTP/2 connections that this thread serves, if a thread could take over their clients. */
+  /** Wraps `targets` so that each HTTP/2 connection served on this thread is registered with `ioThreads`, which may move its client. */
   #registering(targets: ConnectionTargets): RouterTargets {
     const { ioThreads, where } = this.#options;
     if (ioThreads === undefined || "path" in where) return targets;

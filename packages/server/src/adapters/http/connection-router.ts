@@ -8,7 +8,7 @@ import { routeSocket } from "@etcd-ts/wire/node";
 import type { Clock, Logger } from "../../ports/index.ts";
 import { TlsAcceptor, type TlsAcceptorOptions } from "../tls/tls-acceptor.ts";
 
-/** Handlers for the connections of a router, one per protocol. `raw` is the socket that was accepted, and `socket` the one that carries plaintext. */
+/** A router's connection handlers, one per protocol. `raw` is the accepted socket, and `socket` is the one that carries plaintext. */
 export interface RouterTargets {
   readonly onHttp1: (socket: Socket, raw: Socket) => void;
   readonly onHttp2: (stream: ByteStream, sockets: { socket: Socket; raw: Socket }) => void;
@@ -16,7 +16,7 @@ export interface RouterTargets {
 
 /** The TLS configuration and connection handlers of a router. */
 export interface RouterOptions {
-  /** Undefined for a listener without TLS. */
+  /** The certificates and TLS settings; undefined for a listener without TLS. */
   readonly tls: TlsAcceptorOptions["material"] | undefined;
   readonly targets: RouterTargets;
   /** Handlers for plaintext connections on a TLS address. If omitted, such connections are rejected. */
@@ -29,7 +29,7 @@ const sniffDeadlineMs = 10_000;
 /** First byte of every TLS connection: the content type of a handshake record (RFC 8446, section 5.1). */
 const tlsHandshake = 22;
 
-/** The connections of one listener until they are dispatched. */
+/** Owns the connections of one listener until their protocol is known, and then passes each to its handler. */
 export class ConnectionRouter {
   readonly #options: RouterOptions;
   readonly #tls: TlsAcceptor | undefined;
@@ -91,7 +91,7 @@ export class ConnectionRouter {
 
 /**
  * Returns true for a TCP connection that was reset before its remote address was read. Its requests are still readable, and the audit log,
- * rate limits and origin checks would take them for those of a Unix socket. Once read, Node keeps the address.
+ * rate limits and origin checks would mistake them for requests on a Unix socket. Node caches the address once it has been read.
  */
 function hasLostAddress(socket: Socket): boolean {
   return socket.remoteAddress === undefined && socket.localAddress !== undefined;

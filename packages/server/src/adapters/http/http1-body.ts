@@ -3,7 +3,7 @@ import type { IncomingMessage } from "node:http";
 import type { UploadPool, UploadReservation } from "@etcd-ts/wire";
 
 const noBytes = new Uint8Array(0);
-/** This much of a body is read without a reservation in the pool. */
+/** Maximum number of bytes of a request body that are read without reserving memory in the `UploadPool`. */
 export const unreservedBytesMax: number = 64 * 1024;
 
 /**

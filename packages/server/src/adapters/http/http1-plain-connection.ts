@@ -16,7 +16,7 @@ import { chunkOf, hasBody, lastChunk, responseHead } from "./http1-response.ts";
 
 /** Maximum buffered input from a client that pipelines requests. */
 const heldBytesMax = 64 * 1024;
-/** Output up to this size is copied into one buffer, because one write costs less than two. */
+/** Maximum size of pending output that is copied into a single buffer, because one write costs less than two. */
 const joinBytesMax = 64 * 1024;
 const noBytes = Buffer.alloc(0);
 /** A generic 500 response that reveals no details of the failure. */

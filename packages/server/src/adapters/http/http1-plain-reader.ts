@@ -9,7 +9,7 @@ import type { Socket } from "node:net";
 import { readHeaderLines } from "./http1-header-lines.ts";
 import { type Http1Headers, Http1Request } from "./http1-request.ts";
 
-/** Larger request heads are left to `node:http`, which enforces the header size limit. */
+/** Maximum size of a request head on the fast path. Larger heads are left to `node:http`, which enforces the header size limit. */
 const headBytesMax = 8 * 1024;
 const headEnd = "\r\n\r\n";
 const requestLine = /^(GET|PUT|POST|DELETE) (\/[\w\-.~!$&'()*+,;=:@%/]*)(?:\?([\w\-.~!$&'()*+,;=:@%/?]*))? HTTP\/1\.1$/;

@@ -42,7 +42,7 @@ interface KeptLine {
 }
 
 /**
- * Cache by header name. Most headers have the same value in every response, and a hit skips validation and
+ * Map from a header name to its last cached line. Most headers have the same value in every response, and a hit skips validation and
  * concatenation.
  */
 const keptLines = new Map<string, KeptLine>();
@@ -50,7 +50,7 @@ const keptLinesMax = 64;
 /** Maximum length of a cached header value. */
 const keptValueMax = 256;
 /**
- * Misses before a cache entry is replaced, so that a header that changes with every response is not cached each time.
+ * Number of misses after which a cache entry is replaced, so that a header that changes with every response is rarely cached.
  */
 const missesMax = 100;
 

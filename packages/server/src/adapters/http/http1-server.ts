@@ -28,7 +28,7 @@ export interface Http1Limits {
   readonly writeTimeoutMs: number;
   readonly headersBytesMax: number;
   readonly bodyBytesMax: number;
-  /** Connections beyond this limit are closed immediately. */
+  /** Maximum number of open connections. Further connections are closed immediately. */
   readonly connectionsMax: number;
 }
 
@@ -49,7 +49,7 @@ export interface Http1ServerOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly limits?: Partial<Http1Limits>;
-  /** Bounds the large request bodies that are received at one time. */
+  /** Limits the total size of the large request bodies that are being received at one time. */
   readonly uploadPool?: UploadPool | undefined;
   /** The paths on which a WebSocket handshake is offered to the handler. Elsewhere it is an ordinary request. */
   readonly webSocketPaths?: RegExp;
@@ -211,7 +211,7 @@ export class Http1Server {
   async #upgrade(message: IncomingMessage, head: Buffer): Promise<void> {
     const { socket } = message;
     const connection = this.#connections.get(socket);
-    // Frames would mix with the response to an earlier pipelined request.
+    // Refuse the upgrade while a pipelined request is in flight, because WebSocket frames would mix with its response.
     if (connection === undefined || connection.inFlight > 0) return void socket.destroy();
 
     connection.deadline.set(this.#limits.idleTimeoutMs);

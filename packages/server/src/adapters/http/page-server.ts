@@ -9,7 +9,7 @@ import { Http2Pages } from "./http2-pages.ts";
 
 /** Options and dependencies of a `PageServer`. */
 export interface PageServerOptions extends Http1ServerOptions {
-  /** Serves gRPC calls on the HTTP/2 connections, which its owner must close. If omitted, only HTTP is served. */
+  /** The server for gRPC calls. The caller must drain it to close the HTTP/2 connections. If omitted, only HTTP is served. */
   readonly grpc?: GrpcServer;
 }
 

@@ -202,7 +202,7 @@ const tooLarge = text(413, "request body too large");
 const notAllowed = text(405, "Method Not Allowed");
 const failed = text(500, "Internal Server Error");
 
-/** Passes an upload to the endpoint, and discards what that leaves unread: it would block the sender's retry on the same connection. */
+/** Passes an upload to the endpoint, then discards any unread bytes, which would block the sender's retry on the same connection. */
 async function upload(
   endpoint: PeerEndpoint,
   request: ArrivedRequest,

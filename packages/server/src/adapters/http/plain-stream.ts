@@ -25,15 +25,15 @@ import { ChunkedReader } from "./chunked-reader.ts";
 import { readHeaderLines } from "./http1-header-lines.ts";
 
 const headBytesMax = 64 * 1024;
-/** Size of the shared read buffer. Retaining any slice of a slab retains all of it. */
+/** Size of a slab, the buffer that consecutive reads share. Retaining any slice of a slab retains all of it. */
 const slabBytes = 64 * 1024;
-/** A new slab is allocated when less than this is free in the current one. */
+/** Minimum free space in bytes for the next read. If the current slab has less, a new slab is allocated. */
 const roomBytesMin = 16 * 1024;
 
 /** The request that opens a stream. */
 export interface PlainStreamRequest {
   readonly where: Partial<TcpNetConnectOpts & IpcNetConnectOpts>;
-  /** Connects over TLS and verifies the server before anything is written. If omitted, the connection is plaintext. */
+  /** TLS settings, with which the server is verified before anything is written. If omitted, the connection is plaintext. */
   readonly tls?: PeerTlsMaterial | undefined;
   /** Value of the `Host` header. */
   readonly host: string;

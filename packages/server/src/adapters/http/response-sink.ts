@@ -8,13 +8,13 @@ import type { Socket } from "node:net";
 import { DirectWriter } from "@etcd-ts/wire/node";
 import type { StreamSink } from "../../ports/index.ts";
 
-/** Larger chunks are not copied into one array: allocating it would cost more than the vectored write. */
+/** Maximum size of a chunk that is copied into one array. For a larger chunk, a vectored write costs less than the allocation. */
 const copiedBytesMax = 16 * 1024;
 
 /** Writes the body of a response whose headers have been sent. */
 export class ResponseSink implements StreamSink {
   readonly #response: ServerResponse;
-  /** Set by the first write that finds a socket; there is none while an earlier pipelined request is being served. */
+  /** The response's socket and its writer, set on the first write. A response has no socket until earlier pipelined requests finish. */
   #way: { readonly socket: Socket; readonly writer: DirectWriter } | undefined;
 
   constructor(response: ServerResponse) {

@@ -1,5 +1,5 @@
 /**
- * The messages that a WebSocket has received, under the limits of request bodies.
+ * Queues the messages that a WebSocket receives, and applies the size and time limits of request bodies to them.
  *
  * Bounds: the socket is paused while a message is unread, so the queue holds the messages of one read. A large message needs room in
  * the upload pool, and must arrive within the body timeout.
@@ -10,7 +10,7 @@ import type { WebSocket } from "ws";
 import type { Clock, Timer } from "../../ports/index.ts";
 import { unreservedBytesMax } from "./http1-body.ts";
 
-/** The header and mask of a client's ping or pong. */
+/** Size in bytes of the header and mask of a client's ping or pong frame. */
 const controlHeaderBytes = 6;
 
 /** The limits of one incoming message. */
@@ -27,7 +27,7 @@ export class WebSocketInbox implements AsyncIterable<Uint8Array> {
   #webSocket: WebSocket | undefined;
   #isEnded = false;
   #wakeReader: (() => void) | undefined;
-  /** The bytes received of the next message. */
+  /** Number of bytes received so far of the next, still incomplete message. */
   #incompleteBytes = 0;
   #reservation: UploadReservation | undefined;
   #deadline: Timer | undefined;

@@ -19,7 +19,7 @@ export interface UpgradeOptions extends InboxOptions {
   readonly head: Buffer;
   readonly handler: HttpHandler;
   readonly limits: InboxOptions["limits"] & { readonly writeTimeoutMs: number };
-  /** Called when the connection stops being idle. */
+  /** Called when the first message arrives, from which point the connection no longer counts as idle. */
   onFirstMessage(): void;
 }
 
@@ -28,7 +28,7 @@ export interface UpgradeOptions extends InboxOptions {
  * the `h2c` of curl and Java, must stay ordinary requests with a body. Node 20 has no `shouldUpgradeCallback`.
  */
 export function requestClassFor(paths: RegExp): typeof IncomingMessage {
-  // The base constructor assigns the property before a private field could exist.
+  // A WeakSet replaces a private field, because the base constructor assigns `upgrade` before private fields exist.
   const offers = new WeakSet<IncomingMessage>();
 
   return class extends IncomingMessage {
@@ -91,7 +91,7 @@ function encodeRefusal({ status, headers, commonHeaders, body }: HttpResponse): 
   return [`HTTP/1.1 ${status} ${STATUS_CODES[status]}`, ...lines, "", body].join("\r\n");
 }
 
-/** Returns undefined if the handshake is malformed or the client has left. The library has then closed the connection. */
+/** Returns the accepted WebSocket, or undefined if the handshake is malformed or the client has left (`ws` then closes the socket). */
 function completeHandshake(
   message: IncomingMessage,
   { head, limits, protocol }: UpgradeOptions & { readonly protocol: string | undefined },
@@ -104,7 +104,7 @@ function completeHandshake(
     maxPayload: limits.bodyBytesMax,
   });
 
-  // The library selects the first offer. It would reject some that etcd accepts, such as `Bearer TOKEN`.
+  // Pass `ws` only the chosen subprotocol: it selects the first offer, and rejects some that etcd accepts, such as `Bearer TOKEN`.
   message.headers = { ...message.headers, "sec-websocket-protocol": protocol };
 
   let accepted: WebSocket | undefined;
@@ -114,7 +114,7 @@ function completeHandshake(
   return accepted;
 }
 
-/** Buffers at most one pong. Of the pings that arrive meanwhile, only the last needs a response (RFC 6455, section 5.5.3). */
+/** Responds to pings with at most one pong in flight. Of the pings that arrive meanwhile, only the last gets one (RFC 6455, 5.5.3). */
 function respondToPings(webSocket: WebSocket): void {
   let lastPing: Buffer | undefined;
 

@@ -1,7 +1,7 @@
 /**
  * Waits until the writes queued for LMDB are durable. A failed commit is aborted: nothing of it is in the file.
  *
- * One failure comes from lmdb and not from the disk. It caches its free list between commits and writes only what changed. When the first
+ * One kind of failure is a bug in lmdb, not a disk error. lmdb caches its free list and writes only what changed. When the first
  * record of that list is neither written nor present, it reads an uninitialized size, and gives up if that is 0 ("reserved freelist had a
  * data entry with zero-size", MDB_BAD_TXN, in `mdb_freelist_save`). The abort clears the cache, so the same writes are retried once.
  */
@@ -12,9 +12,9 @@ export type Commit = Promise<boolean>;
 
 /** Histograms of the steps of a commit, under etcd's names. */
 export interface CommitTimes {
-  /** Encoding the records and queueing them, on the event loop. */
+  /** Time spent on the event loop to encode the records and queue them. */
   readonly spillSeconds: Histogram;
-  /** Updating the tree, writing its pages and fsync, on LMDB's write thread. */
+  /** Time spent on LMDB's write thread to update the tree, write its pages and fsync them. */
   readonly writeSeconds: Histogram;
 }
 
@@ -39,7 +39,7 @@ export async function committed(write: () => ReadonlySet<Commit>, times?: Commit
   if (last !== undefined) throw new Error("the backend commit failed", { cause: last });
 }
 
-/** Returns why a commit failed. It awaits every promise, because an unhandled rejection would end the process. */
+/** Calls `write`, and returns its error or undefined. It awaits every promise, because an unhandled rejection would end the process. */
 async function failureOf(write: () => ReadonlySet<Commit>, times: CommitTimes | undefined): Promise<unknown> {
   const startedMs = performance.now();
   const commits = write();

@@ -10,16 +10,16 @@ import { nativeLibrary } from "../os/native-libraries.ts";
  * slower (ADR 0019).
  */
 export const compressionFromBytes = 256 * 1024 * 1024;
-/** The largest payload that is compressed; a larger one would block the event loop on every read. */
+/** Maximum size in bytes of a payload that is compressed; a larger one would block the event loop on every read. */
 export const compressedBytesMax = 64 * 1024;
-/** `decompress` reads and writes up to this many bytes beyond the end of its input and of its output. */
+/** Number of spare bytes that the buffers of `decompress` need, because it reads and writes past the end of its input and output. */
 export const slackBytes = 8;
 
 const compressedBytesMin = 512;
 const ratioMax = 0.8;
 const sizeBytes = 4;
 const matchBytesMin = 4;
-/** Of 64 sampled bytes, about 57 differ in random data, and about 30 in text. */
+/** Sample size and threshold of `looksRandom`. 64 sampled bytes have about 57 distinct values in random data, and about 30 in text. */
 const sample = { bytes: 64, distinctMax: 48 } as const;
 const seen = new Uint8Array(256);
 
@@ -59,8 +59,8 @@ function looksRandom(payload: Uint8Array): boolean {
 }
 
 /**
- * Decompresses the first `size` bytes of `source` into `target` from `offset` on, and returns where they end there. The input must be a
- * verified result of `compress`.
+ * Decompresses the first `size` bytes of `source` into `target` from `offset` on, and returns the end offset in `target`. The input must
+ * be a verified result of `compress`.
  */
 export function decompress(
   source: Workspace,

@@ -27,7 +27,7 @@ type Root = RootDatabase<Uint8Array, Uint8Array> & { isOperational(): boolean };
 export interface Environment {
   readonly root: Root;
   readonly databases: ReadonlyMap<string, Bytes>;
-  /** A second handle to the heads of each bucket, for scans: see `openLending`. */
+  /** Map from a bucket to a second, zero-copy handle to its main database, for scans: see `openLending`. */
   readonly lending: ReadonlyMap<string, Database<Uint8Array, Uint8Array>>;
   /** Path of the data file, for error messages. */
   readonly file: string;
@@ -46,13 +46,13 @@ interface FileStats extends TreeStats {
 /** The lmdb library. It is loaded when the first store on disk is opened, so in-memory members never load it. */
 let lmdb: typeof import("lmdb") | undefined;
 const encodings = { keyEncoding: "binary", encoding: "binary" } as const;
-/** LMDB opens its lock file once and its data file twice. */
+/** Number of file descriptors that LMDB needs: it opens its lock file once and its data file twice. */
 const descriptorsNeeded = 3;
-/** Each open view can take a reader slot; the default of 126 is less than the limits of the callers add up to. */
+/** Maximum number of LMDB read transactions. Each open view can take one, and the callers' limits add up to more than the default 126. */
 const maxReaders = 1024;
 /**
- * Entries of the free list that lmdb works on at once. It searches them linearly for each page: with its defaults of 50,000 and 75,000, a
- * put took 300 µs instead of 18 µs after a large compaction.
+ * Maximum numbers of free list entries that lmdb keeps in memory. It searches them linearly for each page: with its defaults of
+ * 50,000 and 75,000, a put took 300 µs instead of 18 µs after a large compaction.
  */
 const freeListLimits = { maxFreeSpaceToLoad: 8000, maxFreeSpaceToRetain: 12_000 } as const;
 /** Disk space that must stay free in addition to the bytes of a write, for branch pages and for other writers. */
@@ -122,7 +122,7 @@ function assertOpenable(directory: string): void {
   }
 }
 
-/** Rejects with ENOSPC unless the file system has room for this many bytes and a reserve. */
+/** Rejects with ENOSPC unless the file system has at least `bytes` plus `spareBytes` free. */
 export async function assertSpace(
   path: string,
   { bytes, operation }: { bytes: number; operation: string },

@@ -4,7 +4,7 @@ import { FileLookup } from "./file/index.ts";
 import { decodeValue } from "./record-decoder.ts";
 import { bodyDatabases, pageBytes } from "./record-format.ts";
 
-/** The records that were committed when the first of them was read. `SharedStore` keeps their pages from being reused. */
+/** Reads records as of the commit that was newest at the first read. `SharedStore` keeps that commit's pages from being reused. */
 export class FileRecords {
   readonly #path: string;
   #lookup: FileLookup | undefined;
@@ -15,8 +15,8 @@ export class FileRecords {
   }
 
   /**
-   * Returns a verified record, which is valid until the next read. Returns undefined on any failure: the store's owner must then read
-   * it, and finds out whether the store is damaged.
+   * Returns a verified record, which is valid until the next read. Returns undefined on any failure: the store's owner must then read the
+   * record itself, which reveals whether the store is corrupt.
    */
   read(key: Uint8Array): Uint8Array | undefined {
     try {

@@ -1,4 +1,4 @@
-// `add-nodes N …`: nodes that start from a snapshot, or from nothing.
+// `add-nodes N …`: adds N nodes, which start from a snapshot or with an empty log.
 
 import { ReadOnlyOption } from "../../../config.ts";
 import { emptyConfState, type Snapshot } from "../../../types.ts";

@@ -1,4 +1,4 @@
-// `deliver-msgs IDs… drop=(…) type=T`: messages reach their recipients, or are lost.
+// `deliver-msgs IDs… drop=(…) type=T`: delivers the queued messages to their recipients, or drops them.
 
 import { parseCount } from "../arguments.ts";
 import { describeMessage, messageTypeNames } from "../describe.ts";
@@ -13,7 +13,7 @@ const stepErrors = {
   "unknown-peer": "raft: cannot step as peer not found",
 } as const;
 
-/** Delivers or loses messages of some nodes. */
+/** Runs the command `deliver-msgs`, which delivers or drops the messages queued for the given nodes. */
 export const deliverMessages: Command = (environment, of) => {
   const { recipients, type } = parseDelivery(of);
   let count = 0;

@@ -20,7 +20,7 @@ export interface PerNode {
   run: (environment: TraceEnvironment, node: TraceNode) => string | undefined;
 }
 
-/** Runs something for each node, under headings when there are several, up to the first error. */
+/** Calls `of.run` for each node, and returns the first error. With several nodes, each node's output gets a heading. */
 export function forEachNode(environment: TraceEnvironment, ids: readonly number[], of: PerNode): string | undefined {
   for (const id of ids) {
     const node = environment.node(id);
@@ -30,7 +30,7 @@ export function forEachNode(environment: TraceEnvironment, ids: readonly number[
   return undefined;
 }
 
-/** Runs something for one node, indented under a heading. */
+/** Calls `of.run` for one node, and indents its output under a heading. */
 export function underHeading(environment: TraceEnvironment, node: TraceNode, of: PerNode): string | undefined {
   environment.output.write(`> ${node.id} ${of.heading}\n`);
   return environment.output.indented(() => of.run(environment, node));

@@ -1,4 +1,4 @@
-// `process-append-thread IDs…` and `process-apply-thread IDs…`: one piece of storage work of each node.
+// `process-append-thread IDs…` and `process-apply-thread IDs…`: each processes one queued storage message per node.
 
 import type { Message } from "../../../message.ts";
 import { nodeIds } from "../arguments.ts";

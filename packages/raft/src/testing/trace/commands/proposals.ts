@@ -1,4 +1,4 @@
-// Commands that propose.
+// Trace commands that propose entries and membership changes.
 
 import { type ConfChangeSingle, ConfChangeTransition } from "../../../conf-change/index.ts";
 import type { ProposeResult } from "../../../core/index.ts";
@@ -29,7 +29,7 @@ const transitions: Record<string, ConfChangeTransition> = {
   explicit: ConfChangeTransition.jointExplicit,
 };
 
-/** `propose-conf-change ID [v1=true] [transition=auto|implicit|explicit]`, with the changes as input */
+/** Runs the command `propose-conf-change ID [v1=true] [transition=auto|implicit|explicit]`, whose input lists the changes. */
 export const proposeConfChange: Command = (environment, of) => {
   const options: Options = { v1: false, transition: ConfChangeTransition.auto };
   for (const argument of of.args.slice(1)) {

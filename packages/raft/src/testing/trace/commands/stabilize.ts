@@ -39,7 +39,7 @@ const phases: readonly Phase[] = [
   },
 ];
 
-/** Far more than any trace needs. A core that never settles would otherwise print forever. */
+/** Maximum number of rounds, far more than any trace needs. Without it, nodes that never become idle would print forever. */
 const maxRounds = 10_000;
 
 /** Runs rounds until the nodes are idle, optionally at another log level. */

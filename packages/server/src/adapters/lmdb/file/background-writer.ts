@@ -5,7 +5,7 @@
 import { ended } from "../../../lib/ended.ts";
 import type { DiskFile } from "../../../ports/index.ts";
 
-/** A sync starts after this many bytes, once the previous sync has finished. */
+/** Number of bytes written between syncs. A sync starts only after the previous one has finished. */
 const syncBytes = 8 * 1024 * 1024;
 
 export class BackgroundWriter {
@@ -13,7 +13,7 @@ export class BackgroundWriter {
   readonly #assertSpace: (sizeBytes: number) => Promise<void>;
   #position: number;
   #written = Promise.resolve();
-  /** Stays rejected after one failed sync: earlier writes are then in doubt, even if a later sync succeeds. */
+  /** The promise of the latest sync. It stays rejected after a failure, because a later sync cannot prove earlier writes durable. */
   #synced = Promise.resolve();
   #unsyncedBytes = 0;
 
@@ -24,7 +24,7 @@ export class BackgroundWriter {
     this.#assertSpace = at.assertSpace;
   }
 
-  /** Waits for the previous chunks, then starts writing these. Each is passed to `onWritten` when its memory can be reused. */
+  /** Waits for the previous write, then starts writing `chunks`. Each chunk is passed to `onWritten` when its memory can be reused. */
   async write(chunks: readonly Uint8Array[], onWritten: (chunk: Uint8Array) => void): Promise<void> {
     await this.#written;
     this.#written = this.#writeAll(chunks, onWritten);

@@ -25,7 +25,7 @@ export class DataFileBuilder {
     return this.#trees.get(name)!;
   }
 
-  /** Size of the pages that are finished. */
+  /** Total size in bytes of the pages that are finished. */
   get sizeBytes(): number {
     return this.#output.pageCount * this.#output.pageBytes;
   }

@@ -49,7 +49,7 @@ export class DataFileReader {
     return [...this.#databases.keys()];
   }
 
-  /** Returns an empty check of overflow pages, to be filled by `walk`. */
+  /** Returns a new `OverflowCheck` for this file. Pass it to `walk` as `deferred`, to collect the overflow pages to check later. */
   overflowCheck(): OverflowCheck {
     const { path, pageBytes, pageCount } = this.#file;
     return new OverflowCheck({ path, pageBytes, pageCount, transaction: this.#meta.transaction });

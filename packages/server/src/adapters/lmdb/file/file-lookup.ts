@@ -1,6 +1,6 @@
 /**
  * Looks values up in the newest commit of an LMDB data file with `read` calls, without the library. The pages stay intact only while
- * someone holds a read transaction from before the opening, so whoever uses a value must verify its checksum.
+ * a read transaction from before the file was opened is still held, so the caller must verify the checksum of each value.
  */
 import { type DatabaseRecord, decodeDatabase, pageHeadBytes } from "./format.ts";
 import { readNewestMeta } from "./meta-page.ts";
@@ -8,7 +8,7 @@ import { PageFile } from "./page-file.ts";
 import { TreePage } from "./tree-page.ts";
 
 const encoder = new TextEncoder();
-/** Larger values are not read, because the size may have come from a damaged page. */
+/** Maximum size of a value that is read. A larger size may have come from a corrupt page. */
 const valueBytesMax = 16 * 1024 * 1024;
 const branchesMax = 256;
 /** The buffer for values from overflow pages, which grows as needed. */
@@ -55,7 +55,7 @@ export class FileLookup {
     return bytes;
   }
 
-  /** Returns a branch page, which later lookups need not read again. */
+  /** Returns the branch page with this page number. The first `branchesMax` branch pages that are read stay cached. */
   branch(number: number): TreePage {
     let page = this.#branches.get(number);
     if (page !== undefined) return page;
@@ -65,7 +65,7 @@ export class FileLookup {
     return page;
   }
 
-  /** Returns a leaf, which is valid until the next one is read. */
+  /** Returns the leaf page with this page number. The result is valid until another leaf is read. */
   leaf(number: number): TreePage {
     if (number === this.#leafNumber) return this.#leaf;
     this.#leafNumber = undefined;

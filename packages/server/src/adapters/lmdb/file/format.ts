@@ -1,6 +1,6 @@
 /**
- * The format of LMDB's data file, as lmdb 3.5.9 reads it: pages of one size, numbers in the order of the machine's bytes (little endian on
- * all that lmdb is built for), a B+tree for each database.
+ * The format of LMDB's data file, as lmdb 3.5.9 reads it: pages of one size, numbers in native byte order (little endian on
+ * every platform that lmdb is built for), and a B+tree for each database.
  *
  *   page       number 8 | transaction 8 | 0 2 | kind 2 | end of offsets 2 | start of nodes 2 | node offsets, 2 each… | free | nodes…
  *   leaf node  value size 4 | flags 2 (1: the value is elsewhere, 2: it is a database) | key size 2 | key | value
@@ -16,7 +16,7 @@
 
 /** The on-disk values of the page kinds. */
 export const pageKinds = { branch: 1, leaf: 2, overflow: 4, meta: 8 } as const;
-/** Flags of a leaf's node. */
+/** Flags of a leaf node. `elsewhere`: its value is in overflow pages. `database`: its value is a database record. */
 export const nodeFlags = { plain: 0, elsewhere: 1, database: 2 } as const;
 /** Size of the page header, which precedes the node offsets. */
 export const pageHeadBytes = 24;
@@ -33,14 +33,14 @@ export const metaPages = 2;
 /** The transaction ID recorded in a newly built file. */
 export const firstTransaction = 1;
 
-/** The number that begins every meta page. */
+/** The magic number that follows the page header in every meta page. */
 export const magic = 0xbeefc0de;
 /** The version of LMDB's own file format. */
 export const version = 2;
 /** Flags of the free list's database, whose keys are integers. */
 export const freeListFlags = 8;
 
-/** Returns the largest leaf node whose value is stored inline. Two of them fit into a page. */
+/** Returns the maximum size in bytes of a leaf node with an inline value. Two nodes of that size fit into a page. */
 export function nodeBytesMax(pageBytes: number): number {
   return (((pageBytes - pageHeadBytes) >> 1) & -2) - placeBytes;
 }
@@ -86,10 +86,10 @@ export function readNumber(view: DataView, at: number): number {
   return view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32;
 }
 
-/** Set on a leaf while its overflow pages are dirty, and written out with it. */
+/** A page flag that LMDB sets on a leaf whose overflow pages are dirty. It can be written to disk, so checks must ignore it. */
 const dirtyOverflowFlag = 0x2000;
 
-/** Returns whether a page's header has this number and kind, and was not written after this transaction. */
+/** Returns whether a page header has the expected page number and kind, and a transaction ID of at most `expected.transaction`. */
 export function isPageHeader(head: DataView, expected: { number: number; kind: number; transaction: number }): boolean {
   const isOfKind = (head.getUint16(18, true) & ~dirtyOverflowFlag) === expected.kind;
   return isOfKind && readNumber(head, 0) === expected.number && readNumber(head, 8) <= expected.transaction;

@@ -28,7 +28,7 @@ const databasesAt = pageHeadBytes + 24;
 const lastPageAt = databasesAt + 2 * databaseBytes;
 const metaBytes = lastPageAt + 24;
 const pageSizes = [4096, 8192, 16_384, 32_768, 65_536];
-/** Set among the free list's flags when `overlappingSync` wrote a transaction before its fsync. */
+/** The bit in the free list's flags that marks a transaction which `overlappingSync` published before its fsync. */
 const unsyncedFlag = 0x1000;
 
 /**
@@ -54,7 +54,7 @@ export function readMetaPages(
   return { meta, isUsable: isInItsSlot && isPlain(first) && isPlain(second) };
 }
 
-/** Returns the newest transaction of a file that has been verified. */
+/** Returns the meta page of the newest transaction. It validates nothing, so the file must have been verified before. */
 export function readNewestMeta(file: PageFile, pageBytes: number): MetaPage {
   return newest(readMeta(file, 0), readMeta(file, pageBytes));
 }
@@ -63,7 +63,7 @@ function newest(a: MetaPage, b: MetaPage): MetaPage {
   return a.transaction >= b.transaction ? a : b;
 }
 
-/** Chooses as `mdb_pick_meta` does under `safeRestore`. */
+/** Returns the newer meta page, or the older one if the newer was not fsynced, as `mdb_pick_meta` does under `safeRestore`. */
 function newestSynced(a: MetaPage, b: MetaPage): MetaPage {
   if (b.transaction === 0) return a;
   const latest = newest(a, b);

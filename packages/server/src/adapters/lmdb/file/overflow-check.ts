@@ -1,5 +1,5 @@
 /**
- * Checks the headers of overflow pages after the store has been opened, because that reads as much as the store has data. LMDB reads a
+ * Checks the headers of overflow pages. It runs after the store has opened, because it can read nearly the whole file. LMDB reads a
  * value without looking at its header, but trusts the header when it frees the pages: no value may be deleted before the check has ended.
  */
 import { open } from "node:fs/promises";
@@ -17,7 +17,7 @@ export interface CheckedFile {
   readonly transaction: number;
 }
 
-/** Returns whether this is the header of an overflow run with the expected page count. */
+/** Returns whether `head` is a valid header for a run of `pages` overflow pages that starts at page `number`. */
 export function isOverflowHeader(
   head: DataView,
   { number, pages, transaction }: { number: number; pages: number; transaction: number },
@@ -25,7 +25,7 @@ export function isOverflowHeader(
   return isPageHeader(head, { number, kind: pageKinds.overflow, transaction }) && head.getUint32(20, true) === pages;
 }
 
-/** Collects runs of overflow pages in a byte per page, then reads them in file order. */
+/** Records the runs of overflow pages, using one byte of memory per page, and later checks their headers in file order. */
 export class OverflowCheck {
   readonly #file: CheckedFile;
   /** The length of the run that begins at each page; 0 where none does. */
@@ -42,7 +42,7 @@ export class OverflowCheck {
     if (pages > shortRunMax) this.#longRuns.set(first, pages);
   }
 
-  /** Reads in the thread pool. Resolves with the first damage, or undefined when there is none or `signal` was aborted. */
+  /** Checks the headers, reading asynchronously. Resolves with a description of the first corruption; undefined if none, or if aborted. */
   async run(signal: AbortSignal): Promise<string | undefined> {
     const { path, pageBytes, pageCount, transaction } = this.#file;
     const file = await open(path, "r");

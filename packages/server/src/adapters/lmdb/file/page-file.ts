@@ -12,10 +12,10 @@ export class PageFile {
   readonly sizeBytes: number;
   readonly #descriptor: number;
   #pageBytes = 0;
-  /** One bit for each page. */
+  /** A bitmap with one bit per page, which is set once the page is claimed. */
   #claimed = new Uint8Array(0);
 
-  /** Opens a file for reading; a missing one is corruption. */
+  /** Opens a file for reading. Throws `StoreCorruptionError` if it is missing. */
   constructor(path: string) {
     this.path = path;
     try {
@@ -41,7 +41,7 @@ export class PageFile {
     this.#claimed = new Uint8Array(Math.ceil(this.pageCount / 8));
   }
 
-  /** Returns the error for damage in this file. */
+  /** Returns a `StoreCorruptionError` for this file. */
   corrupt(reason: string): StoreCorruptionError {
     return new StoreCorruptionError(this.path, reason);
   }

@@ -23,7 +23,7 @@ export class PageOutput {
     this.#zeros = new Uint8Array(pageBytes);
   }
 
-  /** The number of pages so far, including those before the first output page. */
+  /** The number of pages so far, including the two meta pages, which this class does not write. */
   get pageCount(): number {
     return this.#pageCount;
   }
@@ -56,7 +56,7 @@ export class PageOutput {
     return { reference: referenceBytes, pages };
   }
 
-  /** Returns a chunk's memory for reuse. */
+  /** Takes back a chunk that has been written, so that its memory can be reused. */
   reuse(chunk: Uint8Array): void {
     this.#free.push(chunk);
   }

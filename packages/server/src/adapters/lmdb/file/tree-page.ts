@@ -2,7 +2,7 @@
 import { compareBytes } from "../../../lib/bytes.ts";
 import { nodeFlags, nodeHeadBytes, pageHeadBytes, placeBytes, readNumber } from "./format.ts";
 
-/** A buffer for a page. Nodes are named by their offset in it. */
+/** A buffer that holds one page. Its methods identify a node by the node's byte offset in the buffer. */
 export class TreePage {
   readonly bytes: Uint8Array;
   readonly view: DataView;
@@ -39,7 +39,7 @@ export class TreePage {
     return this.view.getUint32(node, true) + this.view.getUint16(node + 4, true) * 2 ** 32;
   }
 
-  /** Returns where a leaf has the value of a key: at an offset of this page, or after the head of an overflow page. */
+  /** Returns the location of a key's value, at offset `at` of this leaf or in `overflowPage`; undefined if the leaf lacks the key. */
   findValue(
     key: Uint8Array,
   ): { readonly at: number; readonly sizeBytes: number; readonly overflowPage: number | undefined } | undefined {

@@ -1,6 +1,6 @@
 /**
  * Walks one B+tree of an LMDB data file and checks everything that LMDB trusts without checking: page numbers and kinds, node offsets and
- * sizes, key order, and the counts in the tree's record. LMDB can read and change a tree that passes without touching memory outside it.
+ * sizes, key order, and the counts in the tree's record. If a tree passes, LMDB can read and change it without an out-of-bounds access.
  */
 import { compareBytes } from "../../../lib/bytes.ts";
 import {
@@ -19,7 +19,7 @@ import type { PageFile } from "./page-file.ts";
 
 /** Options for reading one tree, and the visitor that receives its entries. */
 export interface TreeWalk {
-  /** No page may have been written after this transaction. */
+  /** The highest valid transaction ID. A page with a higher one is corrupt. */
   readonly transaction: number;
   /** The maximum number of bytes to read of a value in overflow pages. */
   readonly valueBytesMax: number;
@@ -33,7 +33,7 @@ export interface TreeWalk {
   visit(key: Uint8Array, value: Uint8Array): void;
 }
 
-/** LMDB's cursors have room for this many levels. */
+/** Maximum depth of a tree, which is the number of levels that an LMDB cursor can hold. */
 const depthMax = 32;
 const overflowFlag = nodeFlags.elsewhere;
 const noValue = new Uint8Array(0);
@@ -59,7 +59,7 @@ class TreeWalker {
   readonly #pages: Page[] = [];
   readonly #counts = { branchPages: 0, leafPages: 0, overflowPages: 0, entries: 0 };
   #overflow = new Uint8Array(0);
-  /** The next key must sort after `#lastKey`, and not before the separator that led to its page. */
+  /** The last key visited. The next key must sort after it, and not before `#separator`, the branch key that led to its page. */
   #lastKey: Uint8Array | undefined;
   #separator: Uint8Array | undefined;
 
