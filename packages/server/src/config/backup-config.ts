@@ -10,7 +10,7 @@ export interface BackupConfig {
   readonly keyFile: string | undefined;
   readonly intervalMs: number;
   readonly snapshotIntervalMs: number;
-  /** Infinity if nothing is ever deleted. */
+  /** How long backup data is kept in the archive; Infinity if nothing is ever deleted. */
   readonly retentionMs: number;
   readonly allowsPlaintext: boolean;
 }

@@ -1,6 +1,6 @@
 /**
- * Turns checked settings into the typed `ServerConfig`: defaults that depend on other flags, units, and the notes that
- * etcd logs about doubtful choices.
+ * Turns validated settings into the typed `ServerConfig`. It applies defaults that depend on other flags, converts units, and logs
+ * etcd's warnings about questionable settings.
  */
 
 import { parseGoDuration } from "../lib/go-duration.ts";
@@ -26,14 +26,14 @@ import type { Settings } from "./settings.ts";
 import { readTracing } from "./tracing-config.ts";
 import { readWitnessUrl } from "./witness-config.ts";
 
-/** etcd raises a shorter interval of progress notifications to this. */
+/** Minimum interval of watch progress notifications. As in etcd, a shorter interval is raised to this value. */
 const progressIntervalMsMin = 100;
 
 const gib = 2 ** 30;
 const quotaBytesDefault = 2 * gib;
 const quotaBytesAdvised = 8 * gib;
 const requestBytesAdvised = 10 * 2 ** 20;
-/** Half of the maximum WAL record size, because a request is wrapped and may be batched with others. */
+/** Upper bound of `--max-request-bytes`: half the maximum WAL record size, because a request is wrapped and may be batched. */
 const requestBytesMax = 128 * 2 ** 20;
 const hourMs = 3_600_000;
 const bcryptCostDefault = 10;
@@ -156,7 +156,7 @@ function dataDirOf(settings: Settings): string {
 
 function readCluster(settings: Settings, options: BuildOptions) {
   const peers = advertised(settings, { kind: "peer", ...options });
-  // As in etcd, a custom name gets its own entry; other changes to the defaults require --initial-cluster.
+  // As in etcd, a custom name makes --initial-cluster default to `name=peer-url`. A custom peer URL alone does not.
   const isOwn =
     settings.text("name") !== "default" || peers[0] !== settings.urls(advertiseFlags.peer.advertise)[0]?.text;
   const fromName = !settings.isSet("initial-cluster") && (isOwn || isLegacy(settings.compat));
@@ -215,7 +215,7 @@ function readLimits(settings: Settings, { warn }: BuildOptions) {
   };
 }
 
-/** Reads the settings of the corruption and downgrade checks. Two are feature gates, which were flags in 3.4 and 3.5. */
+/** Reads the settings of the corruption and downgrade checks. For two of them, a feature gate overrides the flag of 3.4 and 3.5. */
 function readChecks(settings: Settings) {
   const gates = settings.gates("feature-gates");
   const isOn = (gate: string, flag: string) => gates.get(gate) ?? settings.switch(flag);
@@ -282,7 +282,7 @@ function readDialects(settings: Settings, flag: string): Parsed<ClientListenUrl[
   return { ok: true, value: urls };
 }
 
-/** Only client listeners have dialects. A query string in any other URL would be silently ignored. */
+/** Returns an error if a peer or metrics listen URL has a query string, which would be ignored: only client URLs take `?dialect=`. */
 function strayQuery(settings: Settings): string | undefined {
   for (const flag of ["listen-peer-urls", "listen-metrics-urls"]) {
     const url = settings.urls(flag).find((one) => one.query.size > 0);
@@ -343,7 +343,7 @@ function logOutputOf(text: string): string {
   try {
     return path === undefined ? text : decodeURIComponent(path);
   } catch {
-    // A malformed escape. Opening the output reports it.
+    // The URL has a malformed percent escape. Return it unchanged, so that opening the log output reports the error.
     return text;
   }
 }

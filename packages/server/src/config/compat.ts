@@ -21,7 +21,7 @@ export const reportedVersions: Readonly<Record<Compat, string>> = {
   "3.7": "3.7.1",
 };
 
-/** The release with this name, if there is one. */
+/** Returns the `Compat` release that `text` names, or undefined if there is none. */
 export function findCompat(text: string): Compat | undefined {
   return compats.find((one) => one === text);
 }

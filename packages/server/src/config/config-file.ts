@@ -30,7 +30,7 @@ interface Reading {
   readonly warn: (line: string) => void;
 }
 
-/** The flags a config file sets; an empty value (`wal-dir:`) leaves the default, whatever its key. */
+/** Parses a config file into the flags that it sets. A key with an empty value (`wal-dir:`) is skipped, even if it is unknown. */
 export function parseConfigFile(text: string, { parseYaml, warn }: Reading): Parsed<TypedFlag[]> {
   let document: unknown;
   try {
@@ -55,7 +55,7 @@ export function parseConfigFile(text: string, { parseYaml, warn }: Reading): Par
 }
 
 interface Place {
-  /** The section's path, with a trailing dot. */
+  /** The path of the current config file section with a trailing dot; empty at the top level. */
   readonly prefix: string;
   /** Collects the keys that are not known settings. */
   readonly unknown: UnknownSetting[];

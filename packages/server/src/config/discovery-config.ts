@@ -43,7 +43,7 @@ export function discovers(settings: Settings): boolean {
   return url !== "" || domain !== "" || endpoints.length > 0 || joins(settings);
 }
 
-/** Whether a running cluster is to be joined through its peers, as before 2.0. */
+/** Returns whether the member joins a running cluster through `--peers`, as releases before 2.0 did. */
 export function joins(settings: Settings): boolean {
   return settings.list("peers").length > 0 && settings.text("discovery") === "";
 }
@@ -60,7 +60,7 @@ export function readDiscovery(settings: Settings): DiscoveryConfig | undefined {
   return joins(settings) ? { kind: "peers", urls: peersOf(settings) } : undefined;
 }
 
-/** Returns the addresses of `--peers`. Old releases wrote a host and a port; whether peers spoke TLS followed from the certificate. */
+/** Returns `--peers` as URLs. A bare `host:port`, as old releases took it, gets `https` if `--peer-cert-file` is set, or else `http`. */
 function peersOf(settings: Settings): string[] {
   const scheme = settings.text("peer-cert-file") === "" ? "http" : "https";
   return settings.list("peers").map((peer) => (peer.includes("://") ? peer : `${scheme}://${peer.trim()}`));
@@ -75,7 +75,7 @@ export function checkDiscovery(settings: Settings): string | undefined {
   const hasToken = settings.text("discovery-token") !== "";
   if (hasToken !== endpoints.length > 0) return "both --discovery-token and --discovery-endpoints must be set";
   if (endpoints.some((one) => one.trim() === "")) return "--discovery-endpoints must not contain empty endpoints";
-  // As in etcd, this flag alone must not bootstrap a cluster of one member.
+  // As in etcd, reject --discovery-srv-name by itself, which would otherwise bootstrap a cluster of one member.
   if (domain === "" && settings.text("discovery-srv-name") !== "" && !settings.isSet("initial-cluster"))
     return "--discovery-srv-name needs --discovery-srv";
   const certFile = settings.text("discovery-cert");

@@ -1,7 +1,7 @@
 /**
- * Flags from the environment: `--data-dir` is `ETCD_DATA_DIR`. As in etcd, a variable that a flag on the command line
- * contradicts stops the start, and one that matches no flag of this release gets a warning: Kubernetes sets some for a service called
- * etcd, images for themselves, and others are left from an older release. Their values are not logged: some are passwords.
+ * Reads flags from the environment: `--data-dir` is `ETCD_DATA_DIR`. As in etcd, setting both a flag and its variable is an error.
+ * An unknown `ETCD_*` variable only causes a warning, because Kubernetes sets such variables for a service called etcd, container
+ * images define their own, and some remain from older releases. The values are not logged, because some are passwords.
  */
 import type { Parsed } from "../state/membership/index.ts";
 import type { TypedFlag } from "./command-line.ts";

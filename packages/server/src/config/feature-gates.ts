@@ -2,9 +2,9 @@
 import type { Settings } from "./settings.ts";
 
 interface Gate {
-  /** Whether it is on by default: as in etcd, except for lease checkpoints. */
+  /** Whether the gate is enabled by default. The defaults are etcd's, except for the lease checkpoint gates. */
   readonly on: boolean;
-  /** Describes what is unsupported with the opposite setting; absent if both settings work. */
+  /** The explanation that is logged if the gate is set to its non-default value, which has no effect; absent if both values work. */
   readonly missed?: string;
 }
 
@@ -57,7 +57,7 @@ export function checkGates(settings: Settings): string | undefined {
   return undefined;
 }
 
-/** Describes the requested features that are not implemented. */
+/** Logs a warning for each feature gate that is set to a value which has no effect in this server. */
 export function noteGates(settings: Settings, warn: (line: string) => void): void {
   for (const [name, on] of settings.gates("feature-gates")) {
     const { on: usual, missed } = gates[name]!;

@@ -39,7 +39,7 @@ export interface FlagRow {
   readonly value: string;
   readonly help: string;
   readonly status: FlagStatus;
-  /** The flag has no effect, and has a specific warning in place of the generic one. */
+  /** Set for an `inert` flag that logs its own warning instead of the generic one. */
   readonly hasOwnWarning?: true;
   readonly choices?: readonly string[];
   /** A choice that etcd 3.7 rejects. It is an error only on the command line: config files and environments often list all of 3.5's defaults. */
@@ -856,7 +856,7 @@ const formerExperiments: readonly FlagRow[] = [
   ),
 ];
 
-/** The same flag as 3.4 to 3.6 called it. */
+/** Returns the row of a flag's deprecated `experimental-` alias, which etcd 3.4 to 3.6 used. */
 function experimental({ name, kind, value, status, hasOwnWarning }: FlagRow): FlagRow {
   const own = hasOwnWarning === undefined ? {} : { hasOwnWarning };
   return row(`experimental-${name}`, kind, value, `Deprecated name of --${name}.`, {
@@ -991,7 +991,7 @@ const ignored: FlagGroup = {
   ].map((name) => row(name, "ignored", "", "")),
 };
 
-/** Flags of releases before 2.0 that later ones ignore: `-f` and `-force`, `-cluster-active-size` and its like. */
+/** Flags that exist only with `--compat` 0.2 to 0.4. `legacy-flags.ts` maps old names such as `-f` and `-cluster-active-size` to them. */
 const before2: FlagGroup = {
   title: "Before 2.0 (with --compat 0.2, 0.3 or 0.4)",
   rows: [

@@ -62,7 +62,7 @@ export function parseFlagValue(row: FlagRow, text: string, compat: Compat): Pars
   }
 }
 
-/** The limit of `--io-threads`. Each thread takes file descriptors from the reserve of `connection-limit.ts`. */
+/** Maximum value of `--io-threads`. Each thread takes file descriptors from the reserve of `connection-limit.ts`. */
 const threadsMax = 16;
 
 function parseThreadCount(text: string): Parsed<number | "auto"> {

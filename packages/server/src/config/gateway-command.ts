@@ -17,7 +17,7 @@ export interface GatewayConfig {
   readonly retryDelayMs: number;
 }
 
-/** Printed for `--help`, and after a usage error. */
+/** The usage text of `etcd gateway`, printed for `--help` and after a usage error. */
 export const gatewayUsage = `Usage:
   etcd gateway start [flags]
 

@@ -51,10 +51,10 @@ const marks = { ready: "", inert: " [no effect in this server]", later: " [not a
 /** Build and runtime information for `--version`. */
 export interface BuildInfo {
   readonly version: string;
-  /** The version of etcd-ts, where `version` is that of the etcd release whose API it serves. */
+  /** The version of etcd-ts itself. In contrast, `version` is the etcd release whose API this server implements. */
   readonly ownVersion?: string;
   readonly gitSha: string;
-  /** In the form of `process.version`. */
+  /** The Node.js version, in the format of `process.version`. */
   readonly nodeVersion: string;
   readonly os: string;
   readonly arch: string;

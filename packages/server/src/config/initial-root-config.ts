@@ -4,7 +4,7 @@ import type { Settings } from "./settings.ts";
 
 /** The root user of a new cluster. */
 export interface InitialRootConfig {
-  /** The file with its password. Without a password, only a certificate identifies root. */
+  /** The path of the file with root's password. Without a password, root can log in only with a client certificate. */
   readonly passwordFile: string | undefined;
   /** Returns the password from the secret of a Helm release, in place of a file. */
   readonly podPassword?: () => string;
@@ -33,7 +33,7 @@ export function readInitialRoot(
   return { ok: true, value: { passwordFile } };
 }
 
-/** Returns the missing setting without which root's certificate would not be accepted. */
+/** Returns an error message that names the missing setting if root could not log in with a certificate; otherwise undefined. */
 function certificateLockout(settings: Settings, hasPassword: boolean): string | undefined {
   if (!settings.switch("client-cert-auth"))
     return "needs --client-cert-auth: without it, a certificate identifies no user, and root could not log in";

@@ -17,7 +17,7 @@ export function readJoin(settings: Settings, warn: (line: string) => void): Pars
   if (conflict !== undefined) return refuse(`--join cannot be used with ${conflict}`);
   const unusable = urls.find((url) => !canConnectTo(url));
   if (unusable !== undefined) return refuse(`--join takes peer URLs, and cannot connect to ${unusable.text}`);
-  // One DNS name may resolve to all members.
+  // A single URL with a DNS name is exempt from the next check, because the name may resolve to all members.
   const isOneName = urls.length === 1 && urls.every(({ host }) => /^[^:]*[a-z][^:]*$/i.test(host));
   if (bootstrapExpect > urls.length + 1 && !isOneName)
     return refuse(`--bootstrap-expect ${bootstrapExpect} needs the peer URLs of all initial members in --join`);

@@ -3,7 +3,7 @@ import type { Parsed } from "../state/membership/index.ts";
 import { isLegacy } from "./compat.ts";
 import type { Settings } from "./settings.ts";
 
-/** The database that holds the log in place of Raft. */
+/** The settings of the PostgreSQL journal, which holds the replicated log in place of Raft. */
 export interface JournalConfig {
   readonly url: string;
   /** The minimum time between two checkpoints. */

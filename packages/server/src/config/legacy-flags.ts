@@ -6,7 +6,7 @@ import type { TypedFlag } from "./command-line.ts";
 import type { LegacyCompat } from "./compat.ts";
 import { type FlagRow, flagRows } from "./flag-table.ts";
 
-/** A current flag, or one of the addresses from which several current flags are derived. */
+/** The translation of a legacy flag: ignored, renamed to a current flag, or an address from which several current flags are derived. */
 type Meaning =
   | string
   | { readonly ignored: true; readonly isSwitch?: true }
@@ -46,7 +46,7 @@ const meanings04: Readonly<Record<string, Meaning>> = {
   "very-very-verbose": ignoredSwitch,
 };
 
-/** Additional names that these flags had in 0.2. */
+/** Maps the flags that only etcd 0.2 had to their current equivalents. */
 const meanings02: Readonly<Record<string, Meaning>> = {
   n: "name",
   d: "data-dir",
@@ -71,7 +71,7 @@ export function isFlagOf02(name: string): boolean {
   return Object.hasOwn(meanings02, name) && !flagRows.has(name);
 }
 
-/** Returns the table row for a legacy flag; undefined if there is no legacy flag of this name. */
+/** Returns a `FlagRow` for a legacy flag, or else the row of the current flag with this name; undefined if neither exists. */
 export function legacyRow(name: string): FlagRow | undefined {
   const meaning = meanings02[name] ?? meanings04[name];
   if (meaning === undefined) return flagRows.get(name);

@@ -1,7 +1,7 @@
 /** Parses the value of `--memory-limit`. */
 import type { Parsed } from "../state/membership/index.ts";
 
-/** The lowest limit that is accepted. An idle member needs about half of this. */
+/** Minimum value of `--memory-limit`, in bytes. An idle member needs about half of it. */
 const limitBytesMin = 128 * 1024 * 1024;
 
 /** A number of bytes; "auto" for the container's limit; "off" for no limit. */

@@ -17,7 +17,7 @@ import { resolveRelativePaths } from "./relative-paths.ts";
 import type { ServerConfig } from "./server-config.ts";
 import { resolveSettings, type SettingSource, type SourcedFlag } from "./settings.ts";
 
-/** The operator's input, and the two facts about the machine that the configuration depends on. */
+/** The inputs of `parseConfig`: the command line, the environment, file access, build information and this host's address. */
 export interface ConfigInput {
   /** The command-line arguments, without the program's name. */
   readonly argv: readonly string[];

@@ -9,7 +9,7 @@ export interface PodConfig {
   peerUrlOf(ordinal: number): string;
   /** The arguments of `etcdutl snapshot restore`, if a new cluster starts from a backup. */
   readonly restoreArgs: readonly string[] | undefined;
-  /** Returns the password of root in a new cluster; undefined if it gets none. A function, so that no dump of the configuration has it. */
+  /** Returns root's password for a new cluster; undefined if none is set. It is a function to keep it out of configuration dumps. */
   readonly rootPassword: (() => string) | undefined;
   /** The URL of the StatefulSet's scale subresource. */
   readonly scaleUrl: string;
@@ -46,7 +46,7 @@ export function readPodConfig(env: Readonly<Record<string, string | undefined>>)
     `--name=${name}`,
     `--initial-advertise-peer-urls=${peerUrlOf(ordinal)}`,
     `--advertise-client-urls=${value("MEMBER_CLIENT_URL").replaceAll("{ordinal}", String(ordinal))}`,
-    // The pod completes this list later. Setting the flag now makes flags that conflict with joining an error.
+    // `StatefulSetPod` adds the other pods' URLs later. Setting --join now makes flags that conflict with it an error.
     `--join=${peerUrlOf(ordinal)}`,
   ];
   const host = value("KUBERNETES_SERVICE_HOST").replace(/^.*:.*$/, "[$&]");

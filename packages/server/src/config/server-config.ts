@@ -1,6 +1,6 @@
 /**
- * Everything a member needs to know before it starts, in the types it works with: the result of reading flags,
- * environment and config file. Immutable; times in milliseconds, sizes in bytes.
+ * The typed, immutable configuration of a member, which is the result of reading the flags, the
+ * environment and the config file. Times are in milliseconds, and sizes in bytes.
  */
 
 import type { JoinConfig, PeerAuthConfig } from "../features/joining/index.ts";
@@ -27,7 +27,7 @@ export interface ClientListenUrl extends MemberUrl {
   readonly dialect: Dialect;
 }
 
-/** The history that the automatic compactor keeps. */
+/** The auto compaction mode, and how much history it retains. */
 export type AutoCompaction =
   | { readonly mode: "off" }
   | { readonly mode: "periodic"; readonly retentionMs: number }
@@ -50,7 +50,7 @@ export interface LegacyClusterConfig {
   readonly syncIntervalMs: number;
 }
 
-/** See the flags of the same names for what each one means. */
+/** The configuration of a server. A field without a comment has the meaning of the flag with the same name. */
 export interface ServerConfig {
   readonly compat: Compat;
   /** The version reported to clients. */
@@ -74,9 +74,9 @@ export interface ServerConfig {
   readonly listenMetricsUrls: readonly MemberUrl[];
   readonly advertisePeerUrls: readonly string[];
   readonly advertiseClientUrls: readonly string[];
-  /** The unparsed flag value, which is validated and used only on a member's first start. */
+  /** The unparsed value of `--initial-cluster`, which is validated and used only on a member's first start. */
   readonly initialCluster: string;
-  /** If undefined, `initialCluster` lists the initial members. */
+  /** How the initial members are discovered. If undefined, `initialCluster` lists them. */
   readonly discovery: DiscoveryConfig | undefined;
   /** The peers to join; undefined without `--join`. */
   readonly join: JoinConfig | undefined;
@@ -104,7 +104,7 @@ export interface ServerConfig {
   readonly keepAlive: { readonly minTimeMs: number; readonly intervalMs: number; readonly timeoutMs: number };
   readonly enableGrpcGateway: boolean;
   readonly enableV2: boolean;
-  /** Serve the modules of 0.3 on every client listener. */
+  /** Whether to serve the `/mod` modules of etcd 0.3 on every client listener. */
   readonly modules: boolean;
   /** DNS servers as `IP` or `IP:port`. If empty, the system's are used. */
   readonly nameServers: readonly string[];
@@ -130,7 +130,7 @@ export interface ServerConfig {
   readonly authToken: AuthTokenConfig;
   readonly authTokenTtlSeconds: number;
   readonly bcryptCost: number;
-  /** v3 authentication does not extend to the other HTTP APIs. */
+  /** Whether v3 authentication protects only the v3 API, which leaves v2 and the other HTTP APIs open. */
   readonly unsafeAuthV3Only: boolean;
   readonly log: LogConfig;
   readonly metrics: "basic" | "extensive";
@@ -139,21 +139,21 @@ export interface ServerConfig {
   readonly tracing: TracingConfig | undefined;
   /** The archive to follow; undefined without `--replica-of`. */
   readonly replica: ReplicaConfig | undefined;
-  /** The witness that a cluster gets if it has never had one. */
+  /** The URL of the witness to set up, if the cluster has never had a witness. */
   readonly witnessUrl: string | undefined;
   /** Whether a SPIFFE ID in a client certificate is the user name, in place of the common name. */
   readonly clientCertSpiffe: boolean;
   /** The root user of a new cluster; undefined if it starts without authentication. */
   readonly initialRoot: InitialRootConfig | undefined;
-  /** Undefined if there is no audit log. */
+  /** The audit log settings; undefined if there is no audit log. */
   readonly audit: AuditConfig | undefined;
-  /** The database that holds the log; undefined under Raft. */
+  /** The settings of the PostgreSQL journal; undefined if the member uses Raft. */
   readonly journal: JournalConfig | undefined;
   /** The settings of continuous backup; undefined without `--backup-url`. */
   readonly backup: BackupConfig | undefined;
-  /** Serve profiles of the process. */
+  /** Whether to serve CPU and heap profiles at `/debug/pprof/`. */
   readonly enablePprof: boolean;
-  /** Serve the dashboard on every client listener. */
+  /** Whether to serve the dashboard on every client listener. */
   readonly enableDashboard: boolean;
   /** Whether to reject changes requested through the dashboard. */
   readonly dashboardReadOnly: boolean;

@@ -98,7 +98,7 @@ export function resolveSettings(
     const own = row.kind === "urls" && flag.text === "" ? defaultOf(row, compat) : parsed.value;
     const before = settings.get(row.name)?.value;
     const value = own instanceof Map && before instanceof Map ? new Map([...before, ...own]) : own;
-    // The current name takes precedence: an older one may be left in the environment.
+    // If a flag is set under both its current and its deprecated name, the current one wins: the other may be a leftover variable.
     if (row.twinOf === undefined || !names.has(row.twinOf))
       settings.set(row.twinOf ?? row.name, { value, isSet: true });
   }

@@ -13,13 +13,13 @@ export interface SubcommandFlags<Name extends string> {
   isSwitch(name: Name): boolean;
   /** Called for each flag in order. Returns an error message if the value is invalid. */
   set(name: Name, text: string): string | undefined;
-  /** Called for arguments that are ignored. */
+  /** Receives a warning for each argument that is ignored. */
   readonly warn?: ((line: string) => void) | undefined;
 }
 
 const refuse = (error: string) => ({ ok: false, error }) as const;
 
-/** Passes each flag to `flags.set` and returns what the arguments request. Stops at the first error or help flag. */
+/** Passes each flag to `flags.set` and returns the requested command. Stops at the first error or help flag. */
 export function parseSubcommandLine<Name extends string>(
   words: readonly string[],
   flags: SubcommandFlags<Name>,
@@ -57,7 +57,7 @@ export function splitListFlag(text: string): string[] {
   return items.filter((item) => item !== "");
 }
 
-/** Returns why a word that etcd ignores could leave the process less protected than its command line says. */
+/** Returns an error message if ignoring the stray argument at `at`, as etcd does, could silently drop a flag or a security setting. */
 function problemOfStrayWord(words: readonly string[], at: number): string | undefined {
   const word = words[at]!;
   const previous = words[at - 1] ?? "";

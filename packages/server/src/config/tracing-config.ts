@@ -9,17 +9,17 @@ export interface TracingConfig {
   /** The address of the collector, as `host:port`. */
   readonly address: string;
   readonly serviceName: string;
-  /** Distinguishes members in traces; empty by default. */
+  /** The `service.instance.id` that distinguishes members in traces; empty by default. */
   readonly instanceId: string;
   /** The sampling rate, per million, for requests that carry no trace context. */
   readonly samplesPerMillion: number;
 }
 
-/** Returns the tracing that is requested, `undefined` when it is off; the other flags are checked only when it is on, as in etcd. */
+/** Returns the tracing settings, or `undefined` if tracing is off. As in etcd, the tracing flags are validated only if it is on. */
 export function readTracing(settings: Settings): Parsed<TracingConfig | undefined> {
   if (!settings.switch("enable-distributed-tracing")) return { ok: true, value: undefined };
   const samplesPerMillion = settings.number("distributed-tracing-sampling-rate");
-  // etcd passes the address to gRPC, which allows the name of a resolver before it.
+  // Strip a gRPC resolver prefix such as `dns:///`, which etcd accepts because it passes the address to gRPC.
   const address = settings.text("distributed-tracing-address").replace(/^(dns|passthrough):\/\/\//, "");
   const doubt =
     samplesPerMillion < 0

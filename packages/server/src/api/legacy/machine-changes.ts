@@ -16,7 +16,7 @@ interface JoinRequest {
   readonly replaces: string | undefined;
 }
 
-/** Handles a join request at the leader, also that of an existing member. Responds with the Raft index. */
+/** Handles a join request at the leader, even if the machine is already a member. Responds with the Raft index. */
 export async function takeIn(
   request: HttpRequest,
   { activeSize, ...parts }: LegacyParts & { readonly activeSize: number },
@@ -48,7 +48,7 @@ export async function takeIn(
   });
 }
 
-/** Removes a machine from the cluster and the machine list. Returns the index, or nothing if it was already removed. */
+/** Removes a machine from the cluster and the machine list. Responds with the Raft index; undefined if it was already removed. */
 export function dismiss(member: V2Member, machine: ClusterMember): Promise<HttpResponse | undefined> {
   let isThere = true;
   const response = told(member, async () => {
@@ -65,7 +65,7 @@ export function dismiss(member: V2Member, machine: ClusterMember): Promise<HttpR
 /** Returns a machine's name. For one that has joined but not started, it is looked up in the record of its join request. */
 export function machineName(member: V2Member, { name, peerUrls }: Pick<ClusterMember, "name" | "peerUrls">): string {
   if (name !== "") return name;
-  // 0.2 wrote the fields as they are, later releases encoded them.
+  // etcd 0.2 stored the URL unescaped, and later releases percent-encoded it.
   const url = peerUrls[0] ?? "";
   const fields = [`raft=${url}`, `raft=${encodeURIComponent(url)}`];
   const records = member.peek(machinesPath)?.nodes ?? [];
@@ -83,7 +83,7 @@ async function told(member: V2Member, change: () => Promise<string | undefined>)
   }
 }
 
-/** Returns the Raft index of a change, as a varint padded to eight bytes. */
+/** Returns a response whose body is the member's Raft index, as a varint padded to eight bytes. */
 function indexResponse(member: V2Member): HttpResponse {
   const body = new Uint8Array(8);
   let rest = member.raftIndex();

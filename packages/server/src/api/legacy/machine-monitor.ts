@@ -7,13 +7,13 @@ import type { ClusterMember, V2Member } from "../v2/index.ts";
 import { readClusterConfig } from "./cluster-config.ts";
 import { dismiss } from "./machine-changes.ts";
 
-/** The member, and the process's parts that the machine monitor needs. */
+/** The dependencies of a `MachineMonitor`. */
 export interface MachineMonitorParts {
   readonly member: V2Member;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** Whether there is a connection with a machine. */
+  /** Returns whether this member is connected to the machine with this ID. */
   isReached(id: bigint): boolean;
 }
 
@@ -22,7 +22,7 @@ const roundMs = 1_000;
 /** Removes unreachable machines between `start()` and `stop()`, while this member is the leader. */
 export class MachineMonitor {
   readonly #parts: MachineMonitorParts;
-  /** When each other machine was last reached, or when this one became leader. */
+  /** Map from each peer's ID to the time at which it was last reachable, or else at which this leader first checked it. */
   readonly #reachedMs = new Map<bigint, number>();
   #timer: Timer | undefined;
   #stopped = false;

@@ -1,5 +1,5 @@
 /**
- * The modules of 0.2 and 0.3 put together: dashboard, lock and leader below `/mod`. Served by those releases, and by every
+ * The routes of the dashboard, lock and leader modules of etcd 0.2 and 0.3, below `/mod`. Served in those dialects, and by every
  * listener when modules are enabled.
  */
 import type { Clock, HttpRequest, HttpResponse } from "../../ports/index.ts";
@@ -18,7 +18,7 @@ export interface ModulesOptions {
   readonly guard: V2AuthGuard;
   /** The release whose modules to serve. 0.2 had only the dashboard, with two named pages and no redirect to it. */
   readonly generation: "0.2" | "0.3";
-  /** Registers a callback for when clients that were admitted anonymously must log in. */
+  /** Registers a callback that runs when authentication becomes required, so that anonymous lock waiters can be dismissed. */
   readonly onLoginRequired?: (run: () => void) => void;
 }
 
@@ -103,7 +103,7 @@ function createLeaderModule(
   };
 }
 
-/** Returns the status and body of the lock's response. As in the original, its headers are dropped and the content type is detected again. */
+/** Returns the status and body of the lock module's response. As in Go etcd, the headers are replaced by a guessed content type. */
 async function passedOn(response: HttpResponse | Promise<HttpResponse>): Promise<HttpResponse> {
   const { status, body } = await response;
   return { status, headers: body === "" ? {} : { "Content-Type": guessedType }, body };

@@ -6,7 +6,7 @@ import type { HttpRequest } from "../../ports/index.ts";
 import { parseForm, parseMediaType } from "../http/index.ts";
 
 const partsMax = 1000;
-/** Maximum size of a part's headers. No browser sends more. */
+/** Maximum length in characters of the headers of one multipart part. No browser sends more. */
 const headCharsMax = 4096;
 const headLinesMax = 32;
 
@@ -34,7 +34,7 @@ function partsOf(body: Uint8Array, boundary: string): { name: string; value: str
   return found;
 }
 
-/** Returns the name in the headers of a part; undefined for a file. */
+/** Returns the field name from a part's Content-Disposition header; undefined if the part is a file or has no name. */
 function fieldName(head: string): string | undefined {
   const line = head.split("\r\n", headLinesMax).find((one) => /^content-disposition:\s*form-data;/i.test(one));
   if (line === undefined || /\bfilename=/i.test(line)) return undefined;

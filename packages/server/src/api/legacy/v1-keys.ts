@@ -1,4 +1,4 @@
-/** `/v1/keys` and `/v1/watch`: the first API, a view of the same tree. */
+/** Serves `/v1/keys` and `/v1/watch`, etcd's first API. It reads and writes the same tree as the v2 API. */
 import { Request } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { namespaces, nanosOf, type V2Event } from "../../state/v2/index.ts";
@@ -20,7 +20,7 @@ import {
 } from "./legacy-responses.ts";
 import { watchRulesOf } from "./legacy-watch.ts";
 
-/** Serves `/v1/keys`; `key` is what follows, decoded. */
+/** Serves `/v1/keys`; `key` is the rest of the path after that prefix, percent-decoded. */
 export function serveV1Keys(
   request: HttpRequest,
   parts: LegacyParts & { key: string },

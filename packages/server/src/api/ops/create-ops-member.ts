@@ -1,4 +1,4 @@
-/** A member's interface for the operational endpoints. */
+/** Adapts a `Member` to `OpsMember`, the interface that the health and status endpoints use. */
 import { AlarmType, etcdError, RangeRequest } from "@etcd-ts/proto";
 import { Role } from "@etcd-ts/raft";
 import { waitMs } from "../../lib/wait.ts";
@@ -7,7 +7,7 @@ import type { LogLevel } from "../../ports/index.ts";
 import { alarmName } from "../../state/alarm/index.ts";
 import type { OpsMember } from "./ops-member.ts";
 
-/** A leadership transfer leaves a member without a leader for one round of votes, which is no failure. */
+/** Time that `hasLeader` waits for a leader, so that the brief election of a leadership transfer does not count as a failure. */
 const transferMs = 250;
 
 /** The parts of the process, other than the member, that the operational endpoints read and change. */
@@ -30,7 +30,7 @@ export function createOpsMember(member: Member, process: OpsProcess): OpsMember 
         // Fail at once in these states, because the probe would time out before the read does.
         if (member.cluster.isolation.isActive) return etcdError("noLeader").text;
         if (member.applyMonitor.isStalled) return "this member cannot apply committed entries; check its disk";
-        // A read needs no disk I/O here, whereas in etcd a stalled disk also makes it fail.
+        // In Go etcd, a stalled disk makes the read fail. Our reads need no disk I/O, so check for a stall explicitly.
         const { stall } = member.commitMonitor;
         if (stall !== undefined) return stall;
 
@@ -39,7 +39,7 @@ export function createOpsMember(member: Member, process: OpsProcess): OpsMember 
       }
       if (member.failure !== undefined) return member.failure.message;
       try {
-        // A range would have to skip every deleted key before the first live one, which can be millions.
+        // Read a single key, because a range over all keys may have to skip millions of deleted keys before the first live one.
         const key = member.store.keyAt({ start: Uint8Array.of(0) }, 0) ?? Uint8Array.of(0);
         member.store.range(RangeRequest.create({ key }));
         return undefined;

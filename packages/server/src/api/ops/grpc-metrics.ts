@@ -1,7 +1,7 @@
 /**
- * gRPC's own counters, as every Go gRPC server of etcd exports them: started, handled by code, messages in and out, per
- * method; with `--metrics extensive` also the time each call took. Every series exists from the start, at zero, so that
- * the first error is already a rate.
+ * The `grpc_server_*` metrics, as Go etcd exports them per method: calls started, calls handled by status code, and messages
+ * received and sent. `--metrics extensive` adds a latency histogram. Every series starts at zero, so that
+ * Prometheus' `rate()` also detects the first error.
  */
 import { grpcCodeNames } from "@etcd-ts/proto";
 import type { Counter, Metrics } from "../../ports/index.ts";
@@ -14,7 +14,7 @@ export interface GrpcMethodMetrics {
   readonly started: Counter;
   readonly received: Counter;
   readonly sent: Counter;
-  /** A call has ended with this gRPC code after `durationSeconds`. */
+  /** Records that a call ended with the gRPC status `code` after `durationSeconds`. */
   handled(code: number, durationSeconds: number): void;
 }
 

@@ -1,13 +1,13 @@
 /**
- * `/livez` and `/readyz`: named checks, all of them or one by its own path, in etcd's text form. `/livez` says the
- * process works (restart it when not), `/readyz` that it can serve (send clients elsewhere when not). Source: behaviour
- * of etcd 3.7; its order of checks is random, here it is fixed.
+ * Serves `/livez` and `/readyz` in etcd's text format. Each runs a group of named checks, and a subpath runs a single check.
+ * If `/livez` fails, the process should be restarted. If `/readyz` fails, clients should use another member.
+ * The behaviour follows etcd 3.7, except that the checks run in a fixed order instead of a random one.
  */
 import type { HttpRequest, HttpResponse, HttpRoute, Logger, Metrics } from "../../ports/index.ts";
 import { plainError, refuseMethod } from "../http/index.ts";
 import type { OpsMember } from "./ops-member.ts";
 
-/** Returns the reason for failing, or undefined. */
+/** A health check. It returns the reason if it fails, and undefined if it passes. */
 type Check = () => Promise<string | undefined> | string | undefined;
 type Checks = ReadonlyMap<string, Check>;
 

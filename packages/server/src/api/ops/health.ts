@@ -1,6 +1,6 @@
 /**
- * `/health`: alarms, a leader, and a read that works, as JSON, with the reason of a failure. Sent as text/plain, as etcd always has. 3.4
- * knows neither `reason` nor `serializable`.
+ * Serves `/health`, which checks that no alarm is active, that there is a leader, and that a read succeeds. As in Go etcd, the body
+ * is JSON but is sent as text/plain. etcd 3.4 has neither the `reason` field nor the `serializable` parameter.
  */
 import type { HttpRequest, HttpResponse, HttpRoute } from "../../ports/index.ts";
 import { plainError, refuseMethod } from "../http/index.ts";

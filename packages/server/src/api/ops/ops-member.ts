@@ -8,15 +8,15 @@ export interface OpsMember {
   /** Returns whether there is a leader, possibly after a brief wait. */
   hasLeader(): boolean | Promise<boolean>;
   isLearner(): boolean;
-  /** Reads one key as root, within the member's request timeout; the reason when it fails, else `undefined`. */
+  /** Reads one key as root, within the member's request timeout. Resolves with the reason if the read fails, or with `undefined`. */
   read(options: { serializable: boolean }): Promise<string | undefined>;
   /** Returns why the audit log makes the member refuse requests, if it does. Absent without an audit log. */
   readonly auditFailure?: (() => string | undefined) | undefined;
   /** The cluster's witness, which adds a check to `/readyz` while it is in use. */
   readonly witness?: { readonly isInUse: boolean; whyNotReady(): Promise<string | undefined> };
-  /** `major.minor.0` once the cluster has agreed on it. */
+  /** Returns the cluster version as `major.minor.0`, or undefined until the cluster has agreed on one. */
   clusterVersion(): string | undefined;
-  /** Values for `/debug/vars`, by name; anything JSON can hold. */
+  /** Returns the variables of `/debug/vars` by name. Each value must be serializable as JSON. */
   debugVars(): Readonly<Record<string, unknown>>;
   setLogLevel(level: LogLevel): void;
 }

@@ -44,7 +44,7 @@ export function createOpsRoutes(options: OpsOptions): HttpRoute[] {
 const html = { "Content-Type": "text/html; charset=utf-8", Location: "/v3/" };
 const text = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Type-Options": "nosniff" };
 
-/** Redirects `/v3` to `/v3/`. A path below it or `/v3beta/` that no method has gets the gateway's 404, which differs from the server's. */
+/** Redirects `/v3` to `/v3/`. An unknown path below `/v3/` or `/v3beta/` gets the gateway's 404, whose body differs from the server's. */
 function createGatewayRoot(): HttpRoute {
   return ({ path }) => {
     if (path === "/v3") return { status: 301, headers: html, body: '<a href="/v3/">Moved Permanently</a>.\n\n' };

@@ -3,7 +3,7 @@ import type { HttpRequest, HttpResponse, HttpRoute, LogLevel, Metrics } from "..
 import { refuseMethod } from "../http/index.ts";
 import type { OpsMember } from "./ops-member.ts";
 
-/** The text of a scrape and its type. */
+/** The source of the `/metrics` response: its body and content type. */
 export interface MetricsText {
   readonly contentType: string;
   text(): Promise<string>;
@@ -26,7 +26,7 @@ export function createVersion(options: { member: OpsMember; serverVersion: strin
   };
 }
 
-/** Serves `/metrics`, to any method, as Prometheus' Go handler does, and counts the responses under its names. */
+/** Serves `/metrics` for any HTTP method, as Prometheus' Go handler does, and counts the scrapes in the `promhttp_*` metrics. */
 export function createMetricsPage(options: { metrics: Metrics; text: MetricsText; path?: string }): HttpRoute {
   const { metrics, text, path = "/metrics" } = options;
   const inFlight = metrics.gauge({

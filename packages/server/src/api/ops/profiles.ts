@@ -45,7 +45,7 @@ The profiles are in V8's format: save one as .cpuprofile or .heapprofile and ope
 "go tool pprof" does not read them.
 `;
 
-/** Serves the paths of profiles. */
+/** Returns the route that serves `/debug/pprof` and the profiles below it. */
 export function createProfiles(profiler: Profiler): HttpRoute {
   return (request) => {
     const { path, method } = request;

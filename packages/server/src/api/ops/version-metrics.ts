@@ -36,7 +36,7 @@ export function declareVersionMetrics(
   });
 }
 
-/** Keeps `etcd_cluster_version` at 1 for the current version and at 0 for those before; returns the function to call. */
+/** Returns a function that sets `etcd_cluster_version` to 1 for the given version, and to 0 for the previous one. */
 export function createClusterVersionGauge(metrics: Metrics): (version: string) => void {
   let current: string | undefined;
   const gauge = (version: string) =>

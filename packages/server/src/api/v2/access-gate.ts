@@ -25,7 +25,7 @@ export interface V3Login {
   isRoot(request: HttpRequest): Promise<boolean>;
 }
 
-/** The two authentication states, and a log for rejected requests. */
+/** The dependencies of an `AccessGate`, including the authentication states of v2 and v3. */
 export interface AccessGateParts {
   readonly clusterId: bigint;
   readonly v3: V3Login;
@@ -35,7 +35,7 @@ export interface AccessGateParts {
   readonly log: Logger;
 }
 
-/** The routes of one handler. */
+/** The access rules for the routes of one HTTP handler. */
 export interface GatedRoutes {
   readonly rules: readonly RouteRule[];
   /** Returns whether the handler would redirect a change of this route to the leader now, instead of proposing it. */
@@ -76,7 +76,7 @@ export class AccessGate {
     };
   }
 
-  /** A number that changes whenever an earlier decision may no longer hold. */
+  /** A version number of the authentication state. It changes whenever an earlier authorization decision may no longer hold. */
   get #state(): number {
     const { v2, v3 } = this.#parts;
     return v3.isEnabled ? v3.revision * 2 + Number(v2.isEnabled) : -1;

@@ -3,13 +3,13 @@
  * cannot be authorized when they are applied, as those of v3 are. The member therefore catches up with the cluster (a read index)
  * before it authorizes the change.
  *
- * Once the v3 user `root` exists, `auth enable` is one entry away, and every change waits. Before that, one read index covers the
+ * Once the v3 user `root` exists, a single entry can enable authentication, so every change waits. Until then, one read index covers the
  * changes of the next `freshMs`, so clusters without users pay almost nothing.
  */
 import { catchUp } from "../../member/index.ts";
 import type { Clock } from "../../ports/index.ts";
 
-/** The member as the barrier needs it. */
+/** The clock and the member's methods that an `AuthBarrier` uses. */
 export interface AuthBarrierParts {
   readonly clock: Clock;
   /** Whether this is the only member, which cannot lag. */
@@ -23,7 +23,7 @@ const freshMs = 250;
 /** Keeps a lagging member from authorizing a v2 change against an outdated authentication state. */
 export class AuthBarrier {
   readonly #parts: AuthBarrierParts;
-  /** When the latest read index that succeeded was requested. */
+  /** The time at which the latest successful read index request was started. */
   #caughtUpMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: AuthBarrierParts) {

@@ -1,7 +1,7 @@
 /** Grants and revocations on sorted sets of names, and the error messages for invalid ones. */
 import type { Permissions, Texts, V2Role, V2User } from "./auth-records.ts";
 
-/** The refusal of a change of users or roles, as clients see it. */
+/** The HTTP status and message with which a change to a user or role is rejected. */
 export interface AuthProblem {
   readonly status: number;
   readonly problem: string;
@@ -12,7 +12,7 @@ export function authProblem(status: number, text: string): AuthProblem {
   return { status, problem: `auth: ${text}` };
 }
 
-/** Returns whether an outcome is a refusal rather than a result. */
+/** Returns whether an outcome is an `AuthProblem` rather than a successful result. */
 export function isAuthProblem(outcome: object): outcome is AuthProblem {
   return "problem" in outcome;
 }

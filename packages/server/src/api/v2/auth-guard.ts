@@ -12,11 +12,11 @@ export interface KeyAccess {
   /** The key as it was requested, decoded, without namespace. */
   readonly path: string;
   readonly recursive: boolean;
-  /** Whether it changes them; absent: the HTTP method decides. */
+  /** Whether the request writes the keys. If absent, every method except GET and HEAD counts as a write. */
   readonly writes?: boolean;
 }
 
-/** The size of the cache of recently verified passwords. Hashing would otherwise dominate each request's cost. */
+/** Maximum number of entries in the cache of verified passwords. Hashing would otherwise dominate each request's cost. */
 const rememberedMax = 1000;
 
 /** Authorizes requests against the users and roles in the v2 tree. */
@@ -60,7 +60,7 @@ export class V2AuthGuard {
     return (await this.#userOf(request)) !== undefined;
   }
 
-  /** Returns the user of a request if its credentials are known to be right without computing a hash, and otherwise "". */
+  /** Returns the request's user name if a client certificate or an already verified password proves it, and otherwise "". */
   knownUserOf(request: HttpRequest): string {
     if (!this.#store.isEnabled) return "";
     const header = request.headers["authorization"];
@@ -82,7 +82,7 @@ export class V2AuthGuard {
     return allows(this.#store.role("guest"), { ...access, writes });
   }
 
-  /** Returns the user whom the request names by password or certificate; undefined for a guest and for a failed attempt. */
+  /** Returns the user that the request's password or certificate authenticates; undefined for a guest or invalid credentials. */
   async #userOf(request: HttpRequest): Promise<V2User | undefined> {
     const header = request.headers["authorization"];
     if (header === undefined) {

@@ -48,7 +48,7 @@ export function allowsNothing({ read, write }: Permissions): boolean {
   return (read ?? []).length === 0 && (write ?? []).length === 0;
 }
 
-/** Returns a role as JSON, without the changes that a request makes. */
+/** Returns a role as JSON, without the `grant` and `revoke` fields. */
 export function formatRole({ role, permissions }: V2Role): string {
   const { read, write } = permissions;
   return `{"role":${quote(role)},"permissions":{"kv":{"read":${formatTexts(read)},"write":${formatTexts(write)}}}}`;
@@ -64,7 +64,7 @@ export function formatUser({ user, roles }: V2User): string {
   return `{"user":${quote(user)},"roles":${formatTexts(roles)}}`;
 }
 
-/** Returns a user as JSON with the roles themselves. */
+/** Returns a user as JSON with each role in full, including its permissions. */
 export function formatUserWithRoles(user: string, roles: readonly V2Role[]): string {
   return `{"user":${quote(user)}${roles.length === 0 ? "" : `,"roles":[${roles.map(formatRole).join(",")}]`}}`;
 }

@@ -1,6 +1,6 @@
 /**
- * Users and roles of the v2 API: files below `/2` of the tree, read from this member's own tree and changed through the
- * log. Source: etcd's v2 auth document, and the recordings.
+ * Users and roles of the v2 API, stored as keys below `/2`. They are read from this member's own tree and changed through the
+ * log. Source: etcd's v2 auth document, and responses recorded from Go etcd.
  */
 import { Request } from "@etcd-ts/proto";
 import type { Passwords } from "../../ports/index.ts";
@@ -27,7 +27,7 @@ export interface AuthFailure {
 /** The result of a change, or why it was not made. */
 export type AuthOutcome<T extends object> = { readonly done: T } | AuthProblem | AuthFailure;
 
-/** A record after a change, and how it is stored. */
+/** A changed user or role (`done`), and the JSON to store for it (`val`). */
 interface Changed<T extends object> {
   readonly done: T;
   readonly val: string;
@@ -61,7 +61,7 @@ export class V2AuthStore {
     return [rootRole.role, ...this.#names("roles")].sort();
   }
 
-  /** The user called root always has the role root. */
+  /** Returns the user with this name, if it exists. The user `root` is always returned with the role `root`. */
   user(name: string): V2User | undefined {
     const user = parseUser(this.#member.peek(userPath(name))?.value ?? "");
     return user?.user === "root" ? withRootRole(user) : user;
@@ -153,7 +153,7 @@ export class V2AuthStore {
     return names.sort();
   }
 
-  /** Writes the result of `change` on the current record, and retries after a concurrent change. */
+  /** Stores the record that `change` returns at `path` with a compare-and-swap, and retries after a concurrent change. */
   async #rewrite<T extends object>(path: string, change: () => Changed<T> | AuthProblem): Promise<AuthOutcome<T>> {
     let failure = await this.#prepare();
     for (let attempt = 0; attempt < attemptsMax && (failure === undefined || failure.code === 101); attempt++) {
@@ -178,7 +178,7 @@ export class V2AuthStore {
     return (await this.#propose({ method: "DELETE", path, prevExist: true })).failure;
   }
 
-  /** Creates the directories and the enabled flag, once per cluster. */
+  /** Creates the directories for users and roles, and the `enabled` key, unless they already exist. */
   async #prepare(): Promise<V2Failure | undefined> {
     const wanted = [
       { path: root, dir: true },

@@ -130,7 +130,7 @@ async function putUser(call: Call, name: string): Promise<HttpResponse> {
   const hasRoles = (user.roles ?? []).length > 0;
   if (isChange && hasRoles) return messageResponse(400, "User JSON contains both roles and grant/revoke", headers);
 
-  // A request with roles creates a user, who must not exist. One with only a password creates or updates.
+  // A request with roles creates a user, which must not exist yet. A request with only a password creates or updates the user.
   const creates = !isChange && (hasRoles || store.user(name) === undefined);
   const outcome = creates ? await store.createUser(user) : await store.updateUser(user);
   const status = creates && !hasRoles ? 201 : 200;

@@ -2,7 +2,7 @@
 import { type HttpHandler, PasswordsBusyError } from "../../ports/index.ts";
 import { plainError } from "../http/index.ts";
 
-/** Responds with 503 if the queue of password checks was full. */
+/** Wraps a handler so that it responds with 503 when the queue of password checks is full. */
 export function withBusyResponse(handler: HttpHandler): HttpHandler {
   return (request) => {
     const response = handler(request);

@@ -1,4 +1,4 @@
-/** A member as the HTTP APIs before v3 see it. */
+/** Adapts a member to `V2Member`, the interface that the v2 and 0.x HTTP APIs use. */
 import { EtcdError, type EtcdErrorCode, etcdError, type Request } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
 import type { ChangeOutcome, IsAwaited, RequestDone } from "../../member/index.ts";
@@ -7,13 +7,13 @@ import type { Clock } from "../../ports/index.ts";
 import { type V2Result, v2Methods } from "../../state/v2/index.ts";
 import type { MembershipOutcome, V2Member } from "./v2-member.ts";
 
-/** The dependencies of the view: a clock, and the peer statistics. */
+/** The dependencies of `createV2Member`: a clock, and the peer statistics. */
 export interface V2MemberParts {
   readonly clock: Clock;
   readonly stats: PeerStats | undefined;
 }
 
-/** Bytes of a node in the backend beyond its path and value. */
+/** Estimated number of bytes that a v2 node occupies in the backend in addition to its path and value. */
 const nodeOverheadBytes = 256;
 const noAppends = { sendAppendRequestCount: 0, recvAppendRequestCount: 0 };
 
@@ -81,7 +81,7 @@ const refusals: Partial<Record<EtcdErrorCode, Exclude<MembershipOutcome, "done">
   memberNotFound: "notFound",
 };
 
-/** Returns the refusal that is reported to clients; throws any other error. */
+/** Converts the error of a membership change to a `MembershipOutcome`. Throws if the error has no corresponding outcome. */
 function refusalOf(
   error: Error,
   { member, id }: { member: FullMember; id: bigint },

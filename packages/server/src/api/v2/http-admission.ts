@@ -16,20 +16,20 @@ import {
 } from "../http/index.ts";
 import { waitFor } from "./wait-for.ts";
 
-/** The admission point, the routes, and the users whose credentials have been verified. */
+/** The dependencies of `withAdmission`, including the route rules and a way to identify a request's user. */
 export interface HttpAdmissionParts {
   readonly admission: Admission;
   readonly watches: ClientTraffic["watches"];
   readonly rules: readonly RouteRule[];
   /** Whether a SPIFFE ID in a client certificate takes the place of its common name. */
   readonly usesSpiffe?: boolean | undefined;
-  /** Returns the user of a request if that needs no password hash to be computed, and otherwise "". */
+  /** Returns the request's user name if it can be verified without hashing a password, and otherwise "". */
   userOf(request: HttpRequest): string;
 }
 
 const keyRoutes: ReadonlySet<string> = new Set(["/v2/keys", "/v1/keys", "/mod/v2/lock", "/mod/v2/leader"]);
 
-/** Returns a handler that runs the checks first and reports every response. Paths must arrive decodable and clean. */
+/** Wraps a handler so that `Admission` checks each request first and sees its response. Paths must be decodable and canonical. */
 export function withAdmission(handler: HttpHandler, parts: HttpAdmissionParts): HttpHandler {
   const { admission, rules, userOf } = parts;
   return (http) => {
@@ -42,7 +42,7 @@ export function withAdmission(handler: HttpHandler, parts: HttpAdmissionParts): 
     const request = { api: "http" as const, method, kind, client, isNested: false, message: undefined, http };
     const verdict = admission.admit(request);
     const finish = (response: HttpResponse, refusal?: Refusal) => {
-      // The first request with a password is identified only now that the password has been verified.
+      // Look up the user again: on the first request with a password, the user is known only after the handler has verified it.
       if (request.client.user === "") request.client = { ...client, user: userOf(http) };
       const { body } = response;
       const responseBytes =
@@ -116,7 +116,7 @@ function kindOfGet(http: HttpRequest): RequestKind {
   return isSet("wait") && !isSet("quorum") ? "watch" : "read";
 }
 
-/** Key routes respond with a numbered error, which v2 clients require; 300 is their code for a failure of the server. */
+/** Returns the HTTP response for a refusal. On key routes it has v2 error code 300 (server failure), because v2 clients require a code. */
 function refusalResponse({ code, message, retryAfterMs }: Refusal, route: RouteRule): HttpResponse {
   const status = gatewayStatusOf(code as GrpcCode);
   const headers = retryAfterHeader(retryAfterMs);

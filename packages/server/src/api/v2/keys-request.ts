@@ -1,9 +1,9 @@
-/** Reads a request on `/v2/keys` as releases from 2.0 on do: each parameter checked, whether it is used or not. */
+/** Parses a `/v2/keys` request as etcd 2.0 and later do: every parameter is validated, even if the request does not use it. */
 import { Request, type V2ErrorCode } from "@etcd-ts/proto";
 import { cleanPath, namespaces, nanosOf, type V2Failure } from "../../state/v2/index.ts";
 import { atMostSafe, expirationAfter, type Form, parseUnsigned, pathProblem } from "../http/index.ts";
 
-/** A request on keys, ready for the log or the tree. */
+/** A parsed `/v2/keys` request, ready to be proposed or to be served from the local tree. */
 export interface KeysRequest {
   readonly request: Request;
   readonly noValueOnSuccess: boolean;
@@ -25,7 +25,7 @@ export interface KeysInput {
 const trueSpellings: ReadonlySet<string> = new Set(["1", "t", "T", "TRUE", "true", "True"]);
 const falseSpellings: ReadonlySet<string> = new Set(["0", "f", "F", "FALSE", "false", "False"]);
 
-/** Returns the request, or the first problem with it. */
+/** Parses and validates a request. Returns the parsed request, or the first validation failure. */
 export function parseKeysRequest(input: KeysInput): KeysRequest | V2Failure {
   const { form, method } = input;
   if (form.error !== undefined) return problem(210, form.error);
@@ -83,7 +83,7 @@ export function parseKeysRequest(input: KeysInput): KeysRequest | V2Failure {
   return { request, noValueOnSuccess, prevIndexText: form.values.get("prevIndex") ?? "" };
 }
 
-/** Returns whether parsing has found a problem. */
+/** Returns whether the result of `parseKeysRequest` is a failure. */
 export function isProblem(parsed: KeysRequest | V2Failure): parsed is V2Failure {
   return "code" in parsed;
 }
@@ -92,7 +92,7 @@ function problem(code: V2ErrorCode, cause: string): V2Failure {
   return { code, cause, index: 0 };
 }
 
-/** Reads fields in turn and remembers the first problem. */
+/** Parses form parameters one by one, and records the first invalid one in `failure`. */
 class FieldReader {
   readonly #values: ReadonlyMap<string, string>;
   failure: V2Failure | undefined;

@@ -46,7 +46,7 @@ export interface KeysParts {
 }
 
 const methods = ["HEAD", "GET", "PUT", "POST", "DELETE"];
-/** Keys of clients are reported without the namespace they are kept in. */
+/** The format of nodes in responses to clients: keys are reported without their `/1` namespace prefix. */
 export const clientForm: NodeForm = { keyStart: namespaces.keys.length, rootKey: "", emptyValues: true };
 
 /** Serves the keys API; `path` is the decoded path after `/v2/keys`. A request that needs no proposal or password check is served synchronously. */
@@ -73,7 +73,7 @@ export function createKeys(
 }
 
 interface KeysCall extends KeysParts {
-  /** Encodes events for watchers, once for all of them. */
+  /** Encodes an event for a watcher. Each event is encoded only once, however many watchers receive it. */
   readonly encode: (event: V2Event) => Uint8Array;
   readonly parsed: KeysRequest;
 }
@@ -187,7 +187,7 @@ function refuse(failure: V2Failure, { member }: KeysParts): HttpResponse {
   return failureResponse({ ...failure, cause }, { "X-Etcd-Cluster-Id": member.clusterId.toString(16) });
 }
 
-/** Runs `read` in the connection's turn. Rejects with an `EtcdError` if memory stays short or the client has gone. */
+/** Queues `read` in the connection's scheduler queue. Rejects with an `EtcdError` if memory stays low or the client has disconnected. */
 async function readInTurn(overload: Overload, http: HttpRequest, read: () => V2Result): Promise<V2Result> {
   const { scheduler, memory } = overload;
   const delay = memory.delayOf("read", "large");
@@ -208,7 +208,7 @@ async function readInTurn(overload: Overload, http: HttpRequest, read: () => V2R
 
 /**
  * Returns the response body for a large listing. The nodes are copied in one step, which gives the listing a single point in time and shares
- * keys and values with the tree. Sorting and JSON, which are most of the work, are done in slices as the client reads.
+ * keys and values with the tree. Sorting and JSON encoding, most of the work, are done in time slices as the client reads.
  */
 function listingBody(
   { scheduler }: Overload,

@@ -7,9 +7,9 @@ import { jsonResponse, messageResponse, parseMediaType, plainError, refuseMethod
 import type { V2AuthGuard } from "./auth-guard.ts";
 import type { ClusterMember, MembershipOutcome, V2Member } from "./v2-member.ts";
 
-/** Differences between the releases that serve members. */
+/** Differences in `/v2/members` between etcd releases. */
 export interface MembersDialect extends PeerUrlRules {
-  /** The part of the server that error texts name: 2.3 said `etcdserver`, later releases `membership`. */
+  /** The prefix of error messages: `etcdserver` in 2.3, and `membership` in later releases. */
   readonly errorSource: "etcdserver" | "membership";
   /** Whether the last member can be removed, which 3.4 forbids. */
   readonly removesLastMember: boolean;
@@ -24,7 +24,7 @@ export interface MembersParts {
 
 const methods = ["GET", "POST", "DELETE", "PUT"];
 
-/** Serves members; `rest` is what follows `/v2/members`, decoded. */
+/** Returns the handler of `/v2/members`. Its `rest` parameter is the decoded path after that prefix. */
 export function createMembers(parts: MembersParts): (request: HttpRequest, rest: string) => Promise<HttpResponse> {
   return async (request, rest) => {
     const refusal = refuseMethod(request.method, methods);
@@ -80,7 +80,7 @@ async function remove(call: Call): Promise<HttpResponse> {
   const id = memberId(call);
   if (typeof id !== "bigint") return id;
   const members = call.member.members();
-  // A journal server has no peer URLs, and gives its own reason for refusing.
+  // A member that uses a journal has no peer URLs. It is exempt here, because `removeMember` rejects it with a more specific error.
   const isLast = members.length === 1 && members[0]?.id === id && members[0].peerUrls.length > 0;
   if (isLast && !call.dialect.removesLastMember) return messageResponse(500, "Internal Server Error", call.headers);
   return settle(await call.member.removeMember(id), { ...call, id });
@@ -155,7 +155,7 @@ interface PeerUrlRules {
   readonly allowsUnixUrls: boolean;
 }
 
-/** Returns the problem of the first bad URL; undefined when all are good. */
+/** Returns the error message for an empty list or for the first invalid URL; undefined if all URLs are valid. */
 function checkPeerUrls(urls: readonly string[], { schemes, allowsUnixUrls }: PeerUrlRules): string | undefined {
   if (urls.length === 0) return "no valid URLs given";
   for (const url of urls.map((one) => one.trim())) {

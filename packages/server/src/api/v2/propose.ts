@@ -1,4 +1,4 @@
-/** Makes proposals for the handlers, and converts their errors into responses. */
+/** Proposes requests for the v2 handlers, and converts a proposal's error into a `V2Failure`. */
 import { EtcdError, type Request } from "@etcd-ts/proto";
 import type { V2Result } from "../../state/v2/index.ts";
 import type { V2Member } from "./v2-member.ts";

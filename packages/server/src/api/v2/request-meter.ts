@@ -8,7 +8,7 @@ export interface RequestMeterParts {
   readonly clock: Pick<Clock, "nowMs">;
 }
 
-/** The series of one method, each declared on first use. */
+/** The metric series of one HTTP method, each declared on first use. */
 interface MethodSeries {
   readonly received: Counter;
   seconds?: Histogram;
@@ -16,7 +16,7 @@ interface MethodSeries {
   readonly failed: Map<number, Counter>;
 }
 
-/** Counts the end of a request; takes the status of its response. */
+/** A callback that records the end of a request in the metrics, given the HTTP status of the response. */
 export type EndRequest = (status: number) => void;
 
 const bucketCount = 13;
@@ -37,7 +37,7 @@ export class RequestMeter {
     this.#parts = parts;
   }
 
-  /** Counts a request; returns the function that counts its end. */
+  /** Counts a request as received, and returns the callback that records its duration or failure. */
   begin({ method, quorum }: Pick<Request, "method" | "quorum">): EndRequest {
     const name = quorum && method === "GET" ? "QGET" : method;
     const series = this.#series(name);

@@ -30,7 +30,7 @@ export function selfStats(member: V2Member): HttpResponse {
   return jsonResponse(200, JSON.stringify({ ...head, ...transferStats(stats) }));
 }
 
-/** Returns the send and receive statistics, with rates only if there are any. */
+/** Returns the send and receive statistics. A rate that is zero or unknown is omitted. */
 export function transferStats(stats: SelfStats): Record<string, number> {
   return {
     recvAppendRequestCnt: stats.recvAppendRequestCount,

@@ -23,18 +23,18 @@ export interface ClusterMember {
   readonly clientUrls: readonly string[];
 }
 
-/** The statistics of `/v2/stats/self`. Rates are omitted while there are none. */
+/** The statistics of `/v2/stats/self`. The send and receive rates are optional. */
 export interface SelfStats extends AppendCounts, Partial<AppendRates> {
   readonly isLeader: boolean;
   readonly startTimeMs: number;
-  /** When the present leader was first seen; undefined without a leader. */
+  /** The time at which this member first saw the current leader; undefined without a leader. */
   readonly leaderStartTimeMs: number | undefined;
 }
 
 /** The outcome of a membership change. */
 export type MembershipOutcome = "done" | "idExists" | "peerUrlExists" | "notFound" | "removed";
 
-/** The member behind the API. */
+/** The operations of a member that the v2 and 0.x HTTP APIs use. */
 export interface V2Member {
   readonly id: bigint;
   readonly clusterId: bigint;
@@ -42,7 +42,7 @@ export interface V2Member {
   index(): number;
   raftIndex(): number;
   raftTerm(): number;
-  /** Returns the milliseconds since 1970. */
+  /** Returns the wall-clock time in milliseconds since the Unix epoch. */
   nowMs(): number;
   /** Proposes a request; resolves with the result of applying it. `isAwaited` returns false once the client has left. */
   propose(request: Request, isAwaited?: () => boolean): Promise<V2Result>;
@@ -56,7 +56,7 @@ export interface V2Member {
   members(): readonly ClusterMember[];
   /** Returns the id of the leader; undefined during an election. */
   leaderId(): bigint | undefined;
-  /** Adds a voter; resolves with it, or with the refusal. */
+  /** Adds a voting member. Resolves with the new member, or with the reason why it was not added. */
   addMember(peerUrls: readonly string[]): Promise<ClusterMember | Exclude<MembershipOutcome, "done">>;
   removeMember(id: bigint): Promise<MembershipOutcome>;
   updateMember(id: bigint, peerUrls: readonly string[]): Promise<MembershipOutcome>;
@@ -64,6 +64,6 @@ export interface V2Member {
   /** Streams all keys in the snapshot format of etcd 0.4's store. */
   keysSnapshot(): AsyncIterable<Uint8Array>;
   selfStats(): SelfStats;
-  /** Returns undefined when this member does not lead. */
+  /** Returns the statistics of each follower, or undefined if this member is not the leader. */
   followerStats(): readonly FollowerStats[] | undefined;
 }

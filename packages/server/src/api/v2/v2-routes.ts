@@ -15,7 +15,7 @@ import type { V2Member } from "./v2-member.ts";
 /** A release from 2.0 on whose v2 API can be emulated. */
 export type V2Dialect = "2.3" | "3.4";
 
-/** The differences between the two releases. */
+/** The settings in which the v2 APIs of etcd 2.3 and 3.4 differ, by release. */
 export const v2Dialects: Readonly<Record<V2Dialect, KeysDialect & MembersDialect>> = {
   "2.3": {
     knowsNoValue: false,

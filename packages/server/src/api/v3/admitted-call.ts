@@ -14,7 +14,7 @@ import type { MaybeThreaded, RemoteKvs } from "../../ports/index.ts";
 import type { CallPeer } from "./caller.ts";
 import { statusOfRefusal } from "./fail-call.ts";
 
-/** Where calls are reported, and how their clients are identified. */
+/** The `Admission` that receives the results of calls, and the function that identifies a call's client. */
 export interface AdmittedCallParts {
   readonly admission: Pick<Admission, "finish" | "reportLateBytes">;
   clientOf(call: ServerCall): Client;
@@ -40,7 +40,7 @@ abstract class AdmittedCall<Call extends ServerCall> implements ServerCall, Clie
 
   abstract onCancel(run: () => void): void;
 
-  /** Identified on first use, which is after the gate has resolved the call's token. */
+  /** The client that made the call. It is identified on first access, which is after the call gate has resolved the call's token. */
   get client(): Client {
     this.#client ??= this.#parts.clientOf(this.call);
     return this.#client;
@@ -86,7 +86,7 @@ abstract class AdmittedCall<Call extends ServerCall> implements ServerCall, Clie
     return this.call.cancelled;
   }
 
-  /** Like `onCancel`, but does not report the call as cancelled: a write that goes on is reported with its real result. */
+  /** Like `onCancel`, but does not report the call as cancelled: a write that continues is reported with its real result. */
   onCancelUnreported(run: () => void): void {
     this.call.onCancel(run);
   }
@@ -137,8 +137,8 @@ export class AdmittedUnary extends AdmittedCall<UnaryCall & MaybeThreaded> imple
   }
 
   /**
-   * Reports a write as successful ahead of a long response, which the client may cut short. Calls `proceed` once the write may be
-   * acknowledged, with the status to fail the call with if it may not.
+   * Reports a write as successful before its long response is sent, because the client may cancel that response. Then calls `proceed`:
+   * without an argument if the write may be acknowledged, or with the status with which the call must fail.
    */
   reportWrite(summary: Uint8Array, proceed: (refusal?: GrpcStatus) => void): void {
     const recorded = this.#succeed(summary.length, summary);

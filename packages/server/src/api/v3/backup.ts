@@ -1,4 +1,4 @@
-/** The Backup service, an extension to etcd's API: reports the continuous backup of this member. */
+/** The Backup service, an extension to etcd's API: reports the status of this member's continuous backup. */
 import { backupStatusResponse } from "../../features/backup/index.ts";
 import { type Handlers, unary } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";

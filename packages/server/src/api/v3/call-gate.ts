@@ -69,7 +69,7 @@ export interface CallGateParts {
   readonly log: Logger;
 }
 
-/** Ends open watches when authentication is enabled. Clients retry on `unavailable`, and resume from their last revision. */
+/** The status that ends open watches when authentication is enabled. Clients retry on `unavailable`, from their last revision. */
 const loginNeeded = {
   code: grpcCodes.unavailable,
   message: "etcdserver: authentication was enabled, log in and watch again",
@@ -186,7 +186,7 @@ export class CallGate implements V3Methods {
     if (!this.#member.cluster.leaders.awaitLeader(resume)) proceed(call);
   }
 
-  /** Returns a route that passes the checks of `Admission` before the handler of `route`. */
+  /** Returns a copy of `route` whose handler first runs the checks of `Admission`. */
   #withAdmission<Call extends AdmittedUnary | AdmittedStream>(route: Route<Call>): Route<Call> {
     const handler = (call: Call) => {
       const verdict = this.#member.admission.admit(call);
@@ -232,7 +232,7 @@ export class CallGate implements V3Methods {
     );
   }
 
-  /** Once root exists, `auth enable` may be committed but not yet applied here, so wait for a read index before deciding. */
+  /** Waits for a read index, then authorizes the call. Once the user root exists, `auth enable` may be committed but not yet applied. */
   #authorizeCaughtUp(call: AdmittedUnary, route: Route<AdmittedUnary>): void {
     this.#member.linearizableRead((error) => {
       if (error !== undefined) route.refuse(call, statusOf(error));
@@ -271,7 +271,7 @@ function needsLeader(call: ServerCall): boolean {
   return call.metadata.get("hasleader") === "true";
 }
 
-/** Watches are authorized once, when they are created; every other stream is authorized for each request. */
+/** Returns whether a call is a watch. A watch is authorized only when it is created; other streams are authorized for each request. */
 function isWatch({ path }: ServerCall): boolean {
   return methodRulesOf(path).kind === "watch";
 }
@@ -302,7 +302,7 @@ function kindOfTxn(message: Uint8Array): RequestKind {
   }
 }
 
-/** Recognizes the usual write without decoding it: comparisons, then a success branch that starts with a put or a delete. */
+/** Returns whether the success branch of an encoded transaction starts with a put or a delete, without decoding the whole message. */
 function startsWithWrite(message: Uint8Array): boolean {
   for (let at = 0; at < message.length; ) {
     const tag = message[at++];

@@ -15,7 +15,7 @@ const form = /^([a-zA-Z]{16})\.(\d{1,15})$/;
 export interface CallerTokens {
   /** Returns the user of a token, or undefined if this member does not currently know it as valid. */
   requesterOf(token: string): Requester | undefined;
-  /** Resolves when `requesterOf` can decide on the token. Returns undefined if it can already. */
+  /** Returns a promise that resolves when `requesterOf` can validate the token, or undefined if no wait is needed. */
   learn(token: string): Promise<void> | undefined;
   /** Returns the random part of a new simple token, for the Authenticate log entry; empty for JWTs. */
   prefix(): string;
@@ -46,8 +46,8 @@ export class SimpleCallerTokens implements CallerTokens {
   }
 
   /**
-   * Catches up if the token may come from a member that is ahead. Waits for a read index, not for the token's index,
-   * which is untrusted.
+   * Waits for a read index if the token may have been issued by a member that is ahead of this one. It does not wait for the
+   * index in the token, because that index is untrusted.
    */
   learn(token: string): Promise<void> | undefined {
     const { auth, appliedIndex } = this.#member;
@@ -82,7 +82,7 @@ function renumbered(token: string, by: number): string {
   return token.replace(form, (_all, prefix: string, index: string) => `${prefix}.${Number(index) + by}`);
 }
 
-/** Capacity of the cache of verified tokens; more than are in use at one time. */
+/** Maximum number of entries in the cache of verified JWTs. It exceeds the number expected to be in use at one time. */
 const rememberedMax = 100_000;
 
 /** JSON Web Tokens (JWTs), with a cache of verified signatures. */

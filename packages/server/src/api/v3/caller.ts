@@ -19,11 +19,11 @@ export interface CallPeer extends PeerInfo {
   };
   /** Set for a call that is a step of another call. */
   readonly isNested?: true;
-  /** The path of that other call. */
+  /** For a nested call, the method path of the call of which it is a step. */
   readonly outerMethod?: string;
 }
 
-/** Takes the pieces of a large response, with backpressure. */
+/** A sink for the pieces of a large response, with backpressure. */
 export type PieceReceiver = Pick<ReplyPieces, "write" | "onWritable">;
 
 /** The identity and cancellation signal of an in-process call. */
@@ -34,6 +34,6 @@ export interface Caller {
   readonly signal: ClientSignal;
   /** Records metrics for the calls; absent if they are part of an outer call that is already counted. */
   readonly observed?: CallObserver | undefined;
-  /** If set, takes a response that the handler writes in pieces, and the call itself resolves with an empty response. */
+  /** Returns the sink for a response that the handler writes in pieces. If it is used, the call itself resolves with an empty response. */
   readonly receivePieces?: ((sizeBytes: number) => PieceReceiver) | undefined;
 }

@@ -17,7 +17,7 @@ import type { LocalLogins } from "./local-logins.ts";
 /** The parts of a call that identify its caller. */
 export type Calling = Pick<ServerCall, "metadata" | "peer"> & { readonly path?: string };
 
-/** The credentials that identify a caller. */
+/** The sources of a caller's identity: tokens, local logins and client certificates. */
 export interface CallersOptions {
   readonly tokens: CallerTokens;
   readonly local?: LocalLogins | undefined;
@@ -33,7 +33,7 @@ export class Callers {
   readonly #auth: Auth;
   readonly #trustsCertificates: boolean;
   readonly #usesSpiffe: boolean;
-  /** The client that each connection was last used by. */
+  /** Map from each connection to the `Client` of its most recent call. */
   readonly #clients = new WeakMap<CallPeer, Client>();
 
   constructor(auth: Auth, options: CallersOptions) {
@@ -49,7 +49,7 @@ export class Callers {
     return this.#auth.store.isEnabled;
   }
 
-  /** Resolves when the caller's token can be validated. Returns undefined if it can be already. */
+  /** Returns a promise that resolves when the caller's token can be validated, or undefined if no wait is needed. */
   learn({ metadata }: Calling): Promise<void> | undefined {
     const token = tokenIn(metadata);
     return token === undefined ? undefined : this.tokens.learn(token);
@@ -65,7 +65,7 @@ export class Callers {
     return requester;
   }
 
-  /** Returns who makes a call; its user is empty unless the credentials are valid. Successive calls of one client share the object. */
+  /** Returns the `Client` of a call, with an empty `user` unless the credentials are valid. Successive calls reuse the object. */
   clientOf(call: Calling): Client {
     const user = this.#userOf(call);
     const peer: CallPeer = call.peer;
@@ -135,7 +135,7 @@ export class Callers {
     const { tls, gateway }: CallPeer = peer;
     const authRevision = this.#auth.store.revision;
 
-    // As in etcd, a common name is no login on the JSON gateway. A SPIFFE ID is, because a workload has no password.
+    // As in etcd, a common name does not authenticate on the JSON gateway. A SPIFFE ID does, because a workload has no password.
     if (gateway !== undefined) {
       const username = this.#usesSpiffe ? spiffeIdIn(gateway.uris) : "";
       return username === "" ? nobody : { username, authRevision };

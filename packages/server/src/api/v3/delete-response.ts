@@ -8,7 +8,7 @@ import type { ReadTxnParts } from "./read-txn.ts";
 import { reportWrite } from "./write-txn-response.ts";
 
 const prevKvsTag = 0x1a;
-/** The work of one slice. A response with no more keys is sent at once. */
+/** Maximum numbers of bytes and keys that are encoded before yielding. A response with at most `keysMax` keys is sent at once. */
 const slice = { bytesMax: 256 * 1024, keysMax: 2048 } as const;
 
 /** Sends the response, in slices if it has many previous key-values. */

@@ -32,7 +32,7 @@ export function electionHandlers(calls: LocalCalls): Handlers<"Election"> {
       let queue: KeyQueue | undefined;
       return {
         onRequest({ name }) {
-          // Only the first request counts; Go's gRPC server also ignores later ones.
+          // Ignore every request after the first, as Go's gRPC server does.
           if (queue !== undefined) return;
           queue = new KeyQueue(calls, { caller: callerOf(call, gone.signal), name });
           void observe(queue, call);

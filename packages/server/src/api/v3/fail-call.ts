@@ -37,7 +37,7 @@ export function guard(router: { readonly log: Logger }, call: Failing, run: () =
   }
 }
 
-/** The gRPC status of an error. */
+/** Returns the gRPC status for an error. */
 export function statusOf(error: unknown): { code: number; message: string } {
   if (error instanceof EtcdError) return { code: error.grpc, message: error.text };
   if (error instanceof DecodeError) {
@@ -50,7 +50,7 @@ export function statusOf(error: unknown): { code: number; message: string } {
 /** The trailer in which a gRPC server tells clients how long to wait before a retry (gRFC A6). */
 const retryTrailer = "grpc-retry-pushback-ms";
 
-/** The gRPC status of a refusal, with its retry delay as a trailer. */
+/** Returns the gRPC status for a `Refusal`, with its retry delay as a trailer. */
 export function statusOfRefusal({ code, message, retryAfterMs }: Refusal): GrpcStatus {
   if (retryAfterMs === undefined) return { code, message };
   return { code, message, metadata: Metadata.of([[retryTrailer, String(Math.ceil(retryAfterMs))]]) };

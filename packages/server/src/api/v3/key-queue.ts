@@ -45,7 +45,7 @@ export interface Place {
   readonly createRevision: number;
   /** Whether this call created the key; false if the lease was already queued. */
   readonly isNew: boolean;
-  /** The key's value: the existing one if the entry is not new. */
+  /** The key's current value. If the key already existed, this is its stored value and not the one passed to `enter`. */
   readonly value: Uint8Array;
   readonly header: ResponseHeader;
 }

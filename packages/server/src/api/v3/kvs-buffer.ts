@@ -9,14 +9,14 @@ import { BufferPool } from "@etcd-ts/wire";
 import { kvsTag } from "./kvs-field.ts";
 
 const mebibyte = 1024 * 1024;
-/** The size of one write burst on a connection. */
+/** Size in bytes of each chunk of a buffer. It equals the size of one write burst on a connection. */
 const chunkBytes = 128 * 1024;
 const smallBytesMax = mebibyte;
-/** The size of the largest buffer, which holds a page of 500 objects of 32 KiB. */
+/** Maximum size in bytes of one buffer. It is enough for a page of 500 objects of 32 KiB. */
 export const bufferBytesMax = 16 * mebibyte;
 const sharedBytesMax = 32 * mebibyte;
 const idleBytesMax = 6 * mebibyte;
-/** Scratch space for a tag and a length. */
+/** Scratch buffer for the protobuf tag and length that precede a key-value. */
 const fieldHead = new Uint8Array(6).fill(kvsTag, 0, 1);
 const noBytes = new Uint8Array(0);
 
@@ -35,7 +35,7 @@ export class KvsMemory {
     this.#bytesMax = Math.min(sharedBytesMax, responseBytesMax / 2);
   }
 
-  /** Bytes that buffers may still take; negative while small buffers exceed the budget. */
+  /** Number of bytes left in the shared budget. It can be negative, because buffers up to `smallBytesMax` ignore the budget. */
   get freeBytes(): number {
     return this.#bytesMax - this.#usedBytes;
   }
@@ -51,7 +51,7 @@ export class KvsMemory {
   }
 }
 
-/** The key-values of one response. Call `discard` when it is no longer needed. */
+/** A buffer for the encoded key-values of one response. Call `discard` when the buffer is no longer needed. */
 export class KvsBuffer {
   readonly #memory: KvsMemory;
   readonly #copy: Copy;
@@ -62,7 +62,7 @@ export class KvsBuffer {
   #sizeBytes = 0;
   #isComplete = true;
 
-  /** Pass `copy` if key-values come from shared memory, which `set` copies byte by byte. */
+  /** Pass a faster `copy` function if key-values come from shared memory, which `Uint8Array.set` copies byte by byte. */
   constructor(memory: KvsMemory, copy = copyWithSet) {
     this.#memory = memory;
     this.#copy = copy;

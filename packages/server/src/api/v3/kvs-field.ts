@@ -5,12 +5,12 @@
 import { type ResponseHeader, raw, sizeOfVarint32, writeBytes } from "@etcd-ts/proto";
 import type { RangeCursor, SliceBudget } from "../../state/mvcc/index.ts";
 
-/** The tag of the field. */
+/** The protobuf tag of the `kvs` field of a RangeResponse. */
 export const kvsTag = 0x12;
-/** Largest message that Go's gRPC lets a server send or a client receive. */
+/** Maximum size in bytes of a message that Go's gRPC lets a server send or a client receive. */
 export const messageBytesMax = 2 ** 31 - 1;
 const scratchBytes = 64 * 1024;
-/** Largest scratch buffer that is retained: a 1 MiB slice plus a last key-value of moderate size. */
+/** Maximum size in bytes of a scratch buffer that is kept for reuse. It fits a 1 MiB slice of a range plus one more key-value. */
 const scratchBytesMax = 2 * 1024 * 1024;
 
 let scratch = new Uint8Array(scratchBytes);

@@ -10,7 +10,7 @@ import { LocalStream } from "./local-stream.ts";
 import { LocalUnaryCall } from "./local-unary-call.ts";
 import { observeCall } from "./observed-call.ts";
 
-/** Thrown when a call ended with a status that is not in the table of errors. */
+/** Thrown when an in-process call ends with a status that corresponds to no `EtcdError`. */
 export class LocalCallError extends Error {
   override readonly name = "LocalCallError";
   readonly status: GrpcStatus;
@@ -21,7 +21,7 @@ export class LocalCallError extends Error {
   }
 }
 
-/** Calls the handlers of a `CallGate`; they may be registered later. */
+/** Calls the handlers of a `CallGate` in-process. The handlers may be registered after this object is created. */
 export class LocalCalls {
   readonly #handlers: V3Handlers;
 

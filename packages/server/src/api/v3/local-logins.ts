@@ -1,6 +1,6 @@
 /**
  * Logins on a member that cannot replicate a token through the Raft log. The password is checked against local data that may be stale,
- * so a token is valid on this member only, while the users and roles are unchanged, and for few calls. Each call still requires its
+ * so a token is valid on this member only, while the users and roles are unchanged, and for a few methods. Each call still needs its
  * usual permission.
  *
  * - An isolated member's token covers reads, status and snapshots, while there is no leader.
@@ -38,7 +38,7 @@ export class LocalLogins {
     this.#tokens = new SimpleTokens({ nowMs: () => clock.wallMs() }, { ttlMs, countMax: 10_000 });
   }
 
-  /** Whether all logins are local at the moment. */
+  /** Whether this member is isolated and has no leader, in which case every login gets a local token. */
   get isActive(): boolean {
     return this.#member.cluster.isolation.isActive && this.#member.leaderId === 0n;
   }
@@ -69,7 +69,7 @@ export class LocalLogins {
     const username = this.userOf(token);
     if (username === undefined) return undefined;
 
-    // The dashboard admits whoever may call Status through the gateway.
+    // Reject a diagnostic token on the JSON gateway, because the dashboard admits anyone who may call Status there.
     if (isDiagnostic(token) && peer.gateway !== undefined) return undefined;
     if (path === undefined || !covers(token, path)) throw etcdError("noLeader");
     return { username, authRevision: this.#authRevision };

@@ -9,10 +9,10 @@ import type { Caller } from "./caller.ts";
 import type { CallEnded } from "./observed-call.ts";
 
 const waitingBytesMax = 1 << 20;
-/** The buffer limit for the pieces of a response. The caller converts all buffered pieces in one event loop turn. */
+/** Maximum bytes of buffered `ResponsePiece`s before backpressure. It is low because the caller converts them in one event loop turn. */
 const waitingPieceBytesMax = 64 << 10;
 const framePrefixBytes = 5;
-/** A message that is sent in pieces is gathered up to this size, which holds the largest default put with its previous value. */
+/** Maximum size in bytes of a message that is reassembled from pieces. It fits the largest default put with its previous value. */
 const gatheredBytesMax = 4 << 20;
 
 /** Part of an encoded response that is too large to buffer. */
@@ -100,7 +100,7 @@ function lengthOf(message: Uint8Array | ResponsePiece): number {
 class HandlerEnd implements StreamCall {
   readonly path: string;
   readonly deadlineMs = undefined;
-  /** A message that the handler sends in pieces is reassembled up to this size. A larger one reaches the caller in pieces. */
+  /** Maximum size in bytes of a message that is reassembled from the handler's pieces. A larger one reaches the caller in pieces. */
   gatheredBytesMax = Number.POSITIVE_INFINITY;
   readonly #caller: Caller;
   readonly #onEnd: CallEnded;
@@ -156,7 +156,7 @@ class HandlerEnd implements StreamCall {
     });
   }
 
-  /** Resolves to the next response, or to the status once all are read. */
+  /** Resolves to the next response, or to the call's final status once all responses have been read. */
   async next(): Promise<Uint8Array | ResponsePiece | GrpcStatus> {
     for (;;) {
       const message = this.#responses.shift();

@@ -1,9 +1,9 @@
-/** An in-process unary call. The handler's response is delivered in one piece, unless the caller takes pieces. */
+/** An in-process unary call. The handler's response is delivered whole, unless the caller sets `receivePieces`. */
 import type { EncodeMessage, GrpcStatus, Metadata, PeerInfo, ReplyPieces, UnaryCall } from "@etcd-ts/wire";
 import { assert } from "../../lib/assert.ts";
 import type { Caller } from "./caller.ts";
 
-/** Called once, with the encoded response or the status of the failure. */
+/** A callback that is called once, with the encoded response or with the status of the failure. */
 export type LocalOutcome = (outcome: Uint8Array | GrpcStatus) => void;
 
 /** The `UnaryCall` that a handler receives for an in-process request. */

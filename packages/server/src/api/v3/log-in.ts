@@ -26,7 +26,7 @@ export interface LogInParts {
   readonly member: V3Member;
   readonly passwords: Passwords;
   readonly tokens: CallerTokens;
-  /** Issues the tokens while the member is isolated. */
+  /** Issues tokens that are valid on this member only, while it is isolated or for a diagnostic login. */
   readonly local?: LocalLogins | undefined;
   readonly log: Logger;
 }

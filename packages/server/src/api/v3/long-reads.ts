@@ -7,15 +7,15 @@ import { errorCodeOfText, etcdError } from "@etcd-ts/proto";
 import { ConnectionQueue, FairScheduler, type MemoryGuard } from "../../features/limits/index.ts";
 import type { Refusal } from "../../member/index.ts";
 
-/** Limit of concurrent reads that collect, sort or measure; each may buffer 1 MiB. */
+/** Maximum number of reads that collect, sort or size their key-values at the same time. Each may buffer 1 MiB. */
 const readingMax = 16;
-/** Limit of responses that are sent concurrently; each buffers about 200 KiB. */
+/** Maximum number of long responses that are sent at the same time. Each buffers about 200 KiB. */
 const sendingMax = 256;
-/** Limit of concurrent transactions that measure their ranges; each may sort many of them. */
+/** Maximum number of transactions that compute the size of their range results at the same time. Each may sort many ranges. */
 const transactionsMax = 4;
-/** Limit of concurrent snapshots; each reads the whole store twice. */
+/** Maximum number of concurrent Snapshot calls. Each reads the whole store twice. */
 const snapshotsMax = 4;
-/** Limit of reads queued for one kind of slot; further ones are rejected. */
+/** Default maximum number of reads queued for one `Places` semaphore. Further reads are rejected with "too many requests". */
 const waitingMax = 4096;
 
 /** A response that signals when it can accept more data after backpressure. */
@@ -37,7 +37,7 @@ export interface ReadCaller {
   readonly deadlineMs?: number | undefined;
 }
 
-/** The member's guards against overload. Without `memory`, no read waits for lack of it. */
+/** The member's overload protection: its scheduler and memory guard. Without `memory`, reads never wait for free memory. */
 export interface ReadGuards {
   readonly scheduler: FairScheduler;
   readonly memory?: MemoryGuard;
@@ -49,12 +49,12 @@ export class LongReads {
   readonly sending: Places;
   readonly transactions: Places;
   readonly snapshots: Places;
-  /** For the ranges of transactions that have written. Never rejects: pending proposals bound the arrivals. */
+  /** Slots for the long responses of applied writes. The queue is unbounded, because the limit on pending proposals bounds it. */
   readonly afterWrites: Places;
   readonly memory: ReadGuards["memory"];
   readonly #scheduler: FairScheduler;
 
-  /** Takes the member's guards, or only a way to run work at the end of the turn: reads are then never throttled. */
+  /** `guards` may also be a function that defers work to the end of the event loop turn. In that case reads are never throttled. */
   constructor(guards: ReadGuards | ((run: () => void) => void)) {
     const { scheduler, memory }: ReadGuards =
       typeof guards === "function" ? { scheduler: FairScheduler.untimed(guards) } : guards;
@@ -83,8 +83,8 @@ export class LongReads {
   }
 
   /**
-   * Starts a read that may take a millisecond before it responds or calls `run`: now, or in its connection's turn. Passes any
-   * exception to `fail`. Does nothing if the call is cancelled by then.
+   * Calls `start` now or in the connection's turn. `start` may work for a millisecond before it responds or calls `run`. Passes any
+   * exception to `fail`. Does nothing if the call is cancelled before its turn.
    */
   serve(call: ReadCaller, start: () => void, fail: (error: unknown) => void): void {
     try {
@@ -177,7 +177,7 @@ function errorOf({ message }: Refusal): Error {
   return etcdError(errorCodeOfText(message) ?? "memoryLimit");
 }
 
-/** A slot that is held or queued for. */
+/** A handle on a slot of a `Places` semaphore, which a read either holds or waits for. */
 interface Place {
   /** Releases the slot or leaves the queue. Idempotent. */
   release(): void;
@@ -185,7 +185,7 @@ interface Place {
 
 /** How the reads that use one kind of slot are admitted and scheduled. */
 interface PlacesOptions {
-  /** Limit of reads that wait for a slot. */
+  /** Maximum number of reads that wait for a slot. Default: `waitingMax`. */
   readonly queuedMax?: number;
   /** Whether a read waits when memory is short. Default: true. */
   readonly checksMemory?: boolean;
@@ -194,7 +194,7 @@ interface PlacesOptions {
 }
 
 /**
- * A counting semaphore that is fair between connections. Waiting ones are served round robin. A light connection that holds no
+ * A counting semaphore that is fair between connections. Waiting connections are served round robin. An `isLight` connection with no
  * slot gets one from a reserve of the same size, so that a few slow readers cannot lock everyone else out.
  */
 export class Places {

@@ -20,7 +20,7 @@ import { isFailure } from "../../state/mvcc/index.ts";
 import { type Handlers, type Reply, unary, type V3Router } from "./unary.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
 
-/** Returns the handlers of the Maintenance service, apart from that in `snapshot.ts`. */
+/** Returns the handlers of the Maintenance service, except for Snapshot, which is in `snapshot.ts`. */
 export function maintenanceHandlers(router: V3Router, member: V3Member): Omit<Handlers<"Maintenance">, "Snapshot"> {
   return {
     Status: unary((_request, reply) => reply(undefined, status(member))),
@@ -89,7 +89,7 @@ function hashKv(
   reply: Reply<HashKVResponse>,
 ): void {
   const { store } = member;
-  // From 3.5 on the compacted revision itself can be hashed.
+  // etcd 3.4 rejects a HashKV at the compaction revision itself, whereas 3.5 and later accept it.
   if (revision > 0 && revision === store.compactRevision && isOf34(member)) throw etcdError("compacted");
   store.hashKv(revision, isWanted).then((outcome) => {
     if (isFailure(outcome)) return reply(etcdError(outcome.error));

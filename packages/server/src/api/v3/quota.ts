@@ -65,7 +65,7 @@ interface QuotaCall {
   readonly call: UnaryCall;
 }
 
-/** Returns the quotas whose keys the caller may all read, and could therefore count. */
+/** Returns the prefix quotas whose whole prefix the caller may read. Their usage reveals nothing that the caller could not count. */
 function readableQuotas(member: V3Member, { call, router }: QuotaCall): quotapb.PrefixQuota[] {
   return member.state.quotas.prefixes.list().filter(({ prefix }) => {
     const refusal = refusalIn(() => router.callers.mustRead(call, keysBelow(prefix)));
@@ -83,7 +83,7 @@ function propose(
   checkQuotaChange(change);
   const isDeletion = change.deleteQuota !== undefined || change.deleteRateLimit !== undefined;
   const kind = entryKindOf(change);
-  // An operator must delete all quotas to add a member that does not support them, so such a member must not block a deletion.
+  // Allow a deletion even if a member does not support quotas, because an operator must delete all quotas to add such a member.
   const refusal = isDeletion && !member.state.quotas.isEmpty ? undefined : member.refusalOfExtension(kind);
   if (refusal !== undefined) throw refusal;
   const raw = encodeExtension(kind, quotapb.QuotaChange.encode(change));

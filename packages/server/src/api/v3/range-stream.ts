@@ -15,7 +15,7 @@ import { streaming } from "./stream.ts";
 import type { Handlers, V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** Size limit of one chunk, which is the work of one event loop iteration. */
+/** Maximum numbers of bytes and keys in one chunk. One chunk is read per event loop iteration. */
 const piece = { bytesMax: 64 * 1024, keysMax: 512 } as const;
 
 const { RangeStreamResponseRaw } = raw;
@@ -32,7 +32,7 @@ export function rangeStreamHandler(
     const fail = (error: unknown) => call.end(statusOf(error));
     return {
       onRequest(request) {
-        // Only the first request counts; Go's gRPC server also ignores later ones.
+        // Ignore every request after the first, as Go's gRPC server does.
         if (isAsked) return;
         const refusal = checkRange(request) ?? checkStreamable(request);
         if (refusal !== undefined) throw etcdError(refusal.error);

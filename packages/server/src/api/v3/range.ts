@@ -15,17 +15,17 @@ import { type Handlers, undecoded, type V3Router } from "./unary.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
 
 const { RangeResponseRaw } = raw;
-/** Budget of the first slice: bytes of records, and keys visited. */
+/** Maximum bytes of records and number of keys that a range reads before it first yields. */
 const firstSlice = { bytesMax: 512 * 1024, keysMax: 2048 } as const;
-/** Budget of each later slice: a fraction of a millisecond of work. */
+/** Maximum bytes and keys that a long range reads between later yields: a fraction of a millisecond of work. */
 const slice = { bytesMax: 256 * 1024, keysMax: 512 } as const;
-/** Budget of a slice while sending: about what the connection buffers before it applies backpressure. */
+/** Maximum bytes and keys read per piece of a response that is being sent: about what a connection buffers before backpressure. */
 const piece = { bytesMax: 128 * 1024, keysMax: 512 } as const;
-/** Budget of the records that go to an I/O thread at one time. */
+/** Maximum bytes and number of records that are passed to an I/O thread at one time. */
 const batch = { bytesMax: 4 * 1024 * 1024, keysMax: 1024 } as const;
-/** A range of more than one batch first samples this many records, to estimate whether an I/O thread can buffer all of them. */
+/** Number of records that a range longer than one batch samples first, to estimate whether an I/O thread can buffer the whole range. */
 const sampleKeys = 32;
-/** A single key-value up to this size is sent at once, without waiting for its connection's turn. */
+/** Maximum size in bytes of a single key-value that is sent at once, without waiting for its connection's turn in the scheduler. */
 const unqueuedBytesMax = 16 * 1024;
 
 /** Returns the handler of KV.Range. */
@@ -99,7 +99,7 @@ function readInterval(from: RangeCall, request: RangeRequest): void {
 interface OpenRange {
   cursor: RangeCursor;
   kvs: KvsBuffer;
-  /** The first located records, set if an I/O thread is to collect the key-values instead. */
+  /** The records of the first slice, from `cursor.locate`. Set only if an I/O thread, not this thread, is to collect the key-values. */
   located?: LocatedRecord[];
 }
 
@@ -131,7 +131,7 @@ function respondWhole({ member, call }: RangeCall, { cursor, kvs }: OpenRange): 
 
 /**
  * Serves a range that is too long for one slice. gRPC sends a message's length first, so all key-values are read before any is sent.
- * If the buffer has room for them (see `kvs-buffer.ts`), that is the only pass. Otherwise it only sums their sizes, and a second pass
+ * If the buffer has room for them (see `kvs-buffer.ts`), that is the only pass. If not, the first pass sums their sizes, and a second
  * reads them again as the client takes them.
  *
  * The cursor pins the revision for both passes, so compaction and later writes do not affect the result.
@@ -170,7 +170,7 @@ function* longRange(from: RangeCall, request: RangeRequest, range: OpenRange): L
   }
 }
 
-/** Has the call's I/O thread collect a range. Returns its encoded size; undefined if the range must be read here instead. */
+/** Makes the call's I/O thread collect a range. Returns the range's encoded size, or undefined if this thread must read it instead. */
 function* collectOnThread(
   remote: RemoteKvs,
   range: OpenRange,
@@ -255,7 +255,7 @@ function* respondInPieces({ member, reads, call }: RangeCall, range: OpenRange):
   pieces.abort();
 }
 
-/** Yields the encoded key-values from the start of the range. Each piece is valid until the next is read, by any range. */
+/** Yields the encoded key-values from the start of the range. Each piece is valid only until the next `readKvs` call anywhere. */
 function* readAgain(cursor: RangeCursor): Generator<Uint8Array> {
   for (cursor.rewind(); !cursor.done; ) yield readKvs(cursor, piece);
 }

@@ -12,7 +12,7 @@ import { TxnStream } from "./txn-stream.ts";
 import type { V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** Budget of the first slice: bytes of records, and keys visited. */
+/** Maximum bytes of records and number of keys that a transaction may read and still be served without yielding. */
 const firstSlice = { bytesMax: 1024 * 1024, keysMax: 2048 } as const;
 
 /** A Txn call and its dependencies. */
@@ -55,7 +55,7 @@ function begin(parts: ReadTxnParts, request: TxnRequest): void {
   reads.serve(call, start, fail);
 }
 
-/** Returns the response if it can be read in one slice. */
+/** Evaluates a read-only transaction and returns its response, or undefined if it exceeds the limits of `firstSlice`. */
 function readShort(store: MvccStore, request: TxnRequest): raw.TxnResponseRaw | undefined {
   const reading = TxnReading.open(store, request);
   if (isFailure(reading)) throw etcdError(reading.error);

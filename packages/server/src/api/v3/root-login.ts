@@ -13,7 +13,7 @@ import type { CallerTokens } from "./caller-tokens.ts";
 export interface RootLoginParts {
   readonly auth: Auth;
   readonly tokens: CallerTokens;
-  /** Must cache correct passwords: basic authentication sends one with every request. */
+  /** The password verifier. It must cache correct passwords, because basic authentication sends the password with every request. */
   readonly passwords: Passwords;
   /** Whether the common name of a client certificate authenticates a user. */
   readonly trustsCertificates: boolean;
@@ -58,7 +58,7 @@ export class RootLogin {
       : this.#isRootPassword(basic, request);
   }
 
-  /** Returns the user of a request if its credentials are known to be right without computing a hash, and otherwise "". */
+  /** Returns the request's user name if its credentials can be verified without hashing a password, and otherwise "". */
   knownUserOf(request: HttpRequest): string {
     if (!this.isEnabled) return "";
     const header = request.headers["authorization"];

@@ -8,7 +8,7 @@ import type { Caller } from "./caller.ts";
 import { LocalCallError } from "./local-calls.ts";
 import type { UnaryHandler } from "./unary.ts";
 
-/** Returns an asynchronous unary handler that receives the caller to act on behalf of. */
+/** Wraps an async function as a unary handler. `handle` receives a `Caller` for making further calls on the client's behalf. */
 export function forCaller<Request, Response>(
   handle: (request: Request, caller: Caller) => Promise<NoInfer<Response>>,
 ): UnaryHandler<Request, Response> {
@@ -29,7 +29,7 @@ export function forCaller<Request, Response>(
     });
 }
 
-/** Returns the identity of a call for further in-process calls, which `signal` cancels. */
+/** Returns a `Caller` with the identity of this call, for nested in-process calls. Aborting `signal` cancels the nested calls. */
 export function callerOf({ metadata, peer, path }: ServerCall, signal: AbortSignal): Caller {
   return { metadata, peer: { ...peer, isNested: true, outerMethod: path }, signal };
 }

@@ -1,7 +1,7 @@
 /**
  * Maintenance.Snapshot: streams a point-in-time copy of the store as an etcd database file, followed by its SHA-256.
- * Each chunk carries the remaining size, and the file's first pages locate its root, so the store is read twice: first
- * to compute the layout. A temporary file would avoid the second pass, but needs as much space again on a disk that may
+ * Each chunk carries the remaining size, and the file's first pages locate its root, so the store is read twice: once to compute
+ * the layout, and once to send it. A temporary file would avoid the second pass, but needs as much space again on a disk that may
  * be the reason for the backup.
  *
  * The member keeps serving: reading takes about a millisecond per event loop iteration and pauses on backpressure. A
@@ -45,11 +45,11 @@ export function snapshotHandler(router: V3Router, parts: SnapshotParts): Handler
     };
 
     return {
-      // Only the first request counts; Go's gRPC server also ignores later ones.
+      // Ignore every request after the first, as Go's gRPC server does.
       onRequest() {
         stop ??= parts.reads.run(sentSnapshot({ ...parts, call, log: router.log, progress }), fail, call);
       },
-      // Also reached when a stalled client is disconnected. The client may not see the reason, so log it.
+      // `onCancel` also runs when a stalled client is disconnected. The client may not see the reason, so log a warning.
       onCancel() {
         const { remainingBytes } = progress;
         if (remainingBytes !== undefined && remainingBytes > 0)
@@ -133,7 +133,7 @@ class Output {
     }
   }
 
-  /** Ends the current slice, and resumes when the buffer is drained and the call is writable. */
+  /** Yields to the scheduler, and resumes when all buffered messages are sent and the call is writable. */
   *room(): Generator<Writable | undefined, void> {
     if (this.#hasRoom) yield undefined;
     while (!this.#hasRoom) {

@@ -18,7 +18,7 @@ import {
 import { envelopeOf, fieldBytes, messageBytesMax, readKvs } from "./kvs-field.ts";
 import type { LongRead, LongReads } from "./long-reads.ts";
 
-/** The work of one slice. A response that is measured in one slice is sent in one piece. */
+/** Maximum bytes and keys that are read before yielding. A response within these limits is sent in one piece. */
 const slice = { bytesMax: 128 * 1024, keysMax: 512 } as const;
 /** Tags of `TxnResponse.responses`, `ResponseOp.response_range` and `ResponseOp.response_txn`. */
 const tags = { responses: 0x1a, range: 0x0a, txn: 0x22 } as const;
@@ -28,18 +28,18 @@ interface OpenRange {
   kvsBytes: number;
 }
 
-/** A stretch of the encoded response: bytes, and the key-values of ranges. */
+/** A contiguous part of the encoded response. Each segment is either encoded bytes, or a cursor that supplies a range's key-values. */
 interface Layout {
   readonly segments: readonly (Uint8Array | RangeCursor)[];
   readonly sizeBytes: number;
 }
 
-/** One response, from the opening of its ranges until it is sent or closed. */
+/** Computes the size of one transaction's response and sends it. It holds a cursor for each deferred range until it is closed. */
 export class TxnStream {
   readonly #txn: TxnParts;
   readonly #header: ResponseHeader;
   readonly #ranges = new Map<DeferredRange, OpenRange>();
-  /** Ranges that are not measured yet. */
+  /** The ranges whose encoded size is not fully computed yet. */
   readonly #unmeasured = new Set<OpenRange>();
 
   /** Opens the ranges, which were checked at the store's current revision. The caller must `close` the stream or run `send`. */
@@ -49,7 +49,7 @@ export class TxnStream {
     this.#open(store, txn);
   }
 
-  /** Measures for one slice, and returns whether everything is measured. */
+  /** Continues to compute the ranges' encoded sizes, within the limits of `slice`. Returns true once all sizes are known. */
   measure(): boolean {
     let { bytesMax, keysMax }: { bytesMax: number; keysMax: number } = slice;
     for (const range of this.#unmeasured) {
@@ -73,7 +73,7 @@ export class TxnStream {
     return joined(Array.from(piecesOf(this.#layoutOf(this.#txn, this.#header)), (piece) => piece.slice()));
   }
 
-  /** Measures the rest, sends the response in pieces, and closes the stream. With `reads`, it takes a slot for the sending. */
+  /** Finishes `measure`, sends the response in pieces, and closes the stream. If `reads` is given, it first waits for a `sending` slot. */
   *send(call: UnaryCall, reads?: LongReads): LongRead {
     try {
       while (!this.measure()) yield;
@@ -104,7 +104,7 @@ export class TxnStream {
     }
   }
 
-  /** Concatenated protobuf encodings decode as one merged message, so a message can be laid out field by field. */
+  /** Returns the layout of a TxnResponse, built field by field. Concatenated protobuf encodings decode as one message. */
   #layoutOf({ succeeded, parts }: TxnParts, header: ResponseHeader): Layout {
     const operations = parts.map((part) => {
       if (part instanceof Uint8Array) return layoutOfBytes(part);
@@ -123,7 +123,7 @@ export class TxnStream {
   }
 }
 
-/** Yields the encoded response in order. A piece may be empty, and is valid until the next is read, by any range. */
+/** Yields the encoded response in order. A piece may be empty, and is valid only until the next `readKvs` call anywhere. */
 function* piecesOf({ segments }: Layout): Generator<Uint8Array> {
   for (const segment of segments) {
     if (segment instanceof Uint8Array) yield segment;
@@ -140,7 +140,7 @@ function concatenated(layouts: readonly Layout[]): Layout {
   return { segments: layouts.flatMap(({ segments }) => segments), sizeBytes };
 }
 
-/** Returns a length-delimited field with the given content. A length beyond 32 bits is never sent. */
+/** Returns the layout of a length-delimited protobuf field. A 32-bit length suffices, because a larger response is never sent. */
 function field(tag: number, content: Layout): Layout {
   const prefix = new Uint8Array(1 + sizeOfVarint32(content.sizeBytes));
   prefix[0] = tag;

@@ -10,7 +10,7 @@ import type { Callers } from "./callers.ts";
 import { failCall } from "./fail-call.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** Called once with the error or the response. */
+/** The callback by which a handler responds. It is called once, with either the error or the response. */
 export type Reply<Response> = (error: Error | undefined, response?: Response) => void;
 
 /** Wraps a reply so that it fills in the response header; an applied request's response has only the revision. */
@@ -37,10 +37,10 @@ export interface V3Router extends OpenRouter {
   readonly callers: Callers;
 }
 
-/** Serves a method at a router. */
+/** A function that registers the implementation of a method with a router. */
 export type Handler<Method> = (router: OpenRouter, method: Method) => void;
 
-/** The handler of a unary method with these messages. */
+/** The handler of a unary method with the given request and response types. */
 export type UnaryHandler<Request, Response> = Handler<MethodInfo<Request, Response> & { readonly kind: "unary" }>;
 
 type Services = typeof services;

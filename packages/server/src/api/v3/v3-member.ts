@@ -1,9 +1,9 @@
-/** The member as the v3 API sees it, and the release that it emulates. */
+/** The member type of the v3 API, and a check for whether the member emulates etcd 3.4. */
 
 import type { FullMember } from "../../features/index.ts";
 import { compareMinor } from "../../lib/compare-minor.ts";
 
-/** The member that the handlers serve. They read its replicated state, and change it only by proposals. */
+/** The member behind the v3 handlers. The handlers read its replicated state directly, but change that state only by proposals. */
 export type V3Member = FullMember;
 
 /** Returns whether the member reports version 3.4 or earlier, and so must respond as that version did. */

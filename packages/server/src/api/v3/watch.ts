@@ -21,7 +21,7 @@ import { streaming } from "./stream.ts";
 import type { Handlers, V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** Ends a stream whose revision is compacted during delivery. Clients resume on `unavailable`, and then learn of the compaction. */
+/** The status of a stream whose revision is compacted during delivery. Clients resume on `unavailable`, and then see the compaction. */
 const compactedMeanwhile = { code: grpcCodes.unavailable, message: "mvcc: revision was compacted during its delivery" };
 
 /** Returns the handlers of the Watch service. */
@@ -37,7 +37,7 @@ export function watchHandlers(router: V3Router, member: V3Member): Handlers<"Wat
       const allowance = watchAllowanceOf(router, member, call);
       // Limit unread data, so that events for a slow reader are batched into fewer responses.
       call.limitUnread();
-      /** Set while the creation of a watch waits for memory. Later requests wait behind it, because responses keep their order. */
+      /** Cancels a watch creation's wait for memory; set only during that wait. Later requests wait too, to keep responses in order. */
       let abandonWait: (() => boolean) | undefined;
       const readOn = (): void => {
         if (!stream.paused && abandonWait === undefined) call.resumeReading();
@@ -89,13 +89,13 @@ export function watchHandlers(router: V3Router, member: V3Member): Handlers<"Wat
   };
 }
 
-/** Returns the sink that sends a stream's responses on its call, and reports their memory. */
+/** Returns the `WatchSink` that sends a stream's responses on its call, and reports buffered bytes to the memory guard. */
 function sinkOf(
   call: StreamCall,
   { memory, scheduler }: V3Member["overload"],
   handler: { readOn(): void; close(): void },
 ): WatchSink {
-  // One event can fill the queues of thousands of streams before any timer runs.
+  // Report queued bytes at once, because one event can fill the queues of thousands of streams before any timer runs.
   const queued = (bytes: Uint8Array) => {
     memory.allocated(bytes.length);
     return false;
@@ -107,7 +107,7 @@ function sinkOf(
     pieces: {
       begin: (sizeBytes) => call.beginMessage(sizeBytes),
       write(bytes) {
-        // Each piece was read from the store, and is garbage afterwards.
+        // Report each piece as an allocation: it was read from the store, and occupies memory until it is garbage collected.
         memory.allocated(bytes.length);
         return call.sendPiece(bytes);
       },
@@ -144,7 +144,7 @@ const unlimited: WatchAllowance = { refusal: () => undefined, hold() {} };
 /** Returns the allowance of a stream. The watches by which the server waits for a lock or an election do not count. */
 function watchAllowanceOf({ callers }: V3Router, { traffic }: V3Member, call: StreamCall): WatchAllowance {
   if ((call.peer as CallPeer).isNested === true) return unlimited;
-  // The client as of the last creation: its token may expire while its watches go on.
+  // The client that was identified when the last watch was created. It is saved because its token may expire before its watches end.
   let client: Client | undefined;
   return {
     refusal() {

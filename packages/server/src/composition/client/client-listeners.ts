@@ -41,7 +41,7 @@ export async function openClientListeners(
   const hosts = addresses.flatMap(({ url }) => (isSecure(url) ? [url.host] : []));
   const material =
     hosts.length === 0 ? undefined : await openTlsMaterial({ config: config.clientTls, hosts, clock, log });
-  // Liveness probes must get through while clients are at their limit, or the member is killed for being overloaded.
+  // Metrics listeners have their own connection limit, so that liveness probes succeed even while clients have exhausted theirs.
   const metricsLimit = ClientListener.createMetricsLimit({ clock, log });
   const listeners: ClientListener[] = [];
   const shared = new Map<string, ClientListener>();

@@ -82,7 +82,7 @@ export function createClientPages(dialect: Dialect, parts: ClientPagesParts): Ht
 
 /**
  * Mounts the dashboard at `/dashboard/`, and also at `/mod/dashboard/` for 3.7 and when the legacy modules are enabled.
- * With the modules, the old paths respond as they did in those releases.
+ * If the modules are enabled, a `/mod/dashboard` path that the dashboard does not serve responds as in etcd 0.2 and 0.3.
  */
 function withDashboard(
   pages: HttpHandler,
@@ -145,7 +145,7 @@ function pagesBefore2(dialect: LegacyDialect, parts: ClientPagesParts): HttpHand
 function pagesOf23(parts: ClientPagesParts): HttpHandler {
   const { config, member, auth, access, meter, ops } = parts;
   const v2 = createV2Routes({ member, dialect: "2.3", auth, meter });
-  // The gateway was introduced in 3.0.
+  // Respond to `/v3` with 404, because the JSON gateway did not exist before etcd 3.0.
   const noGateway: HttpRoute = (request) => (request.path === "/v3" ? pageNotFound() : undefined);
   const pages = firstRoute([v2, noGateway, ...moduleRoutes(parts), ...createOpsRoutes(ops)]);
   const inOldWords = asPagesOf23(withCleanPaths(access.protect(pages, { rules: clientRouteRules }), goRedirect));

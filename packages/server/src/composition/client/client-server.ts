@@ -127,7 +127,7 @@ export class ClientServer {
       !(config.clientCertSpiffe && spiffeIdIn(clientUris) !== "");
     const meter = new RequestMeter(ports);
     const offered = {
-      // The dashboard always uses the current gateway, whichever release is emulated.
+      // The dashboard always uses the JSON gateway of 3.7, whichever release is emulated.
       v3: gatewayAs(gatewayOf37),
       v2: config.enableV2 ? protectedV2(createV2Routes({ ...v2, dialect: "3.4", meter }), access) : undefined,
     };

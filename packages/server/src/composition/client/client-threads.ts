@@ -15,7 +15,7 @@ import type { FairScheduler, MemoryGuard } from "../../features/limits/index.ts"
 import type { Clock, Logger, Metrics } from "../../ports/index.ts";
 import { threadMemoryOf } from "./wire-limits.ts";
 
-/** The flag, and the limits that the threads take part in. */
+/** The value of `--io-threads`, and the memory guard, scheduler and connection limit that the threads share with the member. */
 export interface ClientThreadsParts {
   readonly wanted: ServerConfig["ioThreads"];
   readonly memory: MemoryGuard;
@@ -30,7 +30,7 @@ export interface ClientThreadsParts {
 export class ClientThreads {
   readonly #parts: ClientThreadsParts;
   readonly #countMax: number;
-  /** Undefined unless the number of threads follows the load. */
+  /** Measures client traffic for `--io-threads auto`; undefined if the number of threads is fixed. */
   readonly #traffic: ClientTraffic | undefined;
   #threads: IoThreads | undefined;
   #scaler: ThreadScaler | undefined;
@@ -78,7 +78,7 @@ export class ClientThreads {
     this.#scaler = new ThreadScaler({ threads, countMax, traffic, clock, log, freeConnections, throttledMs });
   }
 
-  /** Resolves with the threads for the listeners, once those that are starting can serve; undefined if there are never any. */
+  /** Resolves with the `IoThreads` once the threads that are starting are ready, or with undefined if I/O threads are not used. */
   async started(): Promise<IoThreads | undefined> {
     await this.#threads?.started();
     return this.#threads;
@@ -99,7 +99,7 @@ export class ClientThreads {
   }
 }
 
-/** A member serves correctly without threads, so a damaged installation does not stop it. */
+/** Loads the I/O threads' program. On failure, logs an error and returns undefined, because a member also works without threads. */
 function loadOrReport(log: Logger): IoThreadsOptions["start"] | undefined {
   try {
     return loadThreadProgram();

@@ -109,8 +109,8 @@ export class Dashboard {
   }
 
   /**
-   * Returns the transport to other members: their peer ports or, if there are none, a relay that this member also
-   * serves.
+   * Returns the transport to other members. It uses their peer ports, unless the cluster has a relay. In that case this method also
+   * starts to serve the requests that arrive through the relay.
    */
   #connect(peers: PeerClient): DashboardPeers {
     const { relay } = this.#parts.member.cluster;

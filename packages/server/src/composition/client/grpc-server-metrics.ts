@@ -35,7 +35,7 @@ interface Method extends GrpcMethodMetrics {
   readonly isUnary: boolean;
   /** The request type under which latency is recorded, unless the handler overrides it. */
   readonly observedAs: string | undefined;
-  /** Metadata of the last call, which caches the `requests` counter: consecutive calls often come from one client. */
+  /** Metadata of the last call, for which `requests` was looked up. A next call with the same metadata reuses that counter. */
   lastMetadata: Metadata | undefined;
   requests: Counter;
 }
@@ -51,7 +51,7 @@ export interface GrpcServerMetricsOptions {
   readonly clock: Clock;
   /** Whether to record a latency histogram for every method (`--metrics extensive`). */
   readonly extensive: boolean;
-  /** Unary calls that take longer are reported. */
+  /** The latency in milliseconds above which a unary call is reported to `onSlowUnary`. */
   readonly slowUnaryMs: number;
   onSlowUnary(path: string, call: HandledCall, tookMs: number): void;
   /** Receives unary calls slower than its current `floorMs`. If omitted, they are not collected. */

@@ -23,7 +23,7 @@ export interface HttpAccessParts {
 /** The subset of `HttpAccess` that the routes of a listener need. */
 export type RouteProtection = Pick<HttpAccess, "protect" | "onLoginRequired">;
 
-/** Anyone can send a wrong password for root, so Basic auth checks have their own queue and cannot delay v3 logins. */
+/** Limits of the queue of Basic auth password checks. It is separate so that wrong passwords, which anyone can send, delay no v3 login. */
 const basicAuthLine = { runningMax: 1, waitingMax: 64 };
 const warningIntervalMs = 1_000;
 
@@ -36,7 +36,7 @@ const warningTexts = {
     "the v2 guest role may write: clients without a login can change v2 keys and fill the storage quota; revoke the role's write permissions",
 } as const;
 
-/** Protects handlers, and from `start` to `stop` logs each warning when it begins to apply. */
+/** Adds authentication and admission checks to HTTP handlers. Between `start` and `stop`, logs a warning when an API becomes exposed. */
 export class HttpAccess {
   readonly #parts: HttpAccessParts;
   readonly #gate: AccessGate;
@@ -92,7 +92,7 @@ export class HttpAccess {
     return guestWrites.length > 0 ? [...found, warningTexts.guestWrites] : found;
   }
 
-  /** Logs the warnings that apply now, and polls for new ones: v2's state changes at any member, without a notification. */
+  /** Logs the warnings that apply now, and polls for new ones, because changes to v2 authentication trigger no notification. */
   start(): void {
     const { clock, log } = this.#parts;
     const warnings = this.warnings();

@@ -23,7 +23,7 @@ export interface ProxyTls
 export interface ProxyListenerOptions {
   readonly host: string;
   readonly port: number;
-  /** A Unix socket to listen on instead. */
+  /** The path of a Unix socket to listen on instead of `host` and `port`. */
   readonly path?: string;
   readonly tls: ProxyTls;
   readonly targets: ClientTargets;

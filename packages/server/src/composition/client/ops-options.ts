@@ -28,7 +28,7 @@ export interface OpsParts {
   readonly auditFailure?: OpsOptions["member"]["auditFailure"];
 }
 
-/** Returns a function that gives the options of a release. */
+/** Returns a function that builds the `OpsOptions` for the release that a listener emulates. */
 export function createOpsOptions(
   { metrics, log, enablePprof, auditFailure }: OpsParts,
   member: FullMember,

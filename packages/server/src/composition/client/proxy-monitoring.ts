@@ -11,7 +11,7 @@ export interface ProxyMonitoring {
   readonly metrics: Metrics;
   /** Counts the calls of the proxy's gRPC server. */
   readonly observer: WireObserver;
-  /** Serves all these metrics at `/proxy/metrics`. */
+  /** The route that serves `metrics` at `/proxy/metrics`. */
   readonly metricsPage: HttpRoute;
   /** Serves profiles at `/debug/pprof/`, without authentication. */
   readonly profiles: HttpRoute;

@@ -11,7 +11,7 @@ interface WaitingListenersParts {
   readonly log: Logger;
 }
 
-/** Keeps the listeners open for as long as the server waits. */
+/** Opens the listeners whenever the server starts to wait for an operator, and closes them when the wait ends. */
 export function listenWhileWaiting(waiting: Waiting, parts: WaitingListenersParts): void {
   let close: (() => Promise<void>) | undefined;
 
@@ -27,7 +27,7 @@ async function open(waiting: Waiting, parts: WaitingListenersParts): Promise<() 
   const { config, clock, log } = parts;
   const pages = new PageServer({ handler: ({ path }) => waitingPage(waiting.report, path), clock, log });
 
-  // A gRPC client would keep sending its share of requests to an endpoint that accepts HTTP/2.
+  // Close HTTP/2 connections, because a load-balancing gRPC client would keep sending requests to an endpoint that accepts them.
   const http1Only: ClientTargets = { onHttp1: pages.onHttp1.bind(pages), onHttp2: (stream) => stream.destroy() };
   const listeners = await openClientListeners(parts, [
     ...config.listenClientUrls.map((url) => ({ url, targets: http1Only })),

@@ -6,9 +6,9 @@ import type { Http1Limits, ThreadMemory } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 import { type MemoryGuard, memoryPressures, takesUploads } from "../../features/limits/index.ts";
 
-/** The smallest initial stream window: one HTTP/2 frame. A larger request takes one more round trip. */
+/** Minimum size in bytes of a stream's initial flow control window: one HTTP/2 frame. A larger request takes an extra round trip. */
 const streamWindowSizeMin = 16 * 1024;
-/** The number of initial stream windows that fit into the budget for proposals. */
+/** The divisor that derives a stream's initial window size from the memory budget for proposals. */
 const streamsPerBudget = 1024;
 /** Allowance for request overhead on top of `--max-request-bytes`, as in etcd. */
 const requestOverheadBytes = 512 * 1024;
@@ -53,7 +53,7 @@ export function uploadPoolOf(memory: MemoryGuard, clock: WireClock): UploadPool 
     : undefined;
 }
 
-/** Returns the memory limit as the I/O threads apply it to their connections. */
+/** Adapts the `MemoryGuard` to the interface by which the I/O threads apply the memory limit to their connections. */
 export function threadMemoryOf(memory: MemoryGuard): ThreadMemory {
   return {
     budgets: memory.budgets,

@@ -1,21 +1,21 @@
 /**
  * Bounds an embedded member's wait for a data directory that is in use. A member retries its file locks for ever and
- * reports that only in its log, which an embedded one usually discards.
+ * reports that only in its log, which an embedded member usually discards.
  */
 import { NodeDisk } from "../../adapters/index.ts";
 import type { Clock, DiskFile, OpenMode } from "../../ports/index.ts";
 
-/** Long enough for the graceful shutdown of the directory's previous user. */
+/** Maximum time to wait for a file lock. It is long enough for the graceful shutdown of the directory's previous user. */
 const lockTimeoutMs = 10_000;
 
 interface LockTimeoutOptions {
   readonly clock: Clock;
   readonly syncs: boolean;
-  /** Called when the wait begins. */
+  /** Receives a warning when the member begins to wait for a file lock. */
   readonly warn: ((message: string) => void) | undefined;
 }
 
-/** The local disk. It refuses to open a file whose lock has been unavailable for too long, which ends the retries. */
+/** A `NodeDisk` whose `open` throws once a file's lock has been unavailable for `lockTimeoutMs`, which ends the member's retries. */
 export class LockTimeoutDisk extends NodeDisk {
   readonly #dataDir: string;
   readonly #options: LockTimeoutOptions;

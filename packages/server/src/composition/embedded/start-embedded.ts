@@ -71,13 +71,13 @@ export interface EmbeddedOptions {
   readonly dataDir?: string | undefined;
   /** Initial in-memory data. It is copied, not modified. */
   readonly data?: MemoryData | undefined;
-  /** The `urls` of this member before a restart. It listens on their ports in place of free ones. */
+  /** The `urls` that this member had before a restart. If set, the member listens on the same ports again instead of picking free ones. */
   readonly earlierUrls?: readonly string[] | undefined;
-  /** Cancels a start that waits for a quorum. */
+  /** An abort signal that cancels the start while the member waits for a quorum. */
   readonly signal?: AbortSignal | undefined;
   /** Called when the in-memory store is opened, with a function that copies the data even if the start fails. */
   readonly onOpen?: ((copyData: EmbeddedMember["copyData"]) => void) | undefined;
-  /** Called when the start has to wait for the data directory. */
+  /** Receives a warning if the start has to wait because another server uses the data directory. */
   readonly warn?: ((message: string) => void) | undefined;
   readonly log?: Logger | undefined;
   /** Called on a fatal error, after which the member no longer serves requests. */
@@ -236,7 +236,7 @@ function peersIn({ network }: EmbeddedWorld): PeerSide {
   };
 }
 
-/** Adapts the host program's logger, which controls its own level; `setLevel` is a no-op. */
+/** Adapts the host program's logger to `AdjustableLogger`. The host controls the log level, so `setLevel` is a no-op. */
 class FixedLevelLog implements AdjustableLogger {
   readonly #log: Logger;
 

@@ -40,10 +40,10 @@ import { type Backend, type ObjectStore, silentLogger } from "../../ports/index.
 import { databasePieces, storageVersionOf, writeDatabase } from "../../storage/bolt/index.ts";
 import { unreadMetrics } from "./data-directory.ts";
 
-/** The most old revisions that a restore lets accumulate if it will mark them compacted anyway: about 8 MB of key index. */
+/** Maximum number of old revisions (about 8 MB of key index) that a restore keeps if `--bump-revision` will compact them anyway. */
 const restoredHistoryMax = 2 ** 17;
 
-/** An archive, the point to read from it, and the receivers of progress and warnings. */
+/** The location of a backup archive, the point in time to read from it, and callbacks for progress and warnings. */
 export interface ArchiveSource extends ArchiveAccess, ArchiveTarget {
   /** The folder in which scratch stores are created. Default: the system's temporary folder. */
   readonly scratchDir?: string | undefined;
@@ -51,10 +51,10 @@ export interface ArchiveSource extends ArchiveAccess, ArchiveTarget {
   warn?(message: string): void;
 }
 
-/** The point that was read, and its timeline. */
+/** The point in an archive's history that was restored, and its timeline. */
 export interface RestoredPoint extends ArchivePoint {
   readonly timeline: string;
-  /** Whether the archive ended there, so that the same target can mean a later point once the archive has grown. */
+  /** Whether this point was the end of the archive. If so, the same target may resolve to a later point once the archive has grown. */
   readonly isAtEnd: boolean;
 }
 
@@ -62,7 +62,7 @@ export interface RestoredPoint extends ArchivePoint {
 export interface ListedTimeline {
   readonly timeline: string;
   readonly parent: TimelineParent | undefined;
-  /** Whether a restore uses it without `--timeline`. */
+  /** Whether a restore uses this timeline when `--timeline` is not given. */
   readonly isDefault: boolean;
   readonly standing: TimelineStanding;
   readonly completeAtMs: number;
@@ -72,14 +72,14 @@ export interface ListedTimeline {
   readonly ranges: readonly RestorableRange[];
 }
 
-/** Lists the timelines of an archive, oldest first, or only `source.timeline`. It needs no key. */
+/** Lists the timelines of an archive, oldest first, or only `source.timeline`. No encryption key is needed. */
 export function listArchive(source: ArchiveSource): Promise<ListedTimeline[]> {
   return withArchive(source, async (store) => {
     const all = await listTimelines(store);
     const listed: ListedTimeline[] = [];
     for (const one of source.timeline === undefined ? all : [chooseTimeline(all, source.timeline)]) {
       const newest = one.checkpoints.at(-1);
-      // Reports a key that is given but wrong.
+      // If an encryption key is given, read one manifest, so that a wrong key is reported as an error.
       if (source.keyFile !== undefined && newest !== undefined && one === all.at(-1))
         await one.timeline.manifest(newest);
 
@@ -101,7 +101,7 @@ export function listArchive(source: ArchiveSource): Promise<ListedTimeline[]> {
   });
 }
 
-/** Omits the ranges that end in a gap only because retention has deleted them since the checkpoints were listed. */
+/** Returns a timeline's restorable ranges, without those that retention has pruned since the checkpoints were listed. */
 async function rangesOf(overview: TimelineOverview): Promise<RestorableRange[]> {
   const ranges = await restorableRanges(overview);
   for (const [at, { endsInGap, checkpoint }] of [...ranges.entries()].reverse())

@@ -18,7 +18,7 @@ import { unreadMetrics, whileStopped } from "./data-directory.ts";
 /** The default of `--bcrypt-cost`, for passwords that a member of etcd 3.4 wrote to the WAL in plain text. */
 const bcryptCost = 10;
 
-/** The directory to export, and the snapshot to write in place of a conversion. */
+/** The directory to export. If `snapshotPath` is set, a snapshot is saved there and the directory is not converted. */
 export interface DirectoryExport extends ExportOptions {
   readonly snapshotPath?: string | undefined;
   /** Whether the snapshot holds the store alone, without the writes that are only in the WAL. */

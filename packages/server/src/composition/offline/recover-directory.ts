@@ -14,13 +14,13 @@ import { whileStopped } from "./data-directory.ts";
 /** The arguments of a recovery, and the time to wait for the member to stop; 0 waits forever. */
 export interface DirectoryRecovery extends Omit<RecoveryOptions, "dataDir"> {
   readonly timeoutMs: number;
-  /** Receives the report of what the recovery can lose, also before a refusal. */
+  /** Receives the report of the data that the recovery may lose. It is called even if the recovery is then refused. */
   readonly onReport?: (lines: readonly string[]) => void;
 }
 
 /**
  * Makes a stopped member force a new cluster at its next start. With `once`, a directory that does not exist is created, to record
- * the token. Rejects if the recovery is refused, or if the member is still running after `timeoutMs`.
+ * the `once` token. Rejects if the recovery is refused, or if the member is still running after `timeoutMs`.
  */
 export async function recoverDirectory(
   dataDir: string,

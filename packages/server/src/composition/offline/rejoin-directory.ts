@@ -2,7 +2,7 @@
 import { NodeDisk } from "../../adapters/index.ts";
 import { type Quarantine, requestRejoin } from "../../features/joining/index.ts";
 
-/** Ends the quarantine of a data directory, and returns it. The server may be waiting or stopped. */
+/** Ends a data directory's quarantine, and returns the `Quarantine` record. The server may be stopped, or waiting for an operator. */
 export function rejoinDirectory(dataDir: string, { keepsData }: { readonly keepsData: boolean }): Promise<Quarantine> {
   return requestRejoin(new NodeDisk(), { dataDir, keepsData });
 }

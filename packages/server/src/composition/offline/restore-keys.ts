@@ -9,7 +9,7 @@ import { type RestoredMember, unreadMetrics } from "./data-directory.ts";
 
 const commitBytes = 16 * 1024 * 1024;
 
-/** Every key of a cluster at a revision, each once. A leased key has the seconds for which its lease was granted. */
+/** All keys of a cluster at one revision, without duplicates. For a key with a lease, `ttl` is the lease's granted TTL in seconds. */
 export interface RevisionContent {
   readonly revision: number;
   readonly records: AsyncIterable<KeyValue & { readonly ttl?: number | undefined }>;

@@ -7,13 +7,13 @@ import { silentLogger } from "../../ports/index.ts";
 /** The journal to restore to, and the restore that provides its data. */
 export interface JournalRestore {
   readonly url: string;
-  /** The directory in which the temporary one is created. It needs room for the store. */
+  /** The parent directory of the temporary data directory. It needs enough free space for the store. */
   readonly scratchDir: string;
-  /** Restores to this data directory, which does not exist yet. */
+  /** Restores the data into `dataDir`, a temporary data directory that does not exist yet. */
   restore(dataDir: string): Promise<void>;
 }
 
-/** Creates a journal from a restore, and returns its location without the password. Rejects if the database already holds one. */
+/** Restores into a new journal, and returns its location without the password. Rejects if the database already holds a journal. */
 export async function restoreToJournal({ url, scratchDir, restore }: JournalRestore): Promise<string> {
   const database = new PostgresJournal(url, { log: silentLogger });
   const random = new NodeRandom();

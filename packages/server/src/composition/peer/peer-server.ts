@@ -38,14 +38,14 @@ export interface PeerServerParts {
 }
 
 const peerRequestTimeoutMs = 5_000;
-/** The connect timeout is this plus the election timeout, as in etcd. */
+/** The fixed part of the timeout for connecting to a peer. As in etcd, the election timeout is added to it. */
 const connectBaseMs = 1_000;
 const plainText = { "Content-Type": "text/plain; charset=utf-8" };
 
 /** Handles the HTTP routes of the peer port. Returns undefined for peer protocol traffic. */
 type PeerPages = (request: HttpRequest) => ReturnType<HttpHandler> | undefined;
 
-/** The part of a server that works before the peer transport exists. */
+/** The handlers for peer requests that a starting server can serve before the peer transport exists. */
 interface EarlyRoutes {
   /** Handles the requests that do not need the transport. Returns undefined for all others. */
   respond(request: PeerRequest): Promise<PeerResponse> | undefined;
@@ -53,7 +53,7 @@ interface EarlyRoutes {
   heard(headers: LinkHeaders): void;
 }
 
-/** Browsers never need these paths, and a website must not be able to change the membership through one (CSRF). */
+/** Paths on which requests from browsers are rejected, so that a website cannot change the membership through CSRF. */
 const membershipPaths = /^\/(?:cluster|raft)\//;
 
 /** The subset of `PeerServer` that a member and its HTTP routes use. */

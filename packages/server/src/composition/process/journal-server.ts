@@ -7,7 +7,7 @@ import { type FullMember, startJournalMember } from "../../features/index.ts";
 import type { MemberOptions } from "../../member/index.ts";
 import type { PeerSide } from "../peer/peer-server.ts";
 
-/** The peer side of a server that opens no peer port. */
+/** A stub `PeerSide` for a server that opens no peer port. */
 export const noPeers: PeerSide = {
   client: { ask: () => Promise.reject(new Error("a journal server has no peer connections")) },
   openNetwork: () => {

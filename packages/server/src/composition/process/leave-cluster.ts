@@ -1,10 +1,10 @@
-/** Implements `etcd leave`: asks the cluster to remove members, with the credentials that a member's configuration has for joining. */
+/** Implements `etcd leave`: asks the cluster to remove members, using the join credentials from a member's configuration. */
 import { requestLeave } from "../../features/autopilot/index.ts";
 import { PeerAuth } from "../../features/joining/index.ts";
 import type { Disk } from "../../ports/index.ts";
 import { PeerServer, type PeerServerParts } from "../peer/peer-server.ts";
 
-/** Resolves once no member has one of these names or peer URLs; without any, the configured name. Rejects with the reason otherwise. */
+/** Removes the members with these names or peer URLs, by default the one named in the configuration. Rejects if that fails. */
 export async function leaveCluster(
   parts: PeerServerParts & { readonly disk: Disk },
   members: readonly string[],

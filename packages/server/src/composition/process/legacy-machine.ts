@@ -99,7 +99,7 @@ class LegacyMachine implements Running {
   }
 
   /**
-   * Starts a server. `known` holds the peer URLs with which a former standby returns to standby mode if the start fails
+   * Starts a server. A former standby passes the cluster's peer URLs as `known`, and returns to standby mode if the start fails
    * for any reason.
    */
   async #takePart(config: ServerConfig, known?: readonly string[]): Promise<void> {

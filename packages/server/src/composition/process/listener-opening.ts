@@ -14,7 +14,7 @@ export class ListenerOpening {
     this.#clients = clients;
   }
 
-  /** Opens the listeners after three election timeouts without a leader, if the member may serve. Settles only if that fails. */
+  /** Opens the listeners after three leaderless election timeouts, if isolation can begin. Never resolves; rejects if opening fails. */
   openWhenIsolated(): Promise<never> {
     const { leaders, isolation } = this.#cluster;
     return new Promise((_resolve, reject) => {

@@ -8,7 +8,7 @@ import type { FullMember } from "../../features/index.ts";
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import { securityFacts } from "./security-facts.ts";
 
-/** The sources of the facts, other than the configuration. */
+/** The inputs of `localFacts`, other than the configuration. */
 export interface FactSources {
   readonly member: FullMember;
   /** Returns why the audit log makes the member refuse requests, if it does. */
@@ -19,7 +19,7 @@ export interface FactSources {
 
 const replicaLagMsMax = 120_000;
 
-/** Returns the current facts. They contain no secret, and no key or prefix of the store. */
+/** Returns this member's settings, certificates and problems for `etcdctl doctor`. The result contains no secrets and no store keys. */
 export function localFacts(config: ServerConfig, sources: FactSources): Partial<doctorpb.MemberReport> {
   const backup = sources.member.backupStatus();
   const settings = {
@@ -85,7 +85,7 @@ function* problemsOf(
     const message = `The replica does not keep up with its primary: ${problem || `it is ${formatGoDuration(lagMs)} behind`}`;
     yield { message, command: "etcdctl replica status", isCritical: false };
   }
-  // These follow from the replicated auth state, so one member's report is enough.
+  // Access warnings follow from the replicated auth state, so only the leader reports them.
   if (member.isLeader)
     for (const message of accessWarnings()) yield { message, command: "etcdctl auth status", isCritical: false };
 }

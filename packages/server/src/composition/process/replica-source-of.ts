@@ -3,7 +3,7 @@ import { openArchive } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 import type { FullMemberPorts } from "../../features/index.ts";
 
-/** Returns undefined without `--replica-of`. Nothing is opened yet, so a promoted cluster starts without the archive or its key. */
+/** Returns a lazy opener for the `--replica-of` archive, if set. A promoted cluster never calls it, and needs neither archive nor key. */
 export function replicaSourceOf({ replica }: Pick<ServerConfig, "replica">): FullMemberPorts["replicaSource"] {
   return replica && { timeline: replica.timeline, open: () => openArchive(replica) };
 }

@@ -81,7 +81,7 @@ function limitFields(config: ServerConfig): LogFields {
     "feature-gates": features.map(({ name, isEnabled }) => `${name}=${isEnabled}`).join(","),
     "auto-compaction-mode": autoCompaction.mode === "off" ? "periodic" : autoCompaction.mode,
     "auto-compaction-retention": retention[autoCompaction.mode](),
-    // etcd 3.7 is always in this deprecation phase, regardless of the flag.
+    // etcd 3.7 always logs `write-only`, regardless of `--v2-deprecation`.
     "v2-deprecation": "write-only",
   };
 }

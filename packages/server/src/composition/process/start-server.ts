@@ -63,12 +63,12 @@ export interface ServerParts {
 /** Overrides for a member that is embedded in another program. */
 export interface ServerPlace {
   readonly peers: PeerSide;
-  /** If omitted, the backend is LMDB on disk. */
+  /** Opens the member's backend. If omitted, the backend is LMDB on disk. */
   readonly openBackend?: MemberPorts["openBackend"];
   readonly walTuning?: MemberOptions["walTuning"];
   /** The clock for client connections, which may differ from the member's. */
   readonly connectionClock: Clock;
-  /** Rejects to cancel a start that waits for a quorum. */
+  /** A promise whose rejection cancels the start while the member waits for a quorum. */
   readonly cancelled?: Promise<never>;
 }
 
@@ -83,7 +83,7 @@ export interface RunningServer {
   stop(graceMs: number): Promise<void>;
 }
 
-/** The member was removed from its cluster while it was stopped or starting. */
+/** Thrown by `startServer` if the member was removed from its cluster while it was stopped or starting. */
 export class RemovedError extends Error {
   override readonly name = "RemovedError";
   /** The last known peer URLs of the other members. */
@@ -95,14 +95,14 @@ export class RemovedError extends Error {
   }
 }
 
-/** The member was stopped while it started, and the server must be started again. */
+/** Thrown by `startServer` if the member stopped during startup and needs a restart. The caller must start the server again. */
 export class RestartError extends Error {
   override readonly name = "RestartError";
 }
 
 /**
- * Every v2 request carries a password and anyone can send one, so v2 checks have their own queue and cannot delay v3
- * logins.
+ * Limits of the queue of v2 password checks. Anyone can send a password with any v2 request, so these checks have their own queue
+ * and cannot delay v3 logins.
  */
 const v2Line = { runningMax: 2, waitingMax: 64 };
 
@@ -215,7 +215,7 @@ async function startMemberBehind(
   };
   try {
     const root = await openInitialRoot(config, { disk: ports.disk, passwords });
-    // The members of an embedded cluster share their settings, so none has to wait for a peer that is configured differently.
+    // An embedded member without a root user need not wait for a peer to create one, because all its peers have the same settings.
     const initialAuth = root === undefined && parts.place !== undefined ? undefined : { root };
     const all = { ...memberPorts, initialAuth, backup: await openBackup(config) };
     if (config.journal !== undefined)

@@ -28,7 +28,7 @@ const watchMs = 10_000;
 const shutdownAttempts = 3;
 /** The number of pod ordinals that are searched for members. */
 const ordinalsMax = 64;
-/** The size that a pod with data assumes if the API is down. */
+/** The StatefulSet size that a pod with data assumes if the Kubernetes API is unreachable. */
 const fallbackSize = 3;
 
 /** The lifecycle of one pod: `prepare`, `watch` once the member runs, and `leaveIfSurplus` before a shutdown. */
@@ -69,7 +69,7 @@ export class StatefulSetPod {
     }
   }
 
-  /** While the member leads, removes the members whose pods were down during a scale-down. Resolves when it stops. */
+  /** While the member is the leader, removes the members whose pods were down during a scale-down. Resolves when the member stops. */
   async watch(member: Member): Promise<void> {
     this.#member = member;
     void this.#trigger.watch(member);
@@ -81,9 +81,9 @@ export class StatefulSetPod {
     }
   }
 
-  /** In a scale-down, resolves once this member and the other surplus ones have left: until then, the quorum may need it. */
+  /** If a scale-down ends this pod, removes all surplus members. Await it before shutdown, because the quorum may need this member. */
   async leaveIfSurplus(): Promise<void> {
-    // The shutdown may follow a recovery request at once, before the watch has seen it.
+    // Check for a recovery request now, because the shutdown may follow it before `RecoveryTrigger.watch` has seen it.
     if (this.#member !== undefined) await this.#trigger.discardIfQuorate(this.#member);
 
     const { ordinal } = this.#pod;
@@ -106,7 +106,7 @@ export class StatefulSetPod {
     );
   }
 
-  /** Returns the peer URL of each member that is a pod, by ordinal. The scheme differs while TLS is being turned on. */
+  /** Returns the peer URL of each member that is a pod, by ordinal. Schemes are ignored, because they differ during a switch to TLS. */
   #members(): Map<number, string> {
     const address = (url: string) => url.replace(/^\w+:/, "");
     const addresses = this.#peerUrls(ordinalsMax).map(address);
@@ -122,7 +122,7 @@ export class StatefulSetPod {
     }
   }
 
-  /** Returns whether this pod can start: it has restored the backup, or there is a cluster to join. */
+  /** Restores the backup if all other pods are empty. Returns true if it did so, or if there is already a cluster to join. */
   async #restoreIfAllEmpty(size: number, restoreArgs: readonly string[]): Promise<boolean> {
     const { name, dataDir, advertisePeerUrls } = this.#config;
     const responses = await this.#survey(this.#peerUrls(size).slice(1));

@@ -94,7 +94,7 @@ function operationType(operation: RequestOp | undefined): string {
   return operation?.requestTxn === undefined ? "" : "txn";
 }
 
-/** Only the creation of a watch has a span. */
+/** Returns the span for a watch create request; undefined for any other WatchRequest. */
 function describeWatch(message: Uint8Array): InnerSpan | undefined {
   const { createRequest } = WatchRequest.decode(message);
   if (createRequest === undefined) return undefined;

@@ -14,7 +14,7 @@ import type { SpanExporter } from "./span-exporter.ts";
 const rpcScope = "go.opentelemetry.io/contrib/instrumentation/google.golang.org/grpc/otelgrpc";
 const etcdScope = "go.etcd.io/etcd";
 const million = 1_000_000;
-/** Maximum watches traced per stream. Further watches get no span. */
+/** Maximum number of watches that are traced per stream. Further watches get no span. */
 const watchesMax = 100;
 const noParent = new Uint8Array(0);
 

@@ -11,7 +11,7 @@ export const exportPath = "/opentelemetry.proto.collector.trace.v1.TraceService/
 
 /** The value of a span or resource attribute. */
 export type AttributeValue = string | boolean | number | bigint;
-/** Values by name, in the order in which they are sent. */
+/** Span or resource attributes by name, in the order in which they are sent. */
 export type Attributes = Readonly<Record<string, AttributeValue>>;
 
 /** OTLP span kinds: an internal operation, or the handling of a remote request. */

@@ -2,7 +2,8 @@
  * Runs `decide` on the leader and carries out its actions through the ordinary membership and leadership operations. On every member,
  * it serves the health report.
  *
- * Invariants: one action at a time, decided from a survey that began after the previous action ended, in the current term.
+ * Invariants: only one action runs at a time. Each is decided from a health survey that began in the current term, after the previous
+ * action ended.
  */
 
 import { assert } from "../../lib/assert.ts";
@@ -24,11 +25,11 @@ import { answerLeave, leavePath } from "./leave.ts";
 import { defaultPriority, defaultSettings, isSameSettings } from "./settings.ts";
 import { autopilotExtension } from "./stored-settings.ts";
 
-/** The delays between rounds: when work is requested, when idle, and after a failed action. */
+/** The delay before the next round: while an action may become due, when `isIdle` holds, and after a failed action. */
 const pausesMs = { active: 1_000, idle: 5_000, failed: 3_000 };
-/** A request to leave expires unless it is repeated, so that a member never leaves after its requester gave up. */
+/** Time after which a request to leave expires unless it is repeated, so that a member never leaves after the requester gave up. */
 const leaveRequestMs = 5_000;
-/** A transfer counts as failed if its target leads for less than this. */
+/** Minimum time for which the target of a leadership transfer must stay leader. Otherwise the transfer counts as failed. */
 const shortLeadershipMs = 60_000;
 
 /** The service that promotes joined learners, removes leaving and dead members, and moves leadership. */
@@ -40,9 +41,9 @@ export class Autopilot implements Service {
   /** The time of the last request to leave, by member ID. */
   readonly #leavingMs = new Map<bigint, number>();
   readonly #failedTransfers = new Map<bigint, number>();
-  /** The last automatic transfer, while its target still leads. */
+  /** The target and time of the last automatic leadership transfer. It is cleared when a different member becomes leader. */
   #given: { readonly id: bigint; readonly atMs: number } | undefined;
-  /** The survey of the current term, while this member leads. */
+  /** The health survey of the current term; undefined unless this member is the leader. */
   #survey: HealthSurvey | undefined;
   #surveyTerm = 0;
   #lastHealth: ClusterHealth | undefined;
@@ -51,7 +52,7 @@ export class Autopilot implements Service {
   #servingSinceMs: number | undefined;
   #lastRefusal: string | undefined;
 
-  /** Without `auth`, peers cannot ask for members to leave. */
+  /** `auth` authenticates `etcd leave` requests on the peer port. If it is undefined, those requests are not served. */
   constructor(member: Member, cluster: MemberCluster, auth: PeerAuth | undefined) {
     this.#auth = auth;
     this.#member = member;
@@ -84,7 +85,7 @@ export class Autopilot implements Service {
     return undefined;
   }
 
-  /** Asks this leader to remove members as soon as that is safe. The caller must have authorized it, and repeats it until they are gone. */
+  /** Asks this leader to remove members once that is safe. The caller must authorize the request, and repeat it until they are gone. */
   askToLeave(ids: readonly bigint[]): void {
     const isNew = ids.some((id) => !this.#leavingMs.has(id));
     for (const id of ids) this.#leavingMs.set(id, this.#member.ports.clock.nowMs());
@@ -143,7 +144,7 @@ export class Autopilot implements Service {
     });
   }
 
-  /** Surveys, decides and acts once. Resolves with the pause before the next round. */
+  /** Runs one round: collects the members' health and takes at most one action. Resolves with the delay in ms before the next round. */
   async #round(survey: HealthSurvey): Promise<number> {
     const { membership, memberId, lifetime, ports } = this.#member;
     const isCurrent = await survey.collect();
@@ -218,7 +219,7 @@ export class Autopilot implements Service {
     this.#failedTransfers.set(id, (this.#failedTransfers.get(id) ?? 0) + 1);
   }
 
-  /** A priority counts only once its member is stable, so that a shutdown does not hand over to one that keeps crashing. */
+  /** Returns a member's priority as the next leader. Until the member is stable it is at most the default, in case it keeps crashing. */
   rankSuccessor(id: bigint): number {
     const member = this.#lastHealth?.members.find((one) => one.id === id);
     if (member === undefined) return defaultPriority;
@@ -226,7 +227,7 @@ export class Autopilot implements Service {
   }
 }
 
-/** Returns whether no action is requested, so that rounds only need to detect a restart with different flags. */
+/** Returns true if all settings and priorities are the defaults and no member is a learner or leaving, so that no action can be due. */
 function isIdle({ members, settings }: ClusterHealth): boolean {
   return (
     isSameSettings(settings, defaultSettings) &&

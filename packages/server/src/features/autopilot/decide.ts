@@ -13,25 +13,25 @@ import { defaultSettings, isSameSettings, periods } from "./settings.ts";
 export interface MemberHealth {
   readonly id: bigint;
   readonly isLearner: boolean;
-  /** How long it has been responding and caught up, without a restart; undefined if it is not healthy now. */
+  /** How long the member has been responding and caught up, without a restart; undefined if it is not healthy now. */
   readonly healthyMs: number | undefined;
-  /** How long it has been running and connected to the leader, also before this term. */
+  /** How long the member has been running and connected to the leader, including time before this term. */
   readonly connectedMs: number;
   /** How long the member has been unreachable; 0 if it is reachable. */
   readonly unreachableMs: number;
   readonly priority: number;
   readonly wantsPromotion: boolean;
-  /** Set for a Go member, which cannot join again by itself. */
+  /** Whether the member runs Go etcd, which cannot rejoin by itself after a removal. */
   readonly isGo?: boolean;
-  /** Whether its removal has been requested. */
+  /** Whether `etcd leave` has requested the member's removal. */
   readonly isLeaving: boolean;
-  /** The settings in its flags; undefined if it did not report them. */
+  /** The autopilot settings in the member's own flags; undefined if it did not report them. */
   readonly flags: AutopilotSettings | undefined;
-  /** Its median WAL fsync latency; undefined if unknown. */
+  /** The member's median WAL fsync latency; undefined if unknown. */
   readonly fsyncMs: number | undefined;
-  /** How long its disk has been much faster than the leader's, as `isMuchSlower` defines it. */
+  /** How long the member's disk has been much faster than the leader's, as `isMuchSlower` defines it. */
   readonly fasterDiskMs: number;
-  /** How many times in a row it was given leadership and did not take or keep it. */
+  /** Number of consecutive leadership transfers to the member that failed, or after which it soon lost leadership. */
   readonly failedTransfers: number;
 }
 
@@ -41,9 +41,9 @@ export interface ClusterHealth {
   readonly members: readonly MemberHealth[];
   /** The settings as the cluster has stored them. */
   readonly settings: AutopilotSettings;
-  /** The size that the cluster was started with, if the leader knows it. */
+  /** The number of voters that the cluster was started with, if the leader knows it. */
   readonly expectedVoters?: number | undefined;
-  /** Whether every member can apply a change of the settings. */
+  /** Whether every member supports the log entry that stores the autopilot settings. */
   readonly canStoreSettings: boolean;
   /** Whether an operator chose this leader within `periods.moveLeaderMs`. */
   readonly isLeaderPinned: boolean;
@@ -57,9 +57,9 @@ export type Action =
 
 /** The thresholds at which leadership is transferred away from a slow disk. */
 const muchSlower = { factor: 4, fsyncMsMin: 20 };
-/** Priority does not return leadership to a disk that is this slow. The gap to `muchSlower` prevents flapping. */
+/** The thresholds at which a member's disk is too slow for it to get leadership by priority. The gap to `muchSlower` prevents flapping. */
 const stillSlower = { factor: 2, fsyncMsMin: 10 };
-/** This many failed transfers to a member do not lengthen its required stable period, because an operator may restart it a few times. */
+/** Number of failed transfers to a member before its required stable period starts to double. It allows for a few manual restarts. */
 const failedTransfersFree = 2;
 
 /** Returns the one action to take now, if any. Call it again only after that action has been applied or has failed. */
@@ -105,7 +105,7 @@ export function pendingSettings(cluster: ClusterHealth): AutopilotSettings | und
   return others.every((flags) => isSameSettings(flags, first)) ? first : undefined;
 }
 
-/** Returns whether one fsync latency is much higher than another. An unknown latency is neither. */
+/** Returns whether `slowMs` is at least `factor` times `fastMs`, and at least `fsyncMsMin`. False if either latency is unknown. */
 export function isMuchSlower(
   [slowMs, fastMs]: readonly [number | undefined, number | undefined],
   { factor, fsyncMsMin } = muchSlower,
@@ -118,7 +118,7 @@ export function isStable(member: MemberHealth): boolean {
   return isHealthyFor(member, stablePeriodMs(member));
 }
 
-/** Removes members on request: unhealthy ones first, because that makes the others' removal safe, and the leader last. */
+/** Returns the next action for members asked to leave. Unhealthy ones go first, which makes the others' removal safe; the leader last. */
 function leave(cluster: ClusterHealth): Action | undefined {
   const voters = votersOf(cluster);
   const leaving = cluster.members.filter(({ isLeaving, id }) => isLeaving && id !== cluster.leaderId);
@@ -132,7 +132,8 @@ function leave(cluster: ClusterHealth): Action | undefined {
 }
 
 /**
- * Promotes a learner. At the target size, an unreachable voter is removed first, or dead voters would pile up until they are half of all.
+ * Returns the action that promotes a ready learner, if any. At the target size, it first removes an unreachable voter, because dead
+ * voters would otherwise accumulate until they are half of all voters.
  * The caller has checked for a healthy majority, which both steps keep.
  */
 function promote(cluster: ClusterHealth): Action | undefined {
@@ -166,7 +167,7 @@ function removeSurplus(cluster: ClusterHealth): Action | undefined {
   return absent && swapOut(absent, `--target-voters is ${targetVoters}`);
 }
 
-/** Removes a voter that the cluster does not need, unless it may only be restarting. */
+/** Returns the action that removes an unreachable voter, or undefined before `periods.swapMs`, because it may only be restarting. */
 function swapOut({ id, unreachableMs }: MemberHealth, why: string): Action | undefined {
   if (unreachableMs < periods.swapMs) return undefined;
 
@@ -201,7 +202,7 @@ function moveLeadership(cluster: ClusterHealth): Action | undefined {
   const byPriority = ({ priority }: MemberHealth) =>
     `its priority is ${priority}, and the leader's is ${leader.priority}`;
   if (leader.priority === 0) {
-    // This leader should not stay for a whole stable period, so a member's uptime before this term counts too.
+    // A leader with priority 0 should hand over soon, so a successor's uptime before this term counts toward its stable period.
     const running = successors.filter((member) => member.connectedMs >= periods.leadershipMs);
     const ready = running.filter((member) => isHealthyFor(member, stablePeriodMs(member) - periods.leadershipMs));
     return transfer(ready, byPriority);

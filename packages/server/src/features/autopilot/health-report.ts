@@ -14,21 +14,21 @@ export const healthSection: ReportSection<HealthReport> = {
 /** One member's view of itself. IDs are hexadecimal, and times are durations, so that clocks need not agree. */
 export interface HealthReport {
   readonly id: string;
-  /** The leader that it follows; "0" if it has none, or is shutting down. */
+  /** The ID of the member's leader; "0" if the member has no leader or is shutting down. */
   readonly leader: string;
   readonly appliedIndex: number;
-  /** The time since it started to serve clients; undefined before that. */
+  /** The time since the member started to serve clients; undefined if it does not serve them yet. */
   readonly servingMs: number | undefined;
   readonly priority: number;
   readonly wantsPromotion: boolean;
   readonly flags: AutopilotSettings;
   readonly fsyncMs: number | undefined;
-  /** The target of the last `move-leader` that it received as the leader, and how long ago that was. */
+  /** The target of the last `move-leader` request that the member received as leader. `movedAgoMs` is the age of that request. */
   readonly movedTo: string | undefined;
   readonly movedAgoMs: number | undefined;
 }
 
-/** Requests a member's report. Resolves with undefined if there is no valid one, or another member responds at its URL. */
+/** Requests a member's report. Resolves with undefined if no valid report arrives, or a different member responds. */
 export async function requestHealthReport(member: Member, id: bigint): Promise<HealthReport | undefined> {
   const { value } = await member.reportOf(id, healthSection);
   return value?.id === formatId(id) ? value : undefined;

@@ -23,10 +23,10 @@ interface Tracked {
   health: ObservedHealth | undefined;
 }
 
-/** A member is caught up if it has applied what was committed this many rounds ago. */
+/** Maximum lag in survey rounds: a member is caught up if it has applied the commit index of this many rounds ago. */
 const lagRoundsMax = 2;
 const reportTimeoutMsMin = 2_000;
-/** A longer gap between two rounds means that the leader itself did not run, and says nothing about the others. */
+/** Maximum time that one round adds to the measured durations. A longer gap means that the leader stalled, not the other members. */
 const roundMsMax = 5_000;
 
 /** Surveys the members in rounds: call `collect`, then `observe`. */
@@ -111,7 +111,7 @@ export class HealthSurvey {
     const { report, health: before } = this.#trackedOf(id);
     const sinceMs = id === memberId ? Number.NEGATIVE_INFINITY : this.#cluster.network.activeSinceMs(id);
     const runningMs = report === undefined ? Number.POSITIVE_INFINITY : (report.servingMs ?? 0);
-    // Bounds the healthy time, so that a restart between two rounds is not missed.
+    // `connectedMs` is the upper bound of `healthyMs`, so that a restart between two rounds is not missed.
     const connectedMs = sinceMs === undefined ? 0 : Math.min(ports.clock.nowMs() - sinceMs, runningMs);
     const isHealthy = id === memberId || (sinceMs !== undefined && this.#isCaughtUp(id, round.match));
     const longer = (durationMs: number | undefined) => (durationMs === undefined ? 0 : durationMs + round.elapsedMs);

@@ -18,7 +18,7 @@ const refusals: ReadonlySet<number> = new Set([statuses.malformed, statuses.deni
 const retryMs = 250;
 /** The timeout of `requestLeave`. It is shorter than the 120 s that the Helm chart gives a pod to stop. */
 const leaveTimeoutMs = 100_000;
-/** Bounds the URLs that other members can make a requester try. */
+/** Maximum number of URLs that `requestLeave` keeps to try, including the leader URLs that other members return. */
 const urlsMax = 64;
 
 /** The member that handles a request to leave, its peer authentication, and the callback that starts the removal. */
@@ -60,11 +60,11 @@ export async function answerLeave(server: LeaveServer, body: Uint8Array): Promis
   return jsonResponse(statuses.waiting, { message });
 }
 
-/** The members that are to leave, and the URLs and token for asking. */
+/** The members to remove, the peer URLs to send the request to, and the join token that authenticates it. */
 export interface LeaveRequest {
-  /** Peer URLs of any members. Some may be unreachable. */
+  /** Peer URLs to which the request may be sent. They can belong to any members, and some may be unreachable. */
   readonly urls: readonly string[];
-  /** Names or peer URLs. One that belongs to no member counts as gone. */
+  /** The names or peer URLs of the members to remove. A value that matches no member counts as already removed. */
   readonly members: readonly string[];
   readonly token: string;
 }
@@ -96,7 +96,7 @@ export async function requestLeave(
   throw new Error(`timed out: ${[...outcomes].map(([url, message]) => `${url}: ${message}`).join("; ")}`);
 }
 
-/** Parses a response. Status 0 means no response, or one from another kind of server or from a starting member. */
+/** Parses a response. Status 0 means that it came from another kind of server or from a member that is starting. */
 function outcomeOf({ status, body }: PeerResponse): { status: number; message: string; leaderUrls: string[] } {
   const { message, leaderUrls } = fieldsOf(body);
   const isKnown = Object.values<number>(statuses).includes(status);

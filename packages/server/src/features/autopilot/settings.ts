@@ -7,17 +7,17 @@ export const defaultSettings: AutopilotSettings = { deadMemberMs: 0, minVoters: 
 /** The priority of a member that sets none, including Go members and earlier releases. */
 export const defaultPriority = 1;
 
-/** The fixed periods of the automatic actions, which the manual states. */
+/** The fixed waiting periods of the automatic actions. The manual documents these values. */
 export const periods = {
-  /** A learner must be healthy for this long before it is promoted. */
+  /** Minimum time for which a learner must be healthy before it is promoted. */
   promotionMs: 5_000,
-  /** A voter must be unreachable for this long before a learner takes its place. */
+  /** Minimum time for which a voter must be unreachable before it is removed as surplus, or to make room for a learner. */
   swapMs: 20_000,
-  /** A member must be healthy for this long before it is given leadership. */
+  /** Minimum time for which a member must be healthy before it is given leadership. */
   leadershipMs: 15_000,
-  /** The limit of that period for a member that keeps losing the leadership it was given. */
+  /** Maximum to which `leadershipMs` grows for a member that keeps losing the leadership it was given. */
   leadershipMsMax: 600_000,
-  /** A leader that an operator chose with `move-leader` stays for this long. */
+  /** Time after an operator's `move-leader` during which leadership is not moved for priority or a slow disk. */
   moveLeaderMs: 600_000,
 } as const;
 

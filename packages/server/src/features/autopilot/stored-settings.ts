@@ -1,4 +1,4 @@
-/** The replicated record of the shared settings. It is written only once a flag differs from its default. */
+/** The replicated record of the cluster-wide autopilot settings. It is written only once a flag differs from its default. */
 
 import { DecodeError } from "@etcd-ts/proto";
 import type { AutopilotSettings } from "../../member/index.ts";

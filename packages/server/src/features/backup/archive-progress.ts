@@ -30,7 +30,7 @@ export class ArchiveProgress {
     return this.restorable === undefined || this.restorable.index < (this.tail?.index ?? 0);
   }
 
-  /** Why the end of the timeline cannot be restored, judged from its listings. */
+  /** A message that explains why the end of the timeline cannot be restored; undefined if it can be. */
   get problem(): string | undefined {
     if (this.restorable === undefined) return "the timeline has no complete snapshot yet";
     return this.isBroken
@@ -38,18 +38,18 @@ export class ArchiveProgress {
       : undefined;
   }
 
-  /** Identifies the oldest and the newest checkpoint, for a heartbeat. */
+  /** The index and time of the oldest and the newest checkpoint, in the text form that a heartbeat carries. */
   get checkpointsSummary(): string {
     return [this.checkpoints[0], this.checkpoints.at(-1)].map((one) => one && `${one.index}@${one.timeMs}`).join(" ");
   }
 
-  /** Returns whether a new heartbeat reports other checkpoints than the last listing found, or a chain that it found broken. */
+  /** Returns whether a new heartbeat calls for a full listing: its checkpoints differ from the listed ones, or `isBroken` is true. */
   isBehind(heartbeat: Heartbeat | undefined): boolean {
     if (heartbeat === undefined || heartbeat === this.#listedFor) return false;
     return heartbeat.checkpoints !== this.checkpointsSummary || this.isBroken;
   }
 
-  /** Lists the segments that were added after the tail. Starts over if the tail has disappeared. */
+  /** Lists the segments that were added after `tail`. Falls back to `readAll` if `tail` no longer exists. */
   async readNewSegments(): Promise<void> {
     const { tail } = this;
     if (tail === undefined) return await this.readAll();
@@ -61,7 +61,7 @@ export class ArchiveProgress {
     if (!hasTail) await this.readAll();
   }
 
-  /** Lists the checkpoints, and starts over if the newest one has changed. */
+  /** Lists the checkpoints again, and calls `readAll` if the newest checkpoint has changed. */
   async readCheckpoints(): Promise<void> {
     const checkpoints = await this.timeline.checkpoints();
     if (checkpoints.at(-1)?.name === this.checkpoints.at(-1)?.name) this.checkpoints = checkpoints;

@@ -4,7 +4,7 @@ import { FakeClock } from "../../../ports/testing/index.ts";
 import { dialectHandlers } from "./dialect-handlers.ts";
 import { type Dialect, InProcessMember } from "./in-process-member.ts";
 
-/** A request in short: `PUT /v2/keys/a`, with parameters for the body and headers. */
+/** The optional body, headers and abort signal that accompany a request line such as `PUT /v2/keys/a`. */
 export interface Asked {
   readonly form?: string;
   readonly json?: unknown;
@@ -48,7 +48,7 @@ export async function askHandler(handler: HttpHandler, line: string, asked: Aske
   });
 }
 
-/** The whole body as text; waits for the end of a stream. */
+/** Returns a response's whole body as text. If the body is a stream, waits for its end. */
 export async function textOf({ body }: HttpResponse): Promise<string> {
   if (typeof body === "string") return body;
   const decoder = new TextDecoder();

@@ -26,7 +26,7 @@ import {
 import { createLegacyHandler, createLegacyPeerHandler, createModules, type LegacyRoute } from "../index.ts";
 import type { Dialect } from "./in-process-member.ts";
 
-/** The member, its auth guard, and the release to emulate. */
+/** The member, its clock, the release to emulate and the allowed CORS origins. */
 export interface DialectOptions {
   readonly member: V2Member;
   readonly clock: Clock;
@@ -34,7 +34,7 @@ export interface DialectOptions {
   readonly cors: readonly string[];
 }
 
-/** The handlers of both ports. */
+/** Returns the HTTP handlers of the client port and the peer port. */
 export function dialectHandlers(options: DialectOptions): { client: HttpHandler; peer: HttpHandler } {
   const { member, dialect, cors } = options;
   const auth = authOf(member);
@@ -62,7 +62,7 @@ export function dialectHandlers(options: DialectOptions): { client: HttpHandler;
   return { client: withDecodablePaths(withAccessControl(clean, access)), peer };
 }
 
-/** Returns users and roles with insecure passwords, for tests. */
+/** Returns a v2 auth store and guard that store passwords unhashed, for tests. */
 function authOf(member: V2Member): V2Auth {
   const passwords: Passwords = {
     hash: (password) => Promise.resolve(`plain:${password}`),
@@ -76,10 +76,10 @@ function modulesOf({ member, clock, dialect, guard }: DialectOptions & { guard: 
   return dialect === "0.2" || dialect === "0.3" ? createModules({ member, clock, guard, generation: dialect }) : [];
 }
 
-/** The JSON gateway was added in etcd 3.0. */
+/** A route that responds to `/v3` with 404, because the JSON gateway did not exist before etcd 3.0. */
 const beforeGateway: HttpRoute = (request) => (request.path === "/v3" ? pageNotFound() : undefined);
 
-/** The route for Raft traffic, which these handlers do not serve. */
+/** A stub of the `/raft` route. It only rejects methods other than POST, and serves no Raft traffic. */
 const peerTraffic: HttpRoute = (request) =>
   request.path === "/raft" ? refuseMethod(request.method, ["POST"]) : undefined;
 

@@ -15,9 +15,12 @@ import {
   type etcdserverpb as wire,
 } from "@etcd-ts/proto";
 
-/** In order: no token; an invalid token; a user without permissions; one with access to `a/1`; one with the prefix `a/`; root. */
+/**
+ * The callers of the matrix, in order: no token, an invalid token, a user without permissions, a user with access to `a/1`, a user
+ * with access to the prefix `a/`, and root.
+ */
 export const accessCallers = ["nobody", "stranger", "plain", "single", "prefix", "root"] as const;
-/** The name of one of these callers. */
+/** The name of a caller in `accessCallers`. */
 export type AccessCaller = (typeof accessCallers)[number];
 
 /**
@@ -219,7 +222,7 @@ const cases = [...reads, ...writes, ...transactions, ...watches, ...leases, ...o
 type PathsOf<Methods> = Methods extends Record<string, { path: infer Path }> ? Path : never;
 type Uncovered = Exclude<PathsOf<(typeof services)[ServiceName]>, (typeof cases)[number]["method"]["path"]>;
 
-/** Covers every method at least once, or does not compile. The last case disables authentication. */
+/** All cases of the matrix. It fails to compile unless every method has a case. The last case disables authentication. */
 export const accessTable: [Uncovered] extends [never] ? readonly AccessCase[] : { needsRow: Uncovered } = cases;
 
 /** Makes a call as root, or anonymously while authentication is disabled. */

@@ -1,4 +1,4 @@
-/** A single member on fakes that serves the v3 API in process, for tests. Password hashing is faked. */
+/** A single member on a `FakeHost` that serves the v3 API in process, for tests. Password hashing is faked. */
 import type { MethodInfo } from "@etcd-ts/proto";
 import { Metadata, type PeerInfo } from "@etcd-ts/wire";
 import type { FullMember } from "../../../features/index.ts";

@@ -2,12 +2,12 @@
 import { ObjectStoreError } from "../../../ports/index.ts";
 import type { ArchivePoint } from "./object-names.ts";
 
-/** The archive is incomplete or inconsistent, or does not contain the requested point. Retrying does not help. */
+/** Thrown if the archive is incomplete or inconsistent, or does not contain the requested point. Retrying does not help. */
 export class ArchiveError extends Error {
   override readonly name: string = "ArchiveError";
 }
 
-/** Entries were never uploaded, because the destination was unavailable for longer than the members kept them. */
+/** Thrown if entries were never uploaded, because the destination was unavailable for longer than the members retained their logs. */
 export class ArchiveGapError extends ArchiveError {
   override readonly name = "ArchiveGapError";
 }

@@ -15,14 +15,14 @@ export interface S3Location {
   /** The URL without its query. */
   readonly url: string;
   readonly bucket: string;
-  /** The start of every object key. It is empty, or ends in `/`. */
+  /** The prefix of every object key. It is empty, or ends in `/`. */
   readonly prefix: string;
   readonly endpoint: string | undefined;
   readonly region: string | undefined;
   readonly forcePathStyle: boolean | undefined;
-  /** The URL of an HTTP proxy, or `env` for that of the environment variables. Default: no proxy. */
+  /** The URL of an HTTP proxy, or `env` to take it from variables such as `HTTPS_PROXY`. Default: no proxy. */
   readonly proxy: string | undefined;
-  /** The server-side encryption that uploads request. Default: that of the bucket. */
+  /** The server-side encryption that uploads request. Default: the bucket's own setting. */
   readonly sse: (typeof sseAlgorithms)[number] | undefined;
   readonly kmsKeyId: string | undefined;
 }

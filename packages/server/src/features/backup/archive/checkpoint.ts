@@ -10,7 +10,7 @@ import { listObjects } from "./list-objects.ts";
 import { type CheckpointInfo, partName, partsFolder } from "./object-names.ts";
 import { readAhead } from "./read-ahead.ts";
 
-/** The timeline that another one was restored or forked from, and the last index and revision that they share. */
+/** A timeline's parent, from which it was restored or forked, and the last index and revision that the two share. */
 export interface TimelineParent {
   readonly timeline: string;
   readonly index: number;
@@ -24,7 +24,7 @@ export interface ApplySettings {
   readonly maxLearners: number;
 }
 
-/** The facts that a checkpoint records in addition to its name and content. */
+/** The metadata that a checkpoint records in addition to its name and content. */
 export interface CheckpointDetails {
   readonly parent: TimelineParent | undefined;
   readonly settings: ApplySettings;
@@ -57,7 +57,7 @@ export async function writeCheckpoint(store: ObjectStore, upload: CheckpointUplo
   }
 
   const manifest: CheckpointManifest = { parent, settings, partCount, contentBytes };
-  // Another member that took over in the meantime deletes parts that have no manifest.
+  // Check that all parts still exist: if another member has taken over the backup, it deletes parts that have no manifest.
   await checkParts(store, { name, partCount });
   await store.put(name, encodeHeader(manifest));
 }
@@ -76,7 +76,7 @@ async function* inParts(content: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
   if (size > 0) yield joined(chunks);
 }
 
-/** Throws an `ArchiveError` that names the first part of a checkpoint that is not listed. */
+/** Checks that all parts of a checkpoint exist. Throws an `ArchiveError` that names the first missing part. */
 export async function checkParts(
   store: ObjectStore,
   { name, partCount }: { readonly name: string; readonly partCount: number },

@@ -58,7 +58,7 @@ async function overviewOf(timeline: Timeline): Promise<TimelineOverview | undefi
   return { timeline, checkpoints, end, completeAtMs, heartbeat, ...origin };
 }
 
-/** Derives a heartbeat's information from a manifest. Only a reader without a key can detect that the timeline is encrypted. */
+/** Reads `parent` and `isEncrypted` from a manifest when no heartbeat has them. Encryption is detected only by a `wrongKey` failure. */
 async function originIn(timeline: Timeline, checkpoint: CheckpointInfo | undefined) {
   try {
     return { parent: checkpoint && (await timeline.manifest(checkpoint)).parent, isEncrypted: false };
@@ -94,7 +94,7 @@ function describeStanding(one: TimelineOverview, all: readonly TimelineOverview[
   return `${standingOf(one, all)}${origin}, complete until ${new Date(one.completeAtMs).toISOString()}`;
 }
 
-/** Returns warnings for the user of a timeline. `isDefault` means that the user did not select it by name. */
+/** Returns warnings that the chosen timeline may be incomplete or the wrong one. `isDefault` is true if `--timeline` was not given. */
 export function doubtsAbout(
   chosen: TimelineOverview,
   { all, isDefault }: { readonly all: readonly TimelineOverview[]; readonly isDefault: boolean },

@@ -1,4 +1,4 @@
-/** Relates an archive to a running cluster. Equal revision numbers mean nothing: a clone or another cluster has them too. */
+/** Finds the timeline that holds a running cluster's history. Revisions cannot identify it, because other clusters have the same ones. */
 import { ArchiveError } from "./archive-error.ts";
 import { chooseTimeline } from "./choose-timeline.ts";
 import type { TimelineOverview } from "./lineage.ts";
@@ -10,7 +10,7 @@ export interface ClusterIdentity {
   readonly timeline: string | undefined;
 }
 
-/** The archive, or the chosen timeline, does not hold the history of the cluster. */
+/** Thrown if the archive, or the chosen timeline, does not hold the history of the cluster. */
 class UnrelatedArchiveError extends ArchiveError {
   override readonly name = "UnrelatedArchiveError";
 }
@@ -47,7 +47,7 @@ export function timelineOfCluster(all: readonly TimelineOverview[], { cluster, r
   );
 }
 
-/** Returns a timeline and those of its ancestors that it left at or after a revision. */
+/** Returns `start` and each ancestor that shares its history up to `revision`, because the fork happened at or after that revision. */
 function sharingRevision(
   start: TimelineOverview,
   { all, revision }: { readonly all: readonly TimelineOverview[]; readonly revision: number },
