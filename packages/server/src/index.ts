@@ -1,5 +1,6 @@
 /**
- * The parts of a member that other packages may use, to run one on ports of their own. The fakes are in `@etcd-ts/server/testing`.
+ * The parts of a member that other packages may use, to run a member with their own implementations of the ports.
+ * The fakes are in `@etcd-ts/server/testing`.
  */
 import type { FullMember } from "./features/index.ts";
 import { Member as MemberClass } from "./member/index.ts";

@@ -95,7 +95,7 @@ async function runCommandLine(words: readonly string[], pod?: PodConfig): Promis
   process.exitCode = parsed.exitCode;
 }
 
-/** Runs the server until it is stopped; resolves when clients are served. */
+/** Starts the server, and resolves once it serves clients. The server then runs until it is stopped. */
 async function run(parsed: { config: ServerConfig; warnings: readonly string[] }, inPod?: PodConfig): Promise<void> {
   let { config } = parsed;
   const log = openLog(config.log);
@@ -165,7 +165,7 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
   clock.setTimer(settledMs, () => (process as EventEmitter).emit("settled"));
 }
 
-/** Makes the memory of the process follow its load. `memory` is undefined with `--memory-limit off`. */
+/** Starts to release memory and to resize V8's young generation according to the load. `memory` is undefined with `--memory-limit off`. */
 function fitMemoryToLoad(clock: NodeClock, memory: ReturnType<typeof openProcessMemory>): void {
   if (memory === undefined) return;
 
@@ -181,7 +181,7 @@ function exitAfterFailedStart(log: PinoLogger, error: unknown): never {
   process.exit(1);
 }
 
-/** Opens or reads the files that a member first needs long after its start, so that an upgrade may remove them while it runs. */
+/** Loads the installed files that a member would otherwise open much later, so that an upgrade can delete them while it runs. */
 function retainInstallation(): void {
   retainNativeLibraries();
   installedPage.load();
@@ -207,7 +207,7 @@ function openMetrics(config: ServerConfig): PromMetrics {
   return metrics;
 }
 
-/** Opens the log's outputs; on failure, prints the reason to stderr and exits with status 1. */
+/** Opens the log's outputs; on failure, prints the reason to stderr, sets the exit code to 1 and returns undefined. */
 function openLog(options: ServerConfig["log"]): PinoLogger | undefined {
   try {
     return new PinoLogger(options);
@@ -293,7 +293,7 @@ function stopOnSignals(log: PinoLogger, onStop: () => void): void {
   }
 }
 
-/** Returns an error's message followed by that of its cause, unless it already includes it. */
+/** Returns an error's message followed by that of its cause, unless the first message already contains the second. */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const cause = error.cause === undefined ? "" : reasonOf(error.cause);

@@ -20,14 +20,14 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-/** Returns the smallest byte string above `bytes`, which has one zero byte more, in a new array. */
+/** Returns the smallest byte string that sorts after `bytes`: a copy with a zero byte appended. */
 export function successor(bytes: Uint8Array): Uint8Array {
   const next = new Uint8Array(bytes.length + 1);
   next.set(bytes);
   return next;
 }
 
-/** Returns all parts one after another in a new array. */
+/** Concatenates the parts into a new array. */
 export function joined(parts: readonly Uint8Array[]): Uint8Array {
   const whole = new Uint8Array(parts.reduce((size, part) => size + part.length, 0));
   let at = 0;

@@ -1,6 +1,6 @@
 /** A doubly linked list. A removed entry is unlinked from its neighbours, so that it keeps nothing else in memory. */
 
-/** The fields of an entry that belong to its chain. */
+/** The link fields that a `Chain` maintains in its entries. */
 export interface Linked<Entry> {
   older?: Entry | undefined;
   newer?: Entry | undefined;

@@ -6,18 +6,18 @@
  *   from µs on  0  1  2  3  4  5  6  7  8   10  12  …
  */
 
-/** Number of steps that durations are counted in. */
+/** Number of histogram buckets, which are called steps here. */
 export const durationSteps = 120;
 const microsecondsMax = 2 ** 31 - 1;
 
 /** A histogram of durations. Recording one costs a few instructions. */
 export class DurationCounts {
-  /** Durations in each step since the beginning. */
+  /** The number of durations recorded in each step. It is never reset. */
   readonly counts = new Float64Array(durationSteps);
   /** The number of durations in all steps. */
   total = 0;
 
-  /** Counts one duration. Longer ones count as half an hour. */
+  /** Counts one duration. Durations are capped at `microsecondsMax`, about 36 minutes. */
   add(seconds: number): void {
     this.counts[stepOf(Math.min(seconds * 1e6, microsecondsMax) | 0)]!++;
     this.total++;
@@ -30,7 +30,7 @@ function stepOf(microseconds: number): number {
   return (doublings - 1) * 4 + ((microseconds >>> (doublings - 2)) & 3);
 }
 
-/** Returns the microseconds at which a step begins. */
+/** Returns the lower bound of a step, in microseconds. */
 function startOf(step: number): number {
   return step < 4 ? step : (4 + (step & 3)) * 2 ** ((step >> 2) - 1);
 }

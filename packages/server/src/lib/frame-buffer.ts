@@ -13,7 +13,7 @@ export class FrameBuffer {
     return this.#length;
   }
 
-  /** Adds bytes that have arrived; the chunk is kept. */
+  /** Appends a chunk without copying it. */
   push(chunk: Uint8Array): void {
     if (chunk.length === 0) return;
     this.#chunks.push(chunk);

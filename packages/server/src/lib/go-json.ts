@@ -3,7 +3,7 @@
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are the characters JSON must escape.
 const needsEscape = /["\\\u0000-\u001f<>&\u2028\u2029\ud800-\udfff]/;
 
-/** ASCII from the space to the tilde, without what JSON or Go escapes. */
+/** Matches a text of only printable ASCII characters that neither JSON nor Go escapes. */
 const plain = /^[ !#-%'-;=?-[\]-~]*$/;
 
 /** Returns whether a text is ASCII and needs no escaping in JSON. */

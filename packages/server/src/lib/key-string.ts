@@ -3,10 +3,10 @@
  * byte a character in V8, and compare with `<` exactly as etcd orders the bytes. They are never shown or decoded as text.
  */
 
-/** `String.fromCharCode` takes one argument per character, and the stack size limits the number of arguments. */
+/** Maximum bytes per call of `String.fromCharCode`. Each byte is one argument, and the stack size limits the number of arguments. */
 const chunkBytes = 4096;
 
-/** Returns the string for these bytes; the array is not kept. */
+/** Returns a string with one character per byte. It keeps no reference to the array. */
 export function keyString(bytes: Uint8Array): string {
   if (bytes.length <= chunkBytes) return String.fromCharCode.apply(null, bytes as unknown as number[]);
   let text = "";

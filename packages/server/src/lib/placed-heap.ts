@@ -24,7 +24,7 @@ export class PlacedHeap<T extends HeapItem> {
     return this.#items.length;
   }
 
-  /** Returns the first item and leaves it in the heap. */
+  /** Returns the smallest item without removing it. */
   first(): T | undefined {
     return this.#items[0];
   }

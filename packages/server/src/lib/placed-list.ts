@@ -12,7 +12,7 @@ export interface ListItem {
   listPlace: number;
 }
 
-/** The list; an item is in at most one, at most once. */
+/** An unordered list with removal in constant time. An item is in at most one list, at most once. */
 export class PlacedList<T extends ListItem> {
   readonly #items: T[] = [];
 

@@ -4,12 +4,12 @@ import { prefixEnd } from "@etcd-ts/proto";
 /** Returns whether `bytes` begins with `prefix`. */
 export function hasPrefix(bytes: Uint8Array, prefix: Uint8Array): boolean {
   if (prefix.length > bytes.length) return false;
-  // Backward, because keys that are compared mostly share their beginning.
+  // Compare from the end, because the keys that are compared usually share their first bytes.
   for (let at = prefix.length - 1; at >= 0; at--) if (bytes[at] !== prefix[at]) return false;
   return true;
 }
 
-/** Returns the range of the keys that begin with a prefix; it has no end if no key sorts after them. No key is empty. */
+/** Returns the range of the keys that begin with a prefix; `end` is undefined if no key sorts after them. */
 export function prefixRange(prefix: Uint8Array): { start: Uint8Array; end: Uint8Array | undefined } {
   const { key: start, rangeEnd } = keysBelow(prefix);
   return { start, end: rangeEnd.at(-1) === 0 ? undefined : rangeEnd };

@@ -6,7 +6,7 @@
 import { assert } from "./assert.ts";
 import { Chain, type Linked } from "./chain.ts";
 
-/** The fields of an entry that belong to this map. */
+/** The ID of an entry, and the link fields that a `QueueMap` maintains in it. */
 export interface Queued<Entry> extends Linked<Entry> {
   readonly id: bigint;
   /** The next entry in the same hash bucket, whose ID has the same low bits. */

@@ -1,10 +1,10 @@
-/** Recognizes errors that mean a lack of disk space, file descriptors or memory: conditions that pass, and that an operator can fix. */
+/** Recognizes errors that mean a lack of disk space, file descriptors or memory: temporary conditions that an operator can fix. */
 
 const noSpace = "no space left on device";
 const noDescriptors = "too many open files";
 const noMemory = "cannot allocate memory";
 
-/** Shortages keyed by an error's `code`, which is a name in Node and a number in native libraries. */
+/** Map from an error's `code` to the system's text for it. The code is a name in Node and a number in native libraries. */
 const shortages = new Map<unknown, string>([
   ["ENOSPC", noSpace],
   [28, noSpace],
@@ -24,7 +24,7 @@ export function shortageOf(error: unknown): string | undefined {
   for (let depth = 0; depth < causeDepthMax && cause instanceof Error; depth++) {
     const known = shortages.get((cause as { code?: unknown }).code);
     if (known !== undefined) return known;
-    // Some native calls give only the system's text. Node 26 ends its error for an unreadable package.json with it.
+    // Some native calls give only the system's text. Node 26 ends its error for an unreadable package.json with that text.
     const text = /(?:^|: )([^:]*?)\.?$/.exec(cause.message.slice(-64).toLowerCase())?.[1] ?? "";
     if ([noSpace, noDescriptors, noMemory].includes(text)) return text;
     // V8 gives a failed allocation no code.

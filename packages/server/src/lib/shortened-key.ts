@@ -3,7 +3,8 @@
 const numberBytes = 8;
 
 /**
- * Returns the name itself if it fits and is free. Otherwise returns its first `bytesMax` bytes, with the last eight replaced by the
+ * Returns the name itself if it is shorter than `bytesMax`, or exactly that long and not taken.
+ * Otherwise returns its first `bytesMax` bytes, with the last eight replaced by the
  * lowest number that makes the key free.
  */
 export function shortenedKey(

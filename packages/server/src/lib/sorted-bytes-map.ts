@@ -17,11 +17,11 @@ interface Chunk<V> {
   values: V[];
 }
 
-/** The map; entries are visited in key order by `scan`. */
+/** A map with byte strings as keys, whose entries `scan` visits in key order. */
 export class SortedBytesMap<V> {
   #chunks: Chunk<V>[] = [];
   #size = 0;
-  /** The owner mark of the chunks that no other map shares. */
+  /** The value of `Chunk.owner` in the chunks that this map shares with no other map. */
   #mark = {};
 
   get size(): number {
@@ -101,7 +101,7 @@ export class SortedBytesMap<V> {
     }
   }
 
-  /** The index of the only chunk that may hold the key. */
+  /** Returns the index of the only chunk that may hold the key. */
   #chunkOf(key: Uint8Array): number {
     let low = 0;
     let high = this.#chunks.length - 1;

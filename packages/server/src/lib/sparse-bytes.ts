@@ -64,7 +64,7 @@ export class SparseBytes {
     return bytes;
   }
 
-  /** Numbers of the pages that hold something at or after `position`. */
+  /** Returns the numbers of the allocated pages in ascending order, starting at the page that contains `position`. */
   pagesFrom(position: number): number[] {
     const first = Math.floor(position / pageBytes);
     return [...this.#pages.keys()].filter((number) => number >= first).sort((a, b) => a - b);

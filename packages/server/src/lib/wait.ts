@@ -1,6 +1,6 @@
 /**
- * Waiting on a clock, so that simulated time passes for it too. The parameters are the methods of the port `Clock` that are
- * needed, since nothing in lib/ knows the ports.
+ * Waiting through an injected clock, so that it also works in simulated time. Each `clock` parameter lists the `Clock` methods that are
+ * needed, because lib/ does not import from ports/.
  */
 
 /** Resolves after `delayMs` milliseconds of the clock, or a little later. */

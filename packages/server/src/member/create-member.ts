@@ -1,5 +1,5 @@
 /**
- * Builds a member from its parts, each complete before the next one gets it: local state, log, request path, cluster, lifecycle.
+ * Builds a member from its parts, passing each finished part to the next: local state, log, request path, cluster, lifecycle.
  * An earlier part reaches a later one only through events, `Services` or the `LogConsumer`. Nothing runs before `Member.run`.
  */
 

@@ -68,7 +68,7 @@ export class Lifecycle {
     const { lifetime, services, state, commitScheduler } = core.local;
     if (lifetime.isStopping) return;
 
-    // The transfer needs a member that still serves.
+    // Hand over before setting `isStopping`, because a leadership transfer needs a member that still serves.
     await this.handOver();
     lifetime.isStopping = true;
     this.#ticker?.cancel();

@@ -1,4 +1,4 @@
-/** The first part of a member: everything that exists without a log or peers. All other parts are built on it. */
+/** The part of a member that is created first: everything that needs neither a log nor peers. All other parts are built on it. */
 
 import type { DirectoryLock } from "../ports/index.ts";
 import { UsageScanner } from "../state/quota/index.ts";

@@ -5,7 +5,7 @@ import type { LeaderView, OpenedLog } from "./replicated-log.ts";
 import type { RequestPath } from "./requests/request-path.ts";
 import type { MemberState } from "./start/member-state.ts";
 
-/** The parts that a component needs to propose and read. One that does neither takes only `LocalState`. */
+/** The parts that a component needs to propose and read. A component that does neither takes only `LocalState`. */
 export interface MemberCore {
   readonly local: LocalState;
   readonly log: OpenedLog;

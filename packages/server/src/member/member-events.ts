@@ -4,12 +4,12 @@ import type { ReadonlyMember } from "../state/membership/index.ts";
 
 /** A change of the cluster that no client requested. */
 export interface AutomaticAction {
-  /** Its name, such as `promote`. */
+  /** The name of the action, such as `promote`. */
   readonly action: string;
-  /** The member that it concerns, if any. */
+  /** The ID of the member that the action concerns, if any. */
   readonly memberId?: bigint | undefined;
   readonly reason: string;
-  /** Set if it failed. After a timeout, it may still take effect. */
+  /** The error, if the action failed. After a timeout, the action may still take effect. */
   readonly error?: Error | undefined;
 }
 
@@ -42,7 +42,7 @@ export class MemberEvents {
   readonly snapshotNeeded = new MemberEvent<Message>();
   /** The backend has committed its staged writes. */
   readonly backendCommitted = new MemberEvent();
-  /** Entries were applied in this turn. The state is that after the last one. */
+  /** Entries were applied in this turn. Listeners see the state after the last entry. */
   readonly entriesApplied = new MemberEvent<readonly Entry[]>();
   /** An empty entry was applied, so earlier proposals that have not been applied are lost. */
   readonly emptyEntryApplied = new MemberEvent();
@@ -50,9 +50,12 @@ export class MemberEvents {
   readonly membersChanged = new MemberEvent<readonly ReadonlyMember[]>();
   /** This member has taken an automatic action. Only `recordAction` emits it. */
   readonly acted = new MemberEvent<AutomaticAction>();
-  /** The cluster has continued without this member's data, so it must stop and wait for an operator. `loses` is the cost of a rejoin. */
+  /**
+   * The cluster has continued without this member's data, so the member must stop and wait for an operator.
+   * `loses` describes what a rejoin would discard.
+   */
   readonly superseded = new MemberEvent<{ code: string; reason: string; loses: string; mayKeepData: boolean }>();
-  /** A heartbeat interval has passed. It is for code outside the member, whose own timer would outlive it. */
+  /** A heartbeat interval has passed. Code outside the member uses this event, because a timer would outlive the member. */
   readonly ticked = new MemberEvent();
   /** The WAL, the backend or an entry has failed, and the member must stop serving. */
   readonly failed = new MemberEvent<Error>();

@@ -142,7 +142,7 @@ function createDiskTimes(metrics: Metrics) {
 /** The member's metrics that are updated when events occur. */
 export type MemberCounters = ReturnType<typeof createCounters>;
 
-/** Returns the lookup of an action's counter. The leader's actions start at 0, so that `increase()` sees the first one. */
+/** Returns a function that looks up an action's counter. Those of the leader's actions start at 0, so `increase()` sees the first. */
 function declareAutomaticActions(metrics: Metrics) {
   const counterOf = (action: string, result: "ok" | "failed") =>
     metrics.counter({

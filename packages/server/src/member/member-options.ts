@@ -46,24 +46,24 @@ export interface MemberPorts {
   readonly memory?: ProcessMemory | undefined;
 }
 
-/** The ports that a member needs with either kind of log, and the extensions of its state. */
+/** The ports that a member needs with both Raft and a PostgreSQL journal, and the extensions of its state. */
 export interface LocalPorts extends Omit<MemberPorts, "openNetwork" | "peerClient" | "discovery" | "dns"> {
   readonly extensions: readonly Extension[];
 }
 
-/** The settings of the leader's automatic actions that all members share. Their flags only propose the replicated values. */
+/** The cluster-wide settings of the leader's automatic actions. They are replicated, so a member's flags only propose values. */
 export interface AutopilotSettings {
   /** How long a member must be unreachable before it is removed; 0 never removes one. */
   readonly deadMemberMs: number;
-  /** No dead voter is removed if fewer voters than this would remain. */
+  /** Minimum number of voters that must remain after a dead voter is removed. */
   readonly minVoters: number;
-  /** If set, no learner is promoted beyond this number of voters. */
+  /** Maximum number of voters up to which learners are promoted. If absent, there is no limit. */
   readonly targetVoters?: number;
   /** How long the leader's disk must be much slower than a follower's before leadership moves; 0 never moves it. */
   readonly slowDiskMs: number;
 }
 
-/** The generation that a forced start begins, and how much of the log it keeps. */
+/** The generation that `--force-new-cluster` begins, and how much of the log it keeps. */
 export interface RecoveryTerms extends Pick<Generation, "id" | "loss"> {
   /** Whether to keep the entries that are not known to be committed, whatever the number of voters. */
   readonly keepsWholeLog: boolean;
@@ -88,14 +88,14 @@ export interface MemberOptions {
   readonly initialElectionTickAdvance?: boolean;
   /** Whether to remove all other members at startup: see force-new-cluster.ts. */
   readonly forceNewCluster?: boolean;
-  /** How `forceNewCluster` proceeds, if a check before the start has decided that. */
+  /** The parameters of `forceNewCluster`, if a check before the start has chosen them. */
   readonly recovery?: RecoveryTerms | undefined;
   readonly strictReconfigCheck: boolean;
-  /** Leadership moves to the healthy voter with the highest priority; 0 leads only if no other can. Default: 1. */
+  /** This member's priority as leader. The healthy voter with the highest leads; 0 leads only if no other voter can. Default: 1. */
   readonly leaderPriority?: number;
   /** Whether the leader should promote this member, while it is a learner. */
   readonly wantsPromotion?: boolean;
-  /** The size that the cluster was started with, if known. Below it, a learner is promoted without replacing a voter. */
+  /** The cluster's initial number of voters, if known. While there are fewer, a learner is promoted without replacing a voter. */
   readonly expectedVoters?: number | undefined;
   readonly autopilot?: AutopilotSettings;
   readonly snapshotCount: number;
@@ -111,7 +111,7 @@ export interface MemberOptions {
   readonly maxLearners: number;
   readonly watchProgressNotifyIntervalMs: number;
   readonly compactionBatchLimit: number;
-  /** Keys that one slice of a large entry deletes. Only tests set it. */
+  /** Maximum number of keys that applying an entry reads or deletes before it yields. Only tests set it. */
   readonly applySliceKeys?: number;
   readonly compactionSleepMs: number;
   readonly autoCompaction: AutoCompactionPolicy;

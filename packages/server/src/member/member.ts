@@ -1,5 +1,5 @@
 /**
- * A member as features and APIs use it: its finished parts, with short names for what many of them need. It has no state of its own.
+ * The facade through which features and APIs use a member: its parts, and shortcuts to their common fields. It has no state of its own.
  * `create-member.ts` builds the parts, and the components in this folder take those instead of a `Member`.
  */
 
@@ -46,7 +46,7 @@ export interface MemberParts {
   readonly commitMonitor: CommitMonitor;
 }
 
-/** A cluster member. Methods without a comment are those of the same name in `RequestPath` or `Lifecycle`. */
+/** A cluster member. Methods without a comment delegate to the method of the same name in `RequestPath` or `Lifecycle`. */
 export class Member implements MemberCore {
   readonly local: LocalState;
   readonly log: OpenedLog;
@@ -164,7 +164,7 @@ export class Member implements MemberCore {
     return this.local.services.isReadOnly;
   }
 
-  /** The key prefixes of the records of extensions that snapshot files carry. */
+  /** The key prefixes of the extension records that are included in snapshot files. */
   get snapshotPrefixes(): readonly string[] {
     return snapshotPrefixesOf(this.ports.extensions);
   }

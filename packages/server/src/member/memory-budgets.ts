@@ -4,21 +4,21 @@ const waitingBytesMax = 256 * 1024 * 1024;
 
 /** Buffer size limits derived from a memory limit, in bytes. */
 export interface MemoryBudgets {
-  /** Unsent responses and watch events, and incomplete requests, of all client connections. */
+  /** Maximum total size of the unsent responses and watch events, and the incomplete requests, of all client connections. */
   readonly connectionBytes: number;
-  /** Responses that must be built in memory before they are sent. */
+  /** Maximum total size of the responses that must be built in memory before they are sent. */
   readonly responseBytes: number;
-  /** Proposals that are not applied yet. Each is copied several times on its way. */
+  /** Maximum total size of the proposals that are not applied yet. Each is copied several times before it is applied. */
   readonly proposalBytes: number;
-  /** Large requests that are being received, on all client connections. */
+  /** Maximum total size of the large requests that are being received, on all client connections. */
   readonly uploadBytes: number;
-  /** Requests that wait for memory or for a rate limit. */
+  /** Maximum total size of the requests that wait for memory or for a rate limit. */
   readonly waitingBytes: number;
-  /** Uncommitted backend writes. Exceeding this size triggers an immediate backend commit. */
+  /** Maximum total size of uncommitted backend writes. Exceeding it triggers an immediate backend commit. */
   readonly stagedBytes: number;
-  /** Applied entries in the in-memory Raft log. */
+  /** Maximum total size of the applied entries in the in-memory Raft log. */
   readonly logBytes: number;
-  /** Entries in the WAL after the last Raft snapshot, which a restart reads into memory. */
+  /** Maximum total size of the entries in the WAL after the last Raft snapshot, which a restart reads into memory. */
   readonly replayBytes: number;
 }
 

@@ -33,7 +33,7 @@ export interface LogConsumer {
   installSnapshot(snapshot: Snapshot, hardState: HardState): Promise<void>;
   /** Returns whether clients are waiting for proposals of this member. The log then applies entries before it blocks on an fsync. */
   hasPendingProposals(): boolean;
-  /** Submits queued proposals again. A log that has refused a batch for lack of room calls it when it may have room. */
+  /** Submits queued proposals again. A log that has refused a batch for lack of room calls this method when it may have room again. */
   retryProposals?(): void;
 }
 
@@ -55,8 +55,8 @@ export interface ReplicatedLog {
   /** Whether this member stores entries that it has not applied yet, committed or not. Absent if it stores no log. */
   readonly hasUnapplied?: boolean;
   /**
-   * Must run `applyRest`, which continues a batch after `LogConsumer.paused`. Present if the log can only record its position after whole
-   * batches, which a member therefore completes before it stops.
+   * Runs `applyRest`, which continues a batch after `LogConsumer.paused`. Present only if the log can record its position only after
+   * whole batches. A member with such a log completes the current batch before it stops.
    */
   resumeBatch?(applyRest: () => void): void;
   /** Sets the consumer. Call it once, before the log is used. */
@@ -65,12 +65,12 @@ export interface ReplicatedLog {
    * Proposes consecutive entries, all or none, and takes ownership of the buffers. An accepted proposal can still be lost, for
    * example in a leader change: only `LogConsumer.apply` proves a commit. With a `submission`, the log recovers it where that is safe.
    *
-   * `term` marks entries of a leader's task, proposed by the leader of that term. They never take effect after a later term has begun.
+   * `term` is set for entries that the leader of that term proposes for its own tasks. They never take effect once a later term has begun.
    */
   propose(batch: readonly Uint8Array[], term?: number, submission?: Submission): ProposeResult;
   /** Runs `propose` when the log is ready for its next batch, normally at the end of this event-loop turn. */
   withNextBatch(propose: () => void): void;
-  /** Counts a proposal that a callback of `withNextBatch` will make. Absent if the log does not size its batches by that. */
+  /** Counts a proposal that a callback of `withNextBatch` will make. Absent if the log does not size its batches by this count. */
   countProposal?(): void;
   /**
    * Requests an index that covers every entry committed before this call. The result reaches `LogConsumer.confirmReads` with the

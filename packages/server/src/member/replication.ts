@@ -24,12 +24,12 @@ import type { LogConsumer, OpenedLog } from "./replicated-log.ts";
 /** Carries requests between members that have no peer ports. */
 export interface PeerRelay extends Pick<PeerNetwork, "request"> {
   /**
-   * Sets the handler for requests that the member does not handle itself. It returns undefined for unknown requests.
+   * Sets the handler for requests that the member does not handle itself. The handler returns undefined for unknown requests.
    */
   serve(handler: (request: PeerRequest) => PeerResponse | undefined): void;
 }
 
-/** The operations that involve other members, as the APIs use them. One that the log does not support resolves with an error. */
+/** The operations that involve other members, as the APIs use them. An operation that the log does not support resolves with an error. */
 export interface ClusterOperations {
   readonly changes: Pick<MembershipChanges, "add" | "addLearner" | "remove" | "update" | "promote">;
   readonly leases: Pick<LeaseCalls, "renew" | "timeToLive">;
@@ -40,11 +40,11 @@ export interface ClusterOperations {
     Partial<Pick<Isolation, "hasAuthChange">>;
   /** Controls the witness of a Raft cluster; absent on a journal. */
   readonly witness?: WitnessLink;
-  /** Absent if members reach each other at their peer URLs. */
+  /** The relay for requests between members. Absent if members reach each other at their peer URLs. */
   readonly relay?: PeerRelay;
   /** Sets the handler that sees each request of a peer first. */
   serve(handler: (request: PeerRequest) => Promise<PeerResponse> | undefined): void;
-  /** Returns the median latency of this member's last WAL fsyncs, if there were enough. Absent if it has no WAL. */
+  /** Returns the median latency of this member's last WAL fsyncs, if there are enough samples. Absent if the member has no WAL. */
   fsyncMs?(): number | undefined;
   /** Returns whether a WAL write is in progress. Absent if this member has no WAL. */
   isWritingLog?(): boolean;

@@ -26,7 +26,7 @@ export interface Service {
   beforeEntry?(): Promise<void> | undefined;
   /** Ranks a voter as this leader's successor; higher is better. At most one service has this hook. */
   rankSuccessor?(id: bigint): number;
-  /** True while the cluster takes its data from elsewhere. Emit `readOnlyChanged` when it changes. */
+  /** True while the cluster takes its data from elsewhere, as a replica does. Emit `readOnlyChanged` when it changes. */
   readonly isReadOnly?: boolean;
 }
 
@@ -81,7 +81,7 @@ export class Services {
     return undefined;
   }
 
-  /** Returns the first work that must finish before the next entry is applied. Call it again after that work. */
+  /** Returns the promise of the first service that has work to finish before the next entry is applied. Call it again afterwards. */
   beforeEntry(): Promise<void> | undefined {
     for (const service of this.#entryGates) {
       const work = service.beforeEntry?.();

@@ -1,6 +1,6 @@
 /**
- * Encodes runs of log entries for append streams, each run once for all followers. A leader sends followers that keep up
- * the same entries one after the other, so the last runs are kept: entries never change, and a run is known by its first
+ * Encodes runs (consecutive log entries) for append streams, once for all followers. A leader sends the same entries to each
+ * up-to-date follower in turn, so the most recent runs are cached. Entries never change, so a run is identified by its first
  * entry and its length.
  */
 import { allocateBytes, raftpb } from "@etcd-ts/proto";
@@ -20,7 +20,7 @@ interface Run {
 
 const noEntries = Uint8Array.of(entriesFrame, 0, 0, 0, 0, 0, 0, 0, 0);
 
-/** Shared by all append streams of a member. */
+/** Encodes and caches entries frames. All append streams of a member share one instance. */
 export class EntriesEncoder {
   readonly #runs: Run[] = [];
   #next = 0;

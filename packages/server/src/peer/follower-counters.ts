@@ -2,7 +2,7 @@
  * A leader's statistics for one follower: acknowledged appends, appends that could not be sent, and response latency.
  * An append counts as acknowledged when the follower reports that it has its last entry.
  *
- * Bound: at most `timedMax` in-flight appends are timed; further ones are only counted.
+ * Bound: at most `timedMax` in-flight appends are tracked; further ones are neither timed nor counted as acknowledged.
  */
 import type { Message } from "@etcd-ts/raft";
 import type { FollowerStats } from "../ports/index.ts";

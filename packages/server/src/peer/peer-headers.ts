@@ -18,9 +18,9 @@ export const minClusterVersion = "3.0.0";
 /** The version assumed for a member that does not send one. */
 const oldestVersion = "2.0.0";
 
-/** Lists the kinds of extension requests that a member can apply. */
+/** The header that lists the kinds of extension requests that a member can apply. */
 const extensionsHeader = "x-server-extensions";
-/** Present if a member supports numbered forwards. */
+/** The header that a member sends if it supports forwarded proposals with sequence numbers (ADR 0035). */
 const forwardsHeader = "x-server-forwards";
 const ownExtensions = { [extensionsHeader]: extensionKinds.join(","), [forwardsHeader]: "1" };
 
@@ -60,7 +60,7 @@ function senderHeaders(self: PeerIdentity): Record<string, string> {
   return headers;
 }
 
-/** Returns the first refusal of this member's guards. `dialedId` stands in for a responder that does not name itself. */
+/** Returns the first reason for which one of `self.guards` rejects a peer. `dialedId` is the peer's ID if `headers` name no sender. */
 export function guardRefusal(
   headers: LinkHeaders,
   self: PeerIdentity,
@@ -101,7 +101,7 @@ export function textResponse(self: PeerIdentity, status: number, text: string): 
   return { status, headers, body: new TextEncoder().encode(`${text}\n`) };
 }
 
-/** A response without a body. */
+/** Returns a response with the standard headers and no body. */
 export function emptyResponse(self: PeerIdentity, status: number): LinkResponse {
   return { status, headers: responseHeaders(self), body: new Uint8Array(0) };
 }

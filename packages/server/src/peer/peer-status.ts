@@ -7,7 +7,7 @@ import type { Clock, Logger } from "../ports/index.ts";
 import { formatId } from "../state/membership/index.ts";
 import type { PeerMetrics } from "./peer-metrics.ts";
 
-/** Dependencies of the status: a clock, a log, and the receiver of changes. */
+/** Dependencies of `PeerStatus`: a clock, a logger, and the peer's metrics and ID. */
 export interface PeerStatusParts {
   readonly clock: Clock;
   readonly log: Logger;

@@ -29,7 +29,7 @@ import { streamSilenceMs } from "./stream-reader.ts";
 import type { StreamWriter } from "./stream-writer.ts";
 
 const requestTimeoutMs = 5_000;
-/** At this many peers, no more are added from request headers. */
+/** The number of peers at which unknown senders of requests are no longer added as peers. */
 const peersMax = 64;
 
 /** Dependencies of the transport, and the identity of this member. */
@@ -45,7 +45,7 @@ export interface PeerTransportParts {
 export class PeerTransport implements PeerNetwork {
   /** Serves the requests of other members. The peer listeners call it. */
   readonly endpoint: PeerEndpoint;
-  /** The counts of messages that are served at `/v2/stats`. */
+  /** The message statistics that `/v2/stats` serves. */
   readonly stats: PeerStats;
   readonly #parts: PeerTransportParts;
   readonly #peers = new Map<bigint, Peer>();

@@ -36,7 +36,7 @@ import { StreamWriter } from "./stream-writer.ts";
 import { UrlPicker } from "./url-picker.ts";
 
 /**
- * The pause between two probes. It keeps a pooled connection open: a TLS handshake would cost several times as much CPU time as the
+ * The pause between two probes, short enough to keep a pooled connection open. A TLS handshake would cost several times the CPU of a
  * probe, and would count as round-trip time.
  */
 const probeIntervalMs = pooledIdleMs - 500;
@@ -60,7 +60,7 @@ export interface PeerParts {
   readonly entries: EntriesEncoder;
   readonly receiver: PeerReceiver;
   readonly stats: PeerStats;
-  /** Schedules a flush at the end of the turn. */
+  /** Called when a stream has unwritten messages, to schedule a flush at the end of the event-loop turn. */
   onPending(writer: StreamWriter): void;
 }
 
@@ -73,9 +73,9 @@ export class Peer {
   readonly #readers: readonly StreamReader[];
   readonly #pipeline: Pipeline;
   #probe: Timer | undefined;
-  /** Time that the last probe took; undefined before the first, and while the peer is unreachable. */
+  /** The round-trip time of the last probe; undefined before the first probe, and while the peer is unreachable. */
   #roundTripMs: number | undefined;
-  /** Whether the peer's clock differs from the local one by more than the limit. */
+  /** Whether the peer's clock differs from the local one by more than `driftMsMax`. */
   #hasOtherTime = false;
   readonly #release: ReleaseTracker;
   #hasWarnedOfWithholding = false;
@@ -134,12 +134,12 @@ export class Peer {
     return this.#release.latest;
   }
 
-  /** Identifies the peer by the headers of a stream; to be called before the stream counts as open. */
+  /** Identifies the peer's release from the headers of a stream. Call it before the stream counts as open. */
   heard(headers: LinkHeaders): void {
     this.#release.heard(headers);
   }
 
-  /** Sends a message over the best available connection, or drops it and reports that. */
+  /** Sends a message over the best available connection, or drops it and reports the peer as unreachable. */
   send(message: Message): void {
     this.#parts.stats.sending(message);
     const { type } = message;
@@ -155,9 +155,9 @@ export class Peer {
     this.#failed(message);
   }
 
-  /** Returns the message with its entries as the peer reads them; undefined if the peer cannot, or may not be able to, apply them. */
+  /** Returns the message with its entries converted for the peer's release; undefined unless the peer is known to support them. */
   #readable(message: Message): Message | undefined {
-    // A disconnected peer may come back with another release.
+    // Use only the release of a connected peer, because a disconnected one may come back with another release.
     const release = this.#release.connected;
     const unsupported = unsupportedExtensionIn(message.entries, release?.extensions ?? []);
     if (unsupported !== undefined) {

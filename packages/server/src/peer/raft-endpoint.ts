@@ -1,6 +1,6 @@
 /**
- * The server side of the peer protocol: streams, posted messages, snapshots, probes, and everything else that is
- * the member's own to serve. Every refusal has etcd's status and text; each is logged once per member and reason.
+ * The server side of the peer protocol: streams, posted messages, snapshots, and probes. All other requests
+ * are passed to the member. Every refusal has etcd's status and text; each is logged once per member and reason.
  */
 import { DecodeError } from "@etcd-ts/proto";
 import type { Message } from "@etcd-ts/raft";
@@ -23,7 +23,7 @@ import type { PeerStats } from "./peer-stats.ts";
 import { carriesTree, probeHeaders, snapshotFormat, snapshotFormatHeader } from "./snapshot-sender.ts";
 import { decodeMessage, frameBytesMax, StreamFormatError, takeUint64 } from "./stream-codec.ts";
 
-/** The error for a snapshot whose message does not match its content's format. The rest of it is not read. */
+/** The error for a snapshot whose message does not match its content's format. The content is then not read. */
 const unknownForm = "unsupported snapshot format";
 /** Maximum number of refusals that are remembered, so that each is logged only once. */
 const loggedRefusalsMax = 1_000;
@@ -37,7 +37,7 @@ export interface RaftEndpointParts {
   peer(id: bigint): Peer | undefined;
   /** Adds a peer with the URLs that it reported itself. */
   learn(id: bigint, urls: readonly string[]): void;
-  /** Undefined until the member has started: until then everything is refused. */
+  /** Returns the member's `PeerReceiver`, or undefined before the member has started. Until then, only probes are served. */
   receiver(): PeerReceiver | undefined;
 }
 
@@ -67,7 +67,7 @@ export class RaftEndpoint implements PeerEndpoint {
     if (receiver === undefined) return textResponse(self, 503, "the member is starting");
     if (request.path === "/raft") return this.#posted(request, { body, receiver });
     if (request.method !== "GET" && request.method !== "POST") return textResponse(self, 405, "Method Not Allowed");
-    // Hashes of different clusters are expected to differ. No other response depends on the sender.
+    // Check the cluster ID only for hash requests, where another cluster's hash would look like corruption.
     const clusterId = request.headers["x-etcd-cluster-id"] ?? "";
     if (request.path === "/members/hashkv" && clusterId !== "" && clusterId !== formatId(self.clusterId))
       return this.#refuse(request, { status: 412, text: refusals.clusterId });
@@ -166,7 +166,7 @@ export class RaftEndpoint implements PeerEndpoint {
     }
     const refusal = this.#refuseMessage(message, receiver);
     if (refusal !== undefined) return this.#refuse(request, refusal);
-    // A snapshot message without its content would be applied as if it were complete.
+    // Reject a snapshot message here: it arrives without its content, but would be applied as if it were complete.
     if (message.type === MessageType.snap)
       return this.#refuse(request, { status: 400, text: "wrong raft message type" });
     const peer = this.#parts.peer(message.from);
@@ -179,8 +179,8 @@ export class RaftEndpoint implements PeerEndpoint {
   }
 
   /**
-   * Adds a sender that is not known yet: it joined while this member was down and may lead by now, and could never get a response without its
-   * addresses.
+   * Adds an unknown sender as a peer. It may have joined while this member was down, and may be the leader by now. This member
+   * could not respond to it without its peer URLs.
    */
   #addSender({ headers }: ArrivedRequest, receiver: PeerReceiver): void {
     const id = parseId(headers["x-server-from"] ?? "");

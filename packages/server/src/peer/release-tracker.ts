@@ -23,7 +23,7 @@ export class ReleaseTracker {
   readonly #parts: ReleaseTrackerParts;
   #latest: PeerRelease | undefined;
   #isConfirmed = false;
-  /** Incremented whenever the peer may be a new process: the response to an earlier probe is ignored. */
+  /** A counter that is incremented whenever the peer may have restarted, so that the response to an earlier probe is ignored. */
   #generation = 0;
   #retry: Timer | undefined;
 
@@ -31,7 +31,7 @@ export class ReleaseTracker {
     this.#parts = parts;
   }
 
-  /** Returns the release that was identified last; the peer may have restarted as another since. */
+  /** Returns the release that was identified last; the peer may have restarted with another release since. */
   get latest(): PeerRelease | undefined {
     return this.#latest;
   }
@@ -41,7 +41,7 @@ export class ReleaseTracker {
     return this.#isConfirmed && this.#parts.isConnected() ? this.#latest : undefined;
   }
 
-  /** Reads the headers of a request or response of the peer; call it before their stream counts as open. */
+  /** Identifies the release from the headers of the peer's request or response. Call it before the stream counts as open. */
   heard(headers: LinkHeaders): void {
     const claimed = releaseIn(headers);
     if (claimed === undefined) return;

@@ -1,7 +1,7 @@
 /**
  * Sends one snapshot as a POST: the framed Raft message, then the streamed content. If the message carries the v2 tree, the content is
- * etcd's database file. Otherwise it is the etcd-ts format, which a header declares and which members advertise when probed. Only
- * those receive it: a Go member would replace its store with it, and could then neither continue nor restart.
+ * etcd's database file. Otherwise it is the etcd-ts format, which a header declares. Only members that advertise that format when probed
+ * receive it: a Go member would replace its store with it, and could then neither continue nor restart.
  */
 import type { Message } from "@etcd-ts/raft";
 import type { Clock, Logger, PeerConnector, PeerIdentity } from "../ports/index.ts";
@@ -13,7 +13,7 @@ import type { UrlPicker } from "./url-picker.ts";
 
 /** The header that names the format of the content after the message. */
 export const snapshotFormatHeader = "X-Etcd-Snapshot-Format";
-/** The format of the backend's key-value pairs: see `member/snapshot/store-content.ts`. */
+/** The value of `snapshotFormatHeader` for a stream of the backend's key-value pairs: see `member/snapshot/store-content.ts`. */
 export const snapshotFormat = "store-pairs-1";
 /** Additional headers of the response to a probe. */
 export const probeHeaders = { "Content-Type": "application/json", [snapshotFormatHeader]: snapshotFormat } as const;

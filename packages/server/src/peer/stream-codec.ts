@@ -8,7 +8,7 @@ import { allocateBytes, raftpb } from "@etcd-ts/proto";
 import { isStorageThread, type Message, MessageType, noBytes } from "@etcd-ts/raft";
 import { FrameBuffer } from "../lib/frame-buffer.ts";
 
-/** A malformed stream, which must be closed. */
+/** Thrown when a stream is malformed. The stream must then be closed. */
 export class StreamFormatError extends Error {
   override readonly name = "StreamFormatError";
 }
@@ -39,7 +39,7 @@ export function encodeFrame(message: Message): Uint8Array {
   return bytes;
 }
 
-/** Reads a raftpb.Message that came from another member. */
+/** Decodes a raftpb.Message from another member. Throws if it has fields that only local messages may have. */
 export function decodeMessage(bytes: Uint8Array): Message {
   const message = raftpb.Message.decode(bytes);
   if (message.responses.length > 0) throw new StreamFormatError("a message between members carries local responses");
@@ -49,7 +49,7 @@ export function decodeMessage(bytes: Uint8Array): Message {
   return message;
 }
 
-/** Writes a length or index. */
+/** Writes a length or index at offset `at`, as a big-endian 64-bit integer. */
 export function writeUint64(bytes: Uint8Array, at: number, value: number): void {
   const high = Math.floor(value / 2 ** 32);
   for (let i = 0; i < 4; i++) {
@@ -58,7 +58,7 @@ export function writeUint64(bytes: Uint8Array, at: number, value: number): void 
   }
 }
 
-/** Consumes a length or index of at most `max`. Returns undefined until all its bytes have arrived. */
+/** Consumes a big-endian 64-bit length or index. Returns undefined until all its bytes have arrived, and throws if it exceeds `max`. */
 export function takeUint64(buffer: FrameBuffer, max: number): number | undefined {
   const value = buffer.uint64();
   if (value !== undefined && value > max)

@@ -17,7 +17,7 @@ import { guardRefusal, requestHeaders, textOf } from "./peer-headers.ts";
 import type { StreamDecoder } from "./stream-codec.ts";
 import type { UrlPicker } from "./url-picker.ts";
 
-/** A stream that is silent for this long counts as broken. A writer sends something three times per period. */
+/** The read timeout after which a silent stream counts as broken. The writer sends a keep-alive three times within this period. */
 export const streamSilenceMs = 5_000;
 const pauseMsMin = 100;
 const pauseMsMax = 1_000;

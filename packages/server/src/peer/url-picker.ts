@@ -21,7 +21,7 @@ export class UrlPicker {
     this.#at = 0;
   }
 
-  /** Reports that a URL has failed. */
+  /** Switches to the next URL if the one that failed is still the current one. */
   failed(url: string): void {
     if (this.current === url) this.#at = (this.#at + 1) % Math.max(1, this.#urls.length);
   }

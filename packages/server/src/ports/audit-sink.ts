@@ -6,9 +6,9 @@ export interface AuditSink {
   append(lines: string): void;
   /** Tries again to write what is queued. */
   retry(): void;
-  /** The size of the queue; 0 if everything is written. */
+  /** The number of bytes that are queued for `retry`; 0 if everything is written. */
   readonly queuedBytes: number;
-  /** Why the queue could not be written. */
+  /** The reason why the queued lines could not be written, if a write has failed. */
   readonly failure: string | undefined;
   /** Yields the log's files, newest first, each as pieces of whole lines. Undefined if the log cannot be read back. */
   files(): AsyncIterable<AsyncIterable<string>> | undefined;

@@ -38,7 +38,7 @@ async function* failingAfter(content: Readonly<Record<string, string>>): AsyncGe
   throw new Error("cut off");
 }
 
-/** Every backend passes all of these. */
+/** The test cases that every `Backend` implementation must pass. */
 export const backendContract: readonly BackendCase[] = [
   {
     name: "reads staged writes at once, before and after they are committed",

@@ -17,17 +17,17 @@ import { CloneGuard } from "./clone-guard.ts";
 import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
 import { WitnessRecord } from "./witness-record.ts";
 
-/** The evidence of a witness about the survivor of a recovery. */
+/** The findings of `WitnessFence.consult` about the surviving member, on which the recovery runs. */
 export interface WitnessEvidence {
   readonly payload: Uint8Array;
   readonly record: State;
-  /** Whether the data directory does not know its member's token: it is a clone, or was reverted. */
+  /** Whether the data directory is a clone or was reverted, as shown by a token in the store that the directory does not know. */
   readonly isCopy: boolean;
   /** Whether entries may have been committed without a majority of the survivor's voters, and without the survivor. */
   readonly mayLackCommits: boolean;
   /** The member that may be committing without the survivor. Its token changes for as long as it runs. */
   readonly holder: { readonly id: bigint; readonly token: string } | undefined;
-  /** The member on which another recovery has fenced the witness. */
+  /** The ID of the member whose own recovery has already fenced the witness, unless that member is the survivor. */
   readonly rivalId: bigint | undefined;
 }
 
@@ -38,7 +38,7 @@ export class WitnessFence {
   readonly #guard: CloneGuard;
   readonly #survivor: { readonly from: bigint; readonly epoch: number };
 
-  /** `path` is the member's file for its token, and `epoch` the witness's epoch at the end of its log. */
+  /** `path` is the member's token file. `epoch` is the witness epoch at the end of the member's Raft log. */
   constructor(place: WitnessPlace, { disk, path, epoch }: { disk: Disk; path: string; epoch: number }) {
     this.#place = place;
     this.#record = new WitnessRecord(place);
@@ -73,7 +73,7 @@ export class WitnessFence {
   }
 }
 
-/** Returns whether the store has a token that this data directory does not know. Rejects if that cannot be read. */
+/** Returns whether the store has a token that this data directory does not know. Rejects if the token cannot be read. */
 export async function isOutdatedCopy(guard: CloneGuard): Promise<boolean> {
   try {
     await guard.verify();

@@ -8,7 +8,7 @@ import type { PeerResponse } from "../../ports/index.ts";
 import type { WitnessMonitor } from "./witness-monitor.ts";
 import { askPeer, isInHalf, responseOf, statuses } from "./witness-peers.ts";
 
-/** Twice the maximum update latency of a witness store that is `ready`. */
+/** Maximum time that a shutdown waits for the handover: twice the maximum update latency of a witness store that is `ready`. */
 const handoverMsMax = 5_000;
 const peerTimeoutMs = 1_000;
 const pollMs = 20;
@@ -41,7 +41,7 @@ export class WitnessHandover {
     log.warn("shutting down although the leader does not hold the witness; writes pause until it does");
   }
 
-  /** Repeats the announcement, which would otherwise expire while the member finishes its clients' requests. */
+  /** Announces the shutdown to the leader again, so that the announcement does not expire while in-flight requests finish. */
   tick(): void {
     if (this.#phase !== "departing" || this.#isRepeating) return;
 
@@ -51,16 +51,16 @@ export class WitnessHandover {
     });
   }
 
-  /** Handles the announcement of another member. */
+  /** Returns the response to another member's announcement that it is shutting down. */
   serve(sender: bigint, monitor: WitnessMonitor): PeerResponse {
-    // When all members stop together, the record stays free, so that either half can start alone.
+    // When all members stop together, no member holds the witness, so that either half of the voters can restart alone.
     if (this.#phase !== "running") return responseOf("unable");
 
     if (this.#member.cluster.witness?.announceDeparture(sender) === true) return responseOf("ok");
     return responseOf(monitor.hasUpdateFailed ? "unable" : "pending");
   }
 
-  /** Resolves with the status of the leader's response, or with `ok` if there is nothing to hand over. */
+  /** Announces the shutdown to the leader. Resolves with the response's HTTP status, or with `ok` if there is nothing to hand over. */
   async #announce(): Promise<number | undefined> {
     const member = this.#member;
     const isCounted = (member.cluster.witness?.epoch ?? 0) !== 0 && isInHalf(member);

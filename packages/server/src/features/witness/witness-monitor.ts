@@ -18,13 +18,13 @@ import type { RecordStep } from "./witness-record.ts";
 const checkIntervalMs = 10_000;
 const retryIntervalMs = 2_000;
 
-/** The time that an update of the record may take, however short the election timeout is. */
+/** The lower bound of the timeout for an update of the witness record. It applies however short the election timeout is. */
 export const updateTimeoutMs = 10_000;
 /** The time limit of a check's rehearsal. The rest of `updateTimeoutMs` is headroom for a conflict, a retry or a slower store. */
 const rehearsalMsMax = updateTimeoutMs / 4;
 const slowProblem = `the store is too slow for a dependable failover: two reads and a write took more than ${rehearsalMsMax / 1000} s`;
 
-/** An open store, and its users. */
+/** An open witness store, and the objects through which the monitor uses it. */
 interface Connection {
   readonly store: WitnessStore;
   readonly client: WitnessClient;
@@ -45,7 +45,7 @@ export function placeOf(
 /** One member's connection to one witness. */
 export class WitnessMonitor {
   readonly setting: WitnessSetting;
-  /** Why the member cannot use the witness; empty if the last check succeeded. */
+  /** The reason why the member cannot use the witness; empty if the last check succeeded. */
   problem = "it has not been checked yet";
   /** The record as this member last saw it. */
   record: WitnessRecord | undefined;
@@ -145,7 +145,10 @@ export class WitnessMonitor {
     );
   }
 
-  /** Makes the next tick replace the token after each new hold, so that every earlier image of the data directory is known as outdated. */
+  /**
+   * Schedules a check for the next tick if this member has newly written the record as its holder. The check replaces the
+   * member's token, so that every earlier copy of the data directory is detected as outdated.
+   */
   #checkAfterHold(): void {
     const { record } = this;
     if (record?.isHeld !== true || record.writer !== this.#member.memberId) return;
@@ -175,7 +178,7 @@ export class WitnessMonitor {
     return comparison.problem ?? (recordProblem || (rehearsalMs > rehearsalMsMax ? slowProblem : ""));
   }
 
-  /** Compares the record that was just read with the member's role and term from before the read. */
+  /** Returns the problem with the record that was just read, or "" if none. `role` and `term` are the member's from before the read. */
   #recordProblem({ role, term }: { role: WitnessLink["role"]; term: number }): string {
     const member = this.#member;
     const { record } = this;

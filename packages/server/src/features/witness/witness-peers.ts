@@ -53,7 +53,7 @@ export function senderOf({ membership }: Member, { body }: PeerRequest): bigint 
   return membership.member(parseId(sender.memberId) ?? 0n)?.id;
 }
 
-/** Returns the response to a peer's request. */
+/** Builds a peer response from the name of a status and an optional protobuf body. */
 export function responseOf(status: keyof typeof statuses, body: Uint8Array = new Uint8Array(0)): PeerResponse {
   return { status: statuses[status], headers: { "Content-Type": "application/protobuf" }, body };
 }

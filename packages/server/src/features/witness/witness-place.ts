@@ -3,7 +3,7 @@
  * witness at the same URL:
  *
  *   etcd-witness-<ID>/record            the state of the protocol (`witness-record.ts`)
- *   etcd-witness-<ID>/token-<member>    the proof that a member is no clone (`clone-guard.ts`)
+ *   etcd-witness-<ID>/token-<member>    the token that detects a cloned member (`clone-guard.ts`)
  *   etcd-witness-<ID>/probe-<member>*   the objects on which a member tests the store (`probe-store.ts`)
  */
 
@@ -35,7 +35,7 @@ export function objectName({ witnessId, memberId }: WitnessPlace, kind: "record"
  */
 export type WitnessFailure = "missing" | "damaged" | "foreign" | "unsafe" | "cloned" | "contended";
 
-/** A witness that responds, but must not be used. The message never contains credentials. */
+/** The error for a witness that responds, but must not be used. The message never contains credentials. */
 export class WitnessError extends Error {
   override readonly name = "WitnessError";
   readonly failure: WitnessFailure;

@@ -1,7 +1,7 @@
 /**
- * The `witness` check of `/readyz`. A rolling restart stops the next member when this one is ready, so a member that has returned
- * passes only once it could take over. Load balancers use the same page, so the half that serves alone passes, and an outage of the
- * store does not fail a member that has used it since its start.
+ * The `witness` check of `/readyz`. A rolling restart stops the next member when this one is ready, so a restarted member
+ * passes only once it could take over. Load balancers also use `/readyz`, so a half of the voters that serves alone passes.
+ * An outage of the store does not fail a member that has used it since its start.
  */
 import type { witnesspb } from "@etcd-ts/proto";
 import { within } from "../../lib/wait.ts";
@@ -12,7 +12,7 @@ import { connectedVoters, isInHalf, witnessSections } from "./witness-peers.ts";
 
 const peerTimeoutMs = 4_000;
 
-/** The reasons for failing. `/readyz` needs no login, so they name neither the store nor its errors. */
+/** The messages of a failed check. `/readyz` needs no login, so they name neither the store nor its errors. */
 const reasons = {
   unusable: 'this member cannot use the witness yet; run "etcdctl witness status"',
   unreleased: "the leader has not released the witness yet, so this member could not take over",
@@ -22,7 +22,7 @@ const reasons = {
 export class WitnessReadiness {
   readonly #member: Member;
   #hasPassed = false;
-  /** Concurrent probes share one request to the leader. */
+  /** The in-flight request for the leader's report, which concurrent probes share. */
   #asking: Promise<witnesspb.WitnessReport | undefined> | undefined;
 
   constructor(member: Member) {

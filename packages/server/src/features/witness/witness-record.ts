@@ -51,8 +51,8 @@ export class WitnessRecord {
   }
 
   /**
-   * Applies a step atomically, and returns the resulting payload. If the step returned a payload, that was current and durable at some
-   * moment of the call. If it returned undefined, the result may be stale. After a rejection, the step may still take effect.
+   * Applies a step atomically, and returns the resulting payload. If the step returned a payload, it was current and durable at some
+   * moment of the call. If the step returned undefined, the result may be stale. After a rejection, the step may still take effect.
    */
   async update(step: RecordStep): Promise<Uint8Array> {
     const { store, random } = this.#place;

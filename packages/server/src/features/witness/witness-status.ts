@@ -9,7 +9,7 @@ export interface VoterReport {
   readonly report: witnesspb.WitnessReport | undefined;
 }
 
-/** A state, as `witness.proto` describes it, and what needs attention. */
+/** The state of a witness, as `witness.proto` describes it, and the problems to show to an operator. */
 export interface WitnessVerdict {
   readonly state: "none" | "ready" | "degraded" | "stopped" | "idle" | "not-ready";
   readonly problems: string[];
@@ -18,7 +18,7 @@ export interface WitnessVerdict {
 /** The risk of the `degraded` state, as shown to operators. */
 export const degradedRisk = "the cluster stops if its leader fails before the other members have caught up";
 
-/** Returns the state of the witness with this ID, which is empty if none is set. */
+/** Derives the state and problems of the witness from the voters' reports. `witnessId` is empty if no witness is set. */
 export function assessWitness(witnessId: string, voters: readonly VoterReport[]): WitnessVerdict {
   const problems = voters.flatMap(({ id, name, report }) => {
     const member = `member ${name || formatId(id)}`;

@@ -23,7 +23,7 @@ const reportMsMax = 4_200;
 const urlLengthMax = 2_048;
 const [kind] = witnessExtension.kinds;
 
-/** The access to witness stores, and the URL of `--witness-url`. */
+/** The function that opens a witness store, and the value of `--witness-url`. */
 export interface WitnessOptions {
   readonly open: OpenWitnessStore;
   readonly url?: string | undefined;
@@ -31,7 +31,7 @@ export interface WitnessOptions {
 
 const withoutStores: WitnessOptions = { open: () => Promise.reject(new Error("this member has no access to stores")) };
 
-/** The witness of a member's cluster. Without a setting it does nothing. */
+/** The witness of a member's cluster. It does nothing while no witness is set. */
 export class Witness implements Service {
   readonly #member: Member;
   /** The link to Raft; undefined with a journal. */
@@ -80,7 +80,7 @@ export class Witness implements Service {
     if (this.#link?.setting !== undefined) await this.#handover.depart();
   }
 
-  /** Whether the cluster has a witness, or is about to get that of `--witness-url`. */
+  /** Whether the cluster has a witness, or is about to set the one that `--witness-url` names. */
   get isInUse(): boolean {
     const link = this.#link;
     if (link === undefined || this.#member.isReadOnly) return false;
@@ -96,7 +96,7 @@ export class Witness implements Service {
     this.#monitor?.close();
   }
 
-  /** Returns this member's view, as of its last check. */
+  /** Returns this member's report on the witness, as of its last check. */
   report(): witnesspb.WitnessReport {
     const link = this.#link;
     const monitor = this.#monitor;
@@ -119,7 +119,7 @@ export class Witness implements Service {
     };
   }
 
-  /** Checks the witness now, and resolves with this member's view. */
+  /** Checks the witness now, and resolves with this member's report. */
   async checkedReport(): Promise<witnesspb.WitnessReport> {
     const check = this.#follow()?.check() ?? Promise.resolve();
     const isDone = await within(
@@ -215,7 +215,7 @@ export class Witness implements Service {
     );
   }
 
-  /** Returns the monitor of the current setting, after closing that of an earlier one. */
+  /** Returns the monitor for the current witness setting. If the setting has changed, first closes and replaces the old monitor. */
   #follow(): WitnessMonitor | undefined {
     const link = this.#link;
     const setting = link?.setting;

@@ -17,7 +17,7 @@ export class Downgrades {
     this.#core = core;
   }
 
-  /** Checks whether the cluster could be downgraded to a version, `3.6` or `3.6.0`. */
+  /** Checks whether the cluster could be downgraded to a version, which is written like `3.6` or `3.6.0`. */
   async validate(version: string): Promise<Error | undefined> {
     const { membership } = this.#core.state;
     const [, major, minor] = /^(\d+)\.(\d+)(?:\.\d+(?:[-+].+)?)?$/.exec(version) ?? [];

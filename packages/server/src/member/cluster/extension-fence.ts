@@ -1,7 +1,7 @@
 /**
- * Keeps members that lack an extension (Go etcd, earlier releases) from diverging: they would apply the writes that it
+ * Keeps members that lack an extension (Go etcd, earlier releases) from diverging: they would apply writes that the extension
  * rejects. While such an extension is in use, their Raft messages are dropped, so they neither lead this member
- * nor count toward its quorum. Afterwards they catch up by a snapshot, because they cannot replay the log of that time.
+ * nor count toward its quorum. Afterwards they catch up from a snapshot, because they cannot replay the extension's entries.
  */
 
 import { type Message, MessageType, newMessage } from "@etcd-ts/raft";
@@ -40,12 +40,12 @@ export class ExtensionFence {
   filter(messages: readonly Message[]): readonly Message[] {
     const fenced = messages.find(this.#isFenced);
     if (fenced === undefined) return messages;
-    // A peer whose release is not known yet is identified as soon as it has a stream.
+    // Do not warn about a peer whose release is not known yet: the release becomes known as soon as the peer has a stream.
     if (this.#parts.network.releaseOf(fenced.from) !== undefined) this.#warn(fenced.from);
     return messages.filter((message) => !this.#isFenced(message));
   }
 
-  /** Sends a snapshot to a peer whose replication has paused before an extension entry, unless it lacks one that is still in use. */
+  /** Sends a snapshot to a peer whose replication paused before an extension entry, unless the peer lacks an extension in use. */
   paused(to: bigint): void {
     const { memberId, leader, snapshots, clock } = this.#parts;
     if (!leader.isSelf || this.#missingAt(to) !== undefined) return;

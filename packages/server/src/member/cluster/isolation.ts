@@ -57,7 +57,7 @@ export class Isolation {
     const hasServed = (membership.member(memberId)?.clientUrls.length ?? 0) > 0;
     if (!hasServed || membership.clusterVersion === undefined) return false;
 
-    // The entry may have been committed and acknowledged: serving without it could undo `auth enable` or a revocation.
+    // An unapplied auth change may already be committed and acknowledged: serving without it could undo `auth enable` or a revocation.
     if (this.hasAuthChange()) {
       log.warn(
         "no leader, and the log ends with an auth change that may be committed: clients are not served until a quorum " +

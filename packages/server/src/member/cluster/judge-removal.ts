@@ -1,5 +1,5 @@
 /**
- * Decides what a member does when a peer reports that it was removed (ADR 0033).
+ * Decides what a member does when a peer reports that the member was removed (ADR 0033).
  *
  * Invariant: a member leaves for another generation only if that one descends from its own, and either has all of the member's client
  * writes or was begun by an operator who accepted their loss.
@@ -23,7 +23,7 @@ export type RemovalVerdict =
   | { readonly action: "leave" | "ignore" }
   | { readonly action: "wait"; readonly reason: string };
 
-/** Requests that members propose for themselves, or that change no data. */
+/** The request types that do not count as client writes: members propose them on their own, or they change no data. */
 const housekeeping: ReadonlySet<string | undefined> = new Set([
   "range",
   "compaction",
@@ -40,7 +40,7 @@ const housekeeping: ReadonlySet<string | undefined> = new Set([
   "downgradeInfoSet",
 ]);
 
-/** Returns the verdict on a report from a peer with this lineage. A peer that sends none is trusted. */
+/** Decides how to react to a peer's report that this member was removed. A peer that sends no lineage is trusted. */
 export function judgeRemoval(own: OwnHistory, peerLineage: string | undefined): RemovalVerdict {
   const theirs = parseLineage(peerLineage);
   if (theirs === undefined) return { action: "leave" };
@@ -82,7 +82,7 @@ export function hasWritesBeyond(
   { raftLog, appliedIndex }: Omit<OwnHistory, "membership">,
   branch: Omit<Generation, "id">,
 ): boolean {
-  // Logs that have an entry of the same term agree up to the earlier of the two entries. Otherwise only commits are certain.
+  // If both logs have an entry of the same term, they agree up to the earlier of the two. Otherwise, only up to the commit index.
   const overlap = Math.min(branch.index, raftLog.lastIndex());
   const shared = raftLog.term(overlap) === branch.term ? overlap : branch.commit;
   if (raftLog.firstIndex() > shared + 1 || appliedIndex > Math.max(shared, raftLog.lastIndex())) return true;

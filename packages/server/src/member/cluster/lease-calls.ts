@@ -64,7 +64,7 @@ export class LeaseCalls {
    */
   async renewHere(id: bigint): Promise<RenewedHere> {
     const { lessor } = this.#parts;
-    // An unknown lease may be granted by an entry that is not applied yet.
+    // An unknown lease must wait for `confirmLeadership`, because an entry that is not applied yet may grant it.
     const confirmed =
       (lessor.isShort(id) ? this.#parts.confirmQuorum?.() : undefined) ?? this.#parts.confirmLeadership();
     if (!(await lessor.clock.during(confirmed))) return "notLeader";

@@ -182,7 +182,7 @@ export class MemberCluster {
     this.#peers.filter = filter;
   }
 
-  /** Returns the median latency of this member's last WAL fsyncs; undefined until there were enough. */
+  /** Returns the median latency of this member's last WAL fsyncs; undefined until there are enough samples. */
   fsyncMs(): number | undefined {
     return this.#parts.wal.recentSyncs.medianMs;
   }

@@ -33,7 +33,7 @@ export interface MemberPeersParts extends PeerResponseParts {
   onRemoved(): void;
 }
 
-/** Lets a feature keep messages from the Raft core, which treats them as lost. */
+/** Lets a feature drop incoming messages before they reach the Raft core, as if the network had lost them. */
 export interface MessageFilter {
   admits(message: Message): boolean;
   /** Called when a peer's address refuses connections. */

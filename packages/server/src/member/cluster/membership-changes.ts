@@ -34,12 +34,12 @@ const promoteRetryMs = 100;
 /** The member list after a change, or the error that prevented it. */
 export type ChangeOutcome = readonly ReadonlyMember[] | Error;
 
-/** A change to propose. It is not proposed, or proposed again, once `isWanted` returns false. */
+/** A membership change to propose. It is neither proposed nor retried once `isWanted` returns false. */
 export type ProposedChange = Omit<ConfChange, "id"> & { readonly isWanted?: (() => boolean) | undefined };
 
 /** Options of a removal or a promotion. */
 export interface ChangeOptions {
-  /** Set for a change that this leader decided on. It fails instead of being retried under another leader or membership. */
+  /** Whether the leader itself decided on the change. Such a change fails instead of being retried under another leader or membership. */
   readonly isAutomatic?: boolean;
   /** The recorded cause of a removal. Default: `automatic` or `operator`, as `isAutomatic` says. */
   readonly cause?: RemovalCause | undefined;
@@ -153,7 +153,7 @@ export class MembershipChanges {
     return this.#parts.configure({ type: ConfChangeType.addNode, nodeId: id, context, isWanted: this.#guard(options) });
   }
 
-  /** Returns the condition under which an automatic change is still the one that the leader decided on. */
+  /** For an automatic change, returns a check that this member is still the leader, with the same term and membership as now. */
   #guard({ isAutomatic }: ChangeOptions): ProposedChange["isWanted"] {
     if (isAutomatic !== true) return undefined;
     const { membership, memberId, status, leaderId } = this.#parts;

@@ -20,9 +20,9 @@ export interface ReportSection<Value> {
   readonly codec: SectionCodec<Value>;
 }
 
-/** Converts a section to and from bytes. Every protobuf message type is one. */
+/** Converts a section to and from bytes. Every protobuf message type implements this interface. */
 export interface SectionCodec<Value> {
-  /** The media type at the older route, if it is not protobuf. */
+  /** The Content-Type of responses at `olderPath`, if it is not protobuf. */
   readonly contentType?: string;
   encode(value: Value): Uint8Array;
   /** Throws or returns undefined if the bytes are malformed. */
@@ -80,7 +80,7 @@ export class PeerReport {
     this.#providers.set(name, { olderPath, contentType, read: async () => codec.encode(await read()) });
   }
 
-  /** Handles a request for the report or for an older route. Returns undefined for any other. */
+  /** Handles a request for the report or for a section's `olderPath`. Returns undefined for any other request. */
   servePeer({ method, path }: PeerRequest): Promise<PeerResponse> | undefined {
     if (method !== "GET") return undefined;
     if (path.startsWith(reportPrefix)) return this.#serve(path.slice(reportPrefix.length).split(","));
@@ -115,7 +115,7 @@ export async function requestSection<Value>(
   }
 }
 
-/** Throws unless a report is from the member that was asked. Addresses get reused. */
+/** Throws unless a report is from the member that was asked. Another member may have taken over its peer URL. */
 export function checkAuthor({ clusterId, memberId }: Author, expected: Author): void {
   if (clusterId === expected.clusterId && memberId === expected.memberId) return;
   throw new Error(`its peer URL leads to member ${formatId(memberId)} of cluster ${formatId(clusterId)}`);
@@ -133,7 +133,7 @@ async function requestBody(
   return report.sections.find((section) => section.name === name)?.body;
 }
 
-/** Resolves with undefined if the peer has no such route. */
+/** Sends a GET request, and resolves with the response body, or with undefined if the status is 404. */
 async function get(target: ReportTarget, path: string): Promise<Uint8Array | undefined> {
   const { status, body } = await target.send({ method: "GET", path, body: new Uint8Array(0) });
   if (status === 404) return undefined;

@@ -95,7 +95,7 @@ const promoteStatuses: Readonly<Record<string, number>> = {
   "etcdserver: request timed out": 408,
 };
 
-/** Peer responses use the messages of etcd's membership package instead of the client-facing ones. */
+/** Map from a client-facing error message to the message of etcd's membership package, which peer responses use. */
 const promoteTexts: Readonly<Record<string, string>> = {
   "etcdserver: member not found": "membership: ID not found",
   "etcdserver: can only promote a learner member": "membership: can only promote a learner member",

@@ -19,7 +19,7 @@ export class CurrentLeader {
   #term: number;
   #sinceMs = 0;
 
-  /** `term` is that of the persisted HardState. */
+  /** `term` is the initial term, taken from the persisted HardState. */
   constructor(local: LocalState, term: number) {
     this.#local = local;
     this.#term = term;

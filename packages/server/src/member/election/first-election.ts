@@ -17,7 +17,7 @@ const lookEveryMs = 10;
 const looksMax = 500;
 /** Delay between the campaigns of successive members, as a fraction of the election timeout. A fast election finishes within it. */
 const turnPerElection = 0.05;
-/** Connected peers required, without pre-vote, to assume that a leader's heartbeats would arrive. */
+/** Minimum number of connected peers before the election timer is advanced. It applies only without pre-vote. */
 const peersMin = 2;
 const ticksLeft = 2;
 

@@ -48,13 +48,14 @@ export class LeaderHistory {
   elected(): void {
     this.#electedMs = this.#parts.clock.nowMs();
     this.#lostMs = undefined;
-    // The member reports the new leader only after this call.
+    // Defer the waiting calls, because `leaderId()` returns the new leader only after this method has returned.
     if (this.#waiting.length > 0) this.#parts.clock.endOfTurn(() => this.#resumeWaiting());
   }
 
   /**
-   * Waits through a leadership transfer or an election. Call it while there is no leader. Calls `resume` once there is one, or one
-   * election timeout after the last was lost. Returns false instead if that time has passed, or this member has never had a leader.
+   * Waits through a leadership transfer or an election. Call it while there is no leader. Calls `resume` once there is a leader, or one
+   * election timeout after the previous leader was lost. Returns false, and never calls `resume`, if that time has already passed,
+   * this member has never had a leader, or `waitingMax` calls are waiting.
    */
   awaitLeader(resume: () => void): boolean {
     if (!this.#expectsLeader || this.#waiting.length >= waitingMax) return false;

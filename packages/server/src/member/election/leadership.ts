@@ -60,7 +60,8 @@ export class Leadership {
 
   /**
    * Transfers leadership to the best available voter, before a shutdown or after a stall. It prefers the voter with the most
-   * committed entries, then the higher rank, then the one that has been connected longest. A failure is only logged.
+   * committed entries, then the higher rank, then the one that has been connected longest. Voters of rank 0 come last.
+   * A failure is only logged.
    */
   transferToSuccessor(): Promise<void> {
     this.#transferring ??= this.#transferToSuccessor().finally(() => {

@@ -10,7 +10,7 @@
  */
 import type { Clock, Logger } from "../../ports/index.ts";
 
-/** Entries that remove at least this many keys take long on every member. */
+/** Minimum number of keys that applied entries must remove to count as a mass deletion, which is slow on every member. */
 const massDeletionKeys = 20_000;
 
 /** Dependencies of `StallGuard`: a clock, the leadership state and the transfer operation. */
@@ -45,7 +45,7 @@ export class StallGuard {
     this.#lastTickMs = this.#nowMs;
   }
 
-  /** Whether the peers may still be applying a mass deletion, so that their silence is no failure. */
+  /** Whether the peers may still be applying a mass deletion, in which case their silence does not indicate a failure. */
   get arePeersBusy(): boolean {
     return this.#nowMs < this.#peersBusyUntilMs;
   }
@@ -94,7 +94,10 @@ export class StallGuard {
     this.#loopStalled = false;
   }
 
-  /** The real time. Advancing an embedded member's clock must not count as a stall: a new leader would extend the expiring leases. */
+  /**
+   * The current time, less any amount by which an embedded member's clock was advanced. Advancing the clock must not count as a
+   * stall, because a new leader would extend the expiring leases.
+   */
   get #nowMs(): number {
     const { clock } = this.#parts;
     return clock.nowMs() - (clock.leaptMs ?? 0);

@@ -17,7 +17,7 @@ interface Comparison {
   readonly memberCount: number;
 }
 
-/** Runs one check. `confirmRead` is a linearizable read. Rejects if that or hashing the local store fails. */
+/** Runs one check. `confirmRead` is a linearizable read. Rejects if that read fails, or if the local store cannot be hashed. */
 export async function checkPeriodically(parts: CheckParts, confirmRead: () => Promise<void>): Promise<void> {
   const { store, peers, log, memberId, raise } = parts;
   const asked = await hashOf(store);

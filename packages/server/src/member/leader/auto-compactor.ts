@@ -43,7 +43,7 @@ export class AutoCompactor {
   #stopped = false;
   #lastSuccessMs = 0;
   #lastRevision = 0;
-  /** The first compaction waits for a full retention period; later ones wait for one interval. */
+  /** Whether the next compaction is the first, which waits for a full retention period. Later ones wait for one interval. */
   #isFirst = true;
 
   constructor(parts: AutoCompactorParts, policy: AutoCompactionPolicy) {

@@ -21,7 +21,7 @@ export interface LeaseExpiryParts {
   readonly lessor: Lessor;
   /** Confirms with a quorum that this member is still the leader. */
   confirmLeadership(done: (leads: boolean) => void): void;
-  /** Returns whether any member runs Go etcd; undefined if none is known to, but the release of some member is unknown. */
+  /** Returns whether any member runs Go etcd; undefined if no Go member is known, but some member's release is unknown. */
   hasGoMember(): boolean | undefined;
   proposeRevoke(request: Uint8Array): void;
   proposeCheckpoint(request: Uint8Array): void;
@@ -32,7 +32,7 @@ export class LeaseExpiry {
   readonly #parts: LeaseExpiryParts;
   #timer: Timer | undefined;
   #ticker: Timer | undefined;
-  /** Incremented whenever this member gains or loses leadership. */
+  /** A counter that is incremented whenever this member gains or loses leadership. */
   #epoch = 0;
 
   constructor(parts: LeaseExpiryParts) {

@@ -9,7 +9,7 @@ import { formatId, type Membership } from "../../state/membership/index.ts";
 import { versionsIn } from "../start/plan-start.ts";
 
 const intervalMs = 5_000;
-/** Check interval until the cluster version is first set. */
+/** The interval between checks until the cluster version is first set. */
 const firstIntervalMs = 500;
 /** The initial cluster version if some member has not reported its version. */
 const oldestClusterVersion = "3.0.0";

@@ -6,7 +6,7 @@
  */
 import type { Clock } from "../../ports/index.ts";
 
-/** The least time to catch up, as etcd's `releaseDelayAfterSnapshot`. */
+/** Minimum time that a peer gets to catch up after a snapshot transfer. It matches etcd's `releaseDelayAfterSnapshot`. */
 const graceMsMin = 30_000;
 
 /** Dependencies of `CatchUps`: a clock and the state of each peer. */

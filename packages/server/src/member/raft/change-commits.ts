@@ -76,7 +76,7 @@ export class ChangeCommits {
     const change = this.#pending[0]!;
     const last = message.entries.at(-1) ?? { index: message.index, term: message.logTerm };
     if (last.index < change.index || last.term !== message.term || !removes(change, memberId)) return undefined;
-    // This is the membership that the change applies to: a leader has applied every earlier change.
+    // The current `confState` is the membership that the change applies to, because a leader has applied every earlier change.
     const { voters, votersOutgoing } = node.status().confState;
     const isPair = voters.length === 2 && votersOutgoing.length === 0 && voters.includes(memberId);
     if (!isPair || !voters.includes(message.to)) return undefined;

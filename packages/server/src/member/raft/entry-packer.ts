@@ -7,11 +7,11 @@ import type { Entry } from "@etcd-ts/raft";
 
 /** Number of entries that are examined together. It bounds the buffers that unexamined entries keep alive. */
 const groupEntries = 128;
-/** A group is packed if its buffers are larger than this multiple of its data. */
+/** Maximum ratio of a group's buffer size to its data size. Above this ratio, the group's data is copied into a new buffer. */
 const wasteFactorMax = 1.5;
-/** Larger data has a buffer of its own, or shares it with little else. */
+/** Maximum size of entry data that is packed. Larger data has a buffer of its own, or shares one with little else. */
 const sharedBytesMax = 64 * 1024;
-/** V8 stores an array up to this size on its own heap, and reading its `buffer` would move it off that heap. */
+/** Maximum size of a typed array that V8 stores on the JavaScript heap. Reading such an array's `buffer` would move it off the heap. */
 const heapArrayBytesMax = 64;
 
 /** Moves the data of applied entries out of buffers that mostly hold something else. */

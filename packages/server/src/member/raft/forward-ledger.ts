@@ -1,9 +1,10 @@
 /**
- * A leader's record of the numbered forwards that it has accepted in one term. It is kept in memory only, because a member that restarts
+ * A leader's record of the numbered forwards (batches of proposals that a follower forwards with a sequence number) that it has
+ * accepted in one term. The record is kept in memory only, because a member that restarts
  * never leads the same term again.
  *
- * Invariant: `accept` returns true at most once for a forward, however it is delayed, duplicated or reordered. The bounds only ever make
- * it reject more.
+ * Invariant: `accept` returns true at most once for a forward, however it is delayed, duplicated or reordered. Size limits only make
+ * it reject more forwards.
  */
 import type { Message } from "@etcd-ts/raft";
 
@@ -16,7 +17,7 @@ type Forward = Pick<Message, "vote" | "index" | "rejectHint" | "commit">;
 
 /** The accepted forwards of one follower process. */
 interface Session {
-  /** Every lower sequence number was accepted, or is no longer wanted. */
+  /** The next expected sequence number. Every lower one was accepted, or is no longer wanted by the follower. */
   next: number;
   /** The accepted sequence numbers above `next`. */
   readonly outOfOrder: Set<number>;
@@ -29,7 +30,7 @@ export class ForwardLedger {
   readonly term: number;
   readonly #sessionsMax: number;
   readonly #sessions = new Map<bigint, Session>();
-  /** A forward that carries this commit index or a lower one may be a duplicate from an evicted session. */
+  /** The highest `commit` of any evicted session. A forward that carries this commit index or a lower one may be a duplicate. */
   #evictedCommit = -1;
 
   constructor(term: number, { sessionsMax = defaultSessionsMax } = {}) {

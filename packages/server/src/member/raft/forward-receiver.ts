@@ -1,8 +1,8 @@
 /**
  * The leader's side of numbered forwards (ADR 0035). `proposal-tracker.ts` is the sender.
  *
- * Invariant: a forward is appended at most once, only in the term that it names, and is never passed on to another member. Whatever
- * is dropped here, its sender recovers.
+ * Invariant: a forward is appended at most once, only in the term that it names, and is never passed on to another member. The sender
+ * recovers any forward that is dropped here.
  */
 import { type Message, newMessage, noNode, payloadsSize, type RawNode, Role } from "@etcd-ts/raft";
 import { forwardTypes } from "../../ports/index.ts";
@@ -37,7 +37,7 @@ export class ForwardReceiver {
     const queue = this.#queue;
     this.#queue = [];
 
-    // The Raft core drops proposals during a transfer. They are not recorded, so they can be sent again if the transfer fails.
+    // The Raft core drops proposals during a leadership transfer. Keep them out of the ledger, so they can be resent if it fails.
     const { role, term, transferee } = this.#parts.node.basicStatus();
     if (role !== Role.leader || transferee !== noNode) return;
     if (this.#ledger.term !== term) this.#ledger = new ForwardLedger(term);
@@ -51,7 +51,7 @@ export class ForwardReceiver {
     this.#append(accepted);
   }
 
-  /** Merges small forwards, because the Raft core sends every follower an append for each batch. */
+  /** Proposes the forwards' entries. Small forwards are merged, because the Raft core sends every follower an append for each batch. */
   #append(forwards: readonly Message[]): void {
     const { node } = this.#parts;
     let batch: Uint8Array[] = [];

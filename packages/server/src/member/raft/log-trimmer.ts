@@ -41,7 +41,7 @@ export class LogTrimmer {
   readonly #spans: Span[] = [];
   readonly #packer = new EntryPacker();
   #spansBytes = 0;
-  /** Size of the applied entries after the last span. */
+  /** Size in bytes of the applied entries after the last span. */
   #openBytes = 0;
   #appliedIndex = 0;
 

@@ -90,7 +90,7 @@ export function isSuperseded(messages: readonly Message[], at: number): boolean 
   const isCommitOnly = type === MessageType.app && !carriesEntries(message);
   if (!isCommitOnly && !isAcknowledgement(message)) return false;
 
-  // Only the next message of the same type to the same member counts.
+  // Compare only with the next message that has the same type and the same recipient.
   for (let i = at + 1; i < messages.length; i++) {
     const later = messages[i]!;
     if (later.type !== type || later.to !== to) continue;

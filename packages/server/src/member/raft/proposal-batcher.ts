@@ -17,7 +17,7 @@ import { ReturningWriters } from "./returning-writers.ts";
 const heldMsMax = 5;
 /** Size limit for merging forwarded proposals into one message. Above it, the per-message overhead is negligible. */
 export const joinedBytesMax = 64 * 1024;
-/** Bounds of parked proposals. Beyond them, proposals are lost like any message, and their requests time out. */
+/** Maximum age and total size of parked proposals. Proposals beyond either limit are dropped, and their requests time out. */
 const parkedMsMax = 2_000;
 const parkedBytesMax = 32 * 1024 * 1024;
 

@@ -2,7 +2,7 @@
  * Submits this member's proposals to Raft, and recovers those that are lost (ADR 0035). Each attempt is bound to one term:
  *
  * - Within that term, a forward that the leader reports as missing is sent again under the same sequence number.
- * - Terms in a log never decrease. Once an entry of a later term is applied, what is still pending can never commit, and is repeated.
+ * - Terms in a log never decrease. Once an entry of a later term is applied, a pending attempt can never commit, and is repeated.
  *
  * A leader that does not support numbered forwards gets etcd's `MsgProp`, which is bound to no term and so is never repeated.
  *
@@ -21,7 +21,7 @@ import {
 import { forwardTypes, type PeerNetwork } from "../../ports/index.ts";
 import type { Submission } from "../replicated-log.ts";
 
-/** Ticks until a forward is overdue. Two span at least one heartbeat interval, which operators set above the round-trip time. */
+/** Number of ticks until a forward is overdue. Two ticks span a full heartbeat interval, which should exceed the round-trip time. */
 const overdueTicks = 2;
 const queriedMax = 4_096;
 
@@ -43,7 +43,7 @@ interface Attempt {
   readonly sequence: number;
   /** This member's commit index when the attempt began. */
   readonly commit: number;
-  /** Ticks since it was last sent. */
+  /** The number of ticks since the batch was last sent. */
   ticks: number;
   /** Whether this member has applied every entry itself since the attempt began, so that it would have seen the batch commit. */
   isObserved: boolean;
@@ -52,7 +52,7 @@ interface Attempt {
 /** Tracks each batch of this member until it is applied or provably lost. */
 export class ProposalTracker {
   readonly #parts: ProposalTrackerParts;
-  /** In the order of their sequence numbers, and so of their terms. */
+  /** The pending attempts, ordered by sequence number and therefore also by term. */
   #attempts: Attempt[] = [];
   #nextSequence = 0;
 
@@ -87,7 +87,7 @@ export class ProposalTracker {
     for (const attempt of ended.reverse()) if (attempt.term < term && attempt.isObserved) attempt.submission.repeat();
   }
 
-  /** Rules out repeating the current attempts in a later term, because the snapshot may contain their effects. */
+  /** Prevents the current attempts from being repeated in a later term, because the installed snapshot may contain their effects. */
   snapshotInstalled(): void {
     for (const attempt of this.#attempts) attempt.isObserved = false;
   }
@@ -111,7 +111,7 @@ export class ProposalTracker {
     send(query);
   }
 
-  /** Sends the forwards that a `missing` message lists again, without the proposals that nobody waits for any more. */
+  /** Resends the forwards that a `missing` message lists, without the proposals that nobody waits for any more. */
   resend({ vote: session, logTerm: term, entries }: Message): void {
     if (session !== this.#parts.session) return;
 

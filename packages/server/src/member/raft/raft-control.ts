@@ -34,7 +34,7 @@ export interface RaftControl {
   reportUnreachable(id: bigint): void;
   /** Reports the outcome of a snapshot transfer. The peer receives no entries until this is called. */
   reportSnapshot(id: bigint, ok: boolean): void;
-  /** Makes the witness count in quorums since an epoch, or not at all with 0: see `RawNode.setWitness`. */
+  /** Makes the witness count in quorums, under the given epoch. Epoch 0 means that it does not count: see `RawNode.setWitness`. */
   setWitness(epoch: number): void;
   /** Sets the listener for requests to the witness, which must call `reportWitness` for each. */
   onWitnessRequest(listener: (request: WitnessRequest) => void): void;
@@ -42,7 +42,7 @@ export interface RaftControl {
   reportWitness(request: WitnessRequest, payload: Uint8Array | undefined): void;
   /** Notifies the leader of a follower's shutdown: see `RawNode.announceDeparture`. */
   announceDeparture(id: bigint): boolean;
-  /** How this member uses the witness; `none` unless it leads. */
+  /** This member's role toward the witness; `none` unless the member is the leader. */
   readonly witnessRole: WitnessRole;
   /** Returns the full Raft status, with the membership and each follower's progress. */
   status(): Status;

@@ -81,7 +81,7 @@ export class RaftDriver {
   #stopped = false;
   /** Local append and apply messages queued, in order, during a snapshot install or a paused apply; otherwise undefined. */
   #deferred: Message[] | undefined;
-  /** Appends of the current Ready that must be sent only after this member's own fsync: see `ChangeCommits.asCommitting`. */
+  /** The `MsgApp` messages of the current Ready that must be sent only after this member's own fsync: see `ChangeCommits.asCommitting`. */
   readonly #afterSync: Message[] = [];
   #committedIndex: number;
   /** Whether the WAL may still be buffering a commit index, to be written with the next entries. */
@@ -338,7 +338,7 @@ export class RaftDriver {
       for (const waiting of deferred) this.#dispatch(waiting);
     };
 
-    // Resume as an input, so that no new message overtakes the deferred ones.
+    // Resume through `atEndOfTurn`, so that no new message overtakes the deferred ones.
     paused.then(
       () => this.atEndOfTurn(resume),
       (error) => this.#fail(asError(error)),
@@ -388,7 +388,7 @@ export class RaftDriver {
     });
   }
 
-  /** Appends to the WAL under the watch of the stall guard. */
+  /** Appends to the WAL, and reports the start and end of the append to the stall guard. */
   #write(batch: WalBatch, done: (error?: Error) => void): void {
     const { wal, stalls } = this.#parts;
     stalls.appendBegan();
@@ -415,7 +415,7 @@ export class RaftDriver {
     return { term: message.term, vote: message.vote, commit: message.commit };
   }
 
-  /** Returns whether a hard state must be durable by itself: a new term or vote, or the commit of a membership change. */
+  /** Returns whether a hard state needs an fsync even without entries: it has a new term or vote, or the commit of a membership change. */
   #mustSync(state: HardState | undefined): boolean {
     if (state === undefined) return false;
     const known = this.#parts.raftLog.initialState().hardState;

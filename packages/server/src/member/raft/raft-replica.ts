@@ -99,7 +99,7 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
   }
 
   applyConfChange(change: ConfChangeV2): ConfState {
-    // The driver is applying entries, and processes the resulting output when it has finished.
+    // Bypass `driver.run`: the driver is applying entries, and processes the resulting output when it has finished.
     return this.#node.applyConfChange(change);
   }
 
@@ -132,7 +132,7 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
   }
 
   setWitness(epoch: number): void {
-    // This produces no output: the core acts on a new epoch at its next tick.
+    // Bypass `driver.run`, because `setWitness` produces no output: the core acts on a new epoch at its next tick.
     this.#node.setWitness(epoch);
   }
 

@@ -105,7 +105,7 @@ function connect(
   const { ports, options, events, memberId } = core.local;
   const { membership } = core.state;
   const cluster = new MemberCluster({ ...parts, core, raftLog: storage.raftLog, wal: storage.wal });
-  // The previous leader will not confirm the pending reads.
+  // Notify the pending reads of a new leader, because the previous leader will not confirm them.
   events.leaderElected.subscribe(() => core.requests.reads.leaderChanged());
   events.leaderChanged.subscribe(() => cluster.leaderChanged());
   events.termChanged.subscribe(() => cluster.leaderChanged());
@@ -149,7 +149,7 @@ function connect(
   };
 }
 
-/** Gives the Raft core the witness of the applied membership. */
+/** Sets the Raft core's witness epoch from the applied membership, or to 0 if there is no witness. */
 function followWitness({ state }: LocalState, raft: RaftReplica): void {
   raft.setWitness(state.membership.witness?.epoch ?? 0);
 }
@@ -159,8 +159,8 @@ function createNode(local: LocalState, { storage, network }: RaftResources): Raf
   const { clock, log } = ports;
   const { raftLog, wal, identity } = storage;
   const { memberId } = identity;
-  // If the disk hangs, the event loop must still run: to pass on lease renewals, to send watchers to another member and, if there
-  // is none, to serve probes and serializable reads.
+  // An fsync may block the event loop only if nothing needs the loop while the disk hangs. It is needed to forward lease renewals,
+  // to send watchers to another member and, in a single-member cluster, to serve probes and serializable reads.
   const isDispensable = () =>
     state.membership.members.length > 1 && state.lessor.size === 0 && state.watchHub.watchedAtMost(0).others === 0;
   if (options.walTuning?.syncMode !== "direct") wal.mayBlock = isDispensable;

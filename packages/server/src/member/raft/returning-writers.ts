@@ -11,7 +11,7 @@
  * lowered by one to test whether waiting for the last arrival was necessary.
  */
 
-/** The range of writer counts for which waiting helps: fewer gain nothing from a single batch, and more fill two batches. */
+/** The range of writer counts for which waiting helps: fewer writers gain nothing from sharing a batch, and more fill two batches. */
 const writersMin = 4;
 const writersMax = 32;
 /** A prediction uses the counts of the last `countsKept` batches. One prediction in `trialEvery` is deliberately one too low. */

@@ -1,6 +1,6 @@
 /**
  * Connects the Raft core to the witness (ADR 0030): runs its requests against the stored record, and proposes changes of the
- * replicated setting. The record's I/O is outside, behind `connect`.
+ * replicated setting. The function that reads and writes the record is supplied through `connect`.
  */
 import { type ConfChange, type Message, stepWitness, type WitnessRequest, type WitnessRole } from "@etcd-ts/raft";
 import type { Clock, Logger, Timer } from "../../ports/index.ts";
@@ -13,7 +13,7 @@ import {
 } from "../../state/membership/index.ts";
 import type { RaftControl } from "./raft-control.ts";
 
-/** Election timeouts after which a request counts as failed. It may still take effect, which is safe. */
+/** Number of election timeouts after which a witness request counts as failed. The request may still take effect, which is safe. */
 const requestTimeouts = 3;
 
 /**
@@ -64,12 +64,12 @@ export class WitnessLink {
     return this.#parts.membership.hadWitness;
   }
 
-  /** The index since which the witness counts in quorums. It is 0 with an odd number of voters, and briefly after the voters change. */
+  /** The log index since which the witness counts in quorums. It is 0 with an odd voter count, and briefly after the voters change. */
   get epoch(): number {
     return this.#parts.membership.witness?.epoch ?? 0;
   }
 
-  /** How this member uses the witness; `none` unless it leads. Only with `released` does the cluster survive losing either half. */
+  /** This member's role toward the witness; `none` unless it leads. Only with `released` may either half of the voters fail. */
   get role(): WitnessRole {
     return this.#parts.raft.witnessRole;
   }
@@ -79,7 +79,7 @@ export class WitnessLink {
     return this.epoch === 0 ? messages : messages.filter(this.admits);
   }
 
-  /** Provides the record's I/O, and the time that it may take even with a short election timeout. Until then every request fails. */
+  /** Sets the function that updates the witness record, and its minimum timeout. Every witness request fails until this is called. */
   connect(update: UpdateWitness, { timeoutMsMin = 0 } = {}): void {
     this.#update = update;
     this.#timeoutMsMin = timeoutMsMin;
@@ -129,7 +129,7 @@ export class WitnessLink {
   #send(request: WitnessRequest): void {
     const { raft, membership, clock, electionMs } = this.#parts;
     const { witness } = membership;
-    // The core has dropped a request of another epoch, which may belong to another witness.
+    // Skip a request of another epoch: the Raft core has already dropped it, and it may belong to another witness.
     if (witness?.epoch !== request.epoch) return;
     const finish = (outcome: Uint8Array | Error) => {
       if (!this.#timeouts.delete(timeout)) return;
@@ -146,7 +146,7 @@ export class WitnessLink {
     );
   }
 
-  /** Logs the first of consecutive failures. */
+  /** Logs a failed request, unless the previous request failed too. */
   #logOutcome({ type }: WitnessRequest, outcome: Uint8Array | Error): void {
     if (outcome instanceof Error && !this.#isFailing)
       this.#parts.log.warn("request to the witness failed; retrying", { request: type, error: outcome.message });

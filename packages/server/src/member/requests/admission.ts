@@ -9,7 +9,7 @@ import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 
 /** The sender of a request. A field that does not apply is empty. */
 export interface Client {
-  /** The authenticated user. Never an unverified name. */
+  /** The authenticated user. It is never an unverified name. */
   readonly user: string;
   /** The common name of the verified client certificate. */
   readonly commonName: string;
@@ -19,7 +19,7 @@ export interface Client {
 
 /** A request that is about to be served. Checks and observers get the same object, so it can serve as a key. */
 export interface ClientRequest {
-  /** `http` stands for the v2 and 0.x APIs and the operational endpoints. */
+  /** The API that received the request. `http` stands for the v2 and 0.x APIs and the operational endpoints. */
   readonly api: "grpc" | "json" | "http";
   /** The path of a v3 method (`/etcdserverpb.KV/Put`), or an HTTP method and route (`PUT /v2/keys`). */
   readonly method: string;
@@ -43,11 +43,11 @@ export interface Refusal {
   readonly retryAfterMs?: number;
 }
 
-/** The verdict on a request that may be served later. */
+/** The result of an `AdmissionCheck` that makes a request wait before it is served. */
 export interface Delay {
   /**
-   * Starts the wait. Calls `done` once, possibly at once: without an argument when the request may proceed, or else with its refusal,
-   * ahead of the deadline. Returns a function that abandons the wait, and returns false if the wait had already ended.
+   * Starts the wait. Calls `done` once, possibly synchronously: without an argument if the request may proceed, or else with its refusal,
+   * ahead of the deadline. Returns a function that abandons the wait; that function returns false if the wait had already ended.
    */
   start(deadlineMs: number | undefined, done: (refusal?: Refusal) => void): () => boolean;
 }
@@ -60,7 +60,7 @@ export interface RequestResult {
   readonly message: string;
   /** The size of the response, or of all messages of a v3 stream. */
   readonly responseBytes: number;
-  /** The encoded response of a unary v3 call, unless it was written directly to the connection, as those of reads are. */
+  /** The encoded response of a unary v3 call, unless it was written directly to the connection, as read responses are. */
   readonly response?: Uint8Array | undefined;
   readonly http?: HttpResponse;
 }
@@ -150,7 +150,7 @@ export class Admission {
     return undefined;
   }
 
-  /** Reports the result of a request to the observers and the recorder. Returns what the response has to wait for, if anything. */
+  /** Reports the result of a request to the observers and the recorder. Returns the recorder's promise, if the response must wait. */
   finish(request: ClientRequest, result: RequestResult): ReturnType<RequestRecorder> {
     for (let i = 0; i < this.#observers.length; i++) this.#observers[i]!(request, result);
     return this.#recorder?.(request, result);

@@ -2,7 +2,7 @@
  * Detects that this member has committed entries and applies none, for example because its disk hangs. Such a member still hears
  * from the leader, so nothing else would notify its watchers that they are stale (etcd-io/etcd#13527).
  *
- * It counts ticks, not time: a pause of the process, after which the member catches up at once, is no stall.
+ * It counts ticks, not time: a pause of the process, after which the member catches up at once, does not count as a stall.
  */
 import type { Logger } from "../../ports/index.ts";
 
@@ -20,7 +20,7 @@ export class ApplyMonitor {
     this.#ticksMax = ticksMax;
   }
 
-  /** Whether the member is stalled. It ends at the first tick after an entry was applied. */
+  /** Whether the member is stalled. A stall ends at the first tick after an entry was applied. */
   get isStalled(): boolean {
     return this.#stalledTicks >= this.#ticksMax;
   }

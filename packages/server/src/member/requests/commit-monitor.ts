@@ -2,7 +2,7 @@
  * Detects that this member has log entries and none of them commits, for example because the disks of a majority hang. Heartbeats and
  * linearizable reads need no disk, so they still succeed.
  *
- * Like `ApplyMonitor`, which covers entries that are committed, it counts ticks: a pause of the process is no stall.
+ * Like `ApplyMonitor`, which covers entries that are committed, it counts ticks, so a pause of the process does not count as a stall.
  */
 import type { MemberCore } from "../member-core.ts";
 import { electionTicks } from "../member-options.ts";
@@ -24,7 +24,7 @@ export class CommitMonitor {
     this.#ticksMax = stallElections * electionTicks(core.local.options);
   }
 
-  /** Why no entry commits; undefined unless the member is stalled. The next applied entry ends a stall at once. */
+  /** A message that explains why no entry commits; undefined unless the member is stalled. The next applied entry ends a stall at once. */
   get stall(): string | undefined {
     if (this.#stalledTicks < this.#ticksMax || this.#core.requests.appliedIndex !== this.#appliedIndex)
       return undefined;
@@ -48,7 +48,7 @@ export class CommitMonitor {
       return;
     }
 
-    // The health checks report a missing leader themselves.
+    // Do not count ticks without a leader: the health checks report that condition separately.
     if (leaderId === 0n) return;
     if (++this.#stalledTicks === this.#ticksMax) ports.log.warn("commits have stalled", { reason: this.stall ?? "" });
   }

@@ -23,11 +23,11 @@ export interface CommitSchedulerParts {
 export interface CommitSchedulerOptions {
   /** Delay between reaching `worthwhileBytes` and the commit, to batch further writes. */
   readonly intervalMs: number;
-  /** Staged bytes at which the delay drops from `delayMaxMs` to `intervalMs`. */
+  /** Number of staged bytes at which the delay drops from `delayMaxMs` to `intervalMs`. */
   readonly worthwhileBytes: number;
   /** Maximum time that a write stays staged. After a crash, uncommitted writes are replayed from the WAL. */
   readonly delayMaxMs: number;
-  /** Staged bytes that trigger an immediate commit. */
+  /** Number of staged bytes at which a commit starts immediately. */
   readonly stagedBytesMax: number;
 }
 

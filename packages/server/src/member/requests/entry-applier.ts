@@ -44,7 +44,7 @@ export interface EntryApplierParts {
   readonly events: MemberEvents;
   readonly lifetime: Lifetime;
   readonly opened: OpenedLog;
-  /** Entries that take longer to apply than `warningApplyMs` are logged and counted. */
+  /** The apply duration above which an entry is logged as slow and counted in `slowApplies`. */
   readonly warningApplyMs: number;
   readonly slowApplies: Counter;
   /** Records the apply duration of every request. */
@@ -77,7 +77,10 @@ export class EntryApplier {
     return this.#appliedIndex;
   }
 
-  /** Set while `beforeEntry` or a large entry delays the rest of a batch. Resolves when the batch is applied; `apply` must not be called until then. */
+  /**
+   * A promise that exists while `beforeEntry` or a large entry delays the rest of a batch. It resolves when the batch is applied,
+   * and `apply` must not be called until then.
+   */
   get paused(): Promise<void> | undefined {
     return this.#paused;
   }
@@ -104,7 +107,7 @@ export class EntryApplier {
     if (!this.#hasAbandoned) this.#applyFrom(entries, 0);
   }
 
-  /** Like `apply`, where the entries before position `first` have just been completed. */
+  /** Like `apply`, but starts at position `first`. The entries before that position have just been applied. */
   #applyFrom(entries: readonly Entry[], first: number): void {
     const { machine, membership, watchHub } = this.#parts.state;
     const { commitScheduler, reads, opened, events } = this.#parts;
@@ -131,7 +134,7 @@ export class EntryApplier {
     reads.release(this.#appliedIndex);
     opened.onApplied(this.#appliedIndex, () => this.#confState);
 
-    // A paused or failed batch is announced only as far as it was applied.
+    // For a paused or failed batch, the event lists only the entries that were applied.
     const isWhole = entries.at(-1)?.index === this.#appliedIndex;
     events.entriesApplied.emit(isWhole ? entries : entries.filter(({ index }) => index <= this.#appliedIndex));
   }
@@ -172,7 +175,7 @@ export class EntryApplier {
   }
 
   /**
-   * Runs one slice of the first entry per timer. That entry is completed, and the others are applied, in the turn of its last slice. So
+   * Applies the first entry in slices, one per timer. The turn that runs the last slice also applies the remaining entries, so
    * no backend commit falls between two entries of a batch.
    */
   async #applySlices(entries: readonly Entry[], slices: Slices<AppliedRequest>, startMs: number): Promise<void> {
@@ -244,13 +247,13 @@ export class EntryApplier {
     else replicatedLog.resumeBatch(applyRest);
   }
 
-  /** Leaves the entries after a pause to the next start if the member is stopping, and returns whether it has. */
+  /** Returns whether the rest of a paused batch is left to the next start: the member is stopping, and the log has no `resumeBatch`. */
   #abandonIfStopping(): boolean {
     this.#hasAbandoned ||= this.#parts.lifetime.isOver && this.#parts.opened.replicatedLog.resumeBatch === undefined;
     return this.#hasAbandoned;
   }
 
-  /** Applies a membership change to the state and to the Raft core. A replayed one reaches only the core, which forgets it in a restart. */
+  /** Applies a membership change to the state and to the Raft core. A replayed change goes only to the core, which is not persistent. */
   #changeMembership(entry: Entry, isReplayed: boolean): void {
     const { backend, machine } = this.#parts.state;
     const { opened, pending } = this.#parts;

@@ -2,7 +2,7 @@
 import type { Request } from "@etcd-ts/proto";
 import { indexMarkerPath, recordIndexMarker, type V2Store } from "../../state/v2/index.ts";
 
-/** Returns a function that proposes the marker while it is local, one proposal at a time; `propose` calls `done` whatever the outcome. */
+/** Returns a function that proposes the marker if it is still `local` and no proposal is in flight. `propose` must always call `done`. */
 export function createIndexMarkerSharing(
   v2: V2Store,
   propose: (request: Request, done: () => void) => void,

@@ -38,7 +38,7 @@ const ownFields: ReadonlySet<RequestField | undefined> = new Set<RequestField>([
 ]);
 const ownBytesMax = 64 * 1024;
 /**
- * A proposal that is submitted within this time is written even if its client has left. Some HTTP clients half-close the connection
+ * Maximum time in the queue during which a proposal is written even if its client has left. Some HTTP clients half-close the connection
  * after their request, which looks the same as giving up.
  */
 const promptMs = 100;
@@ -132,7 +132,7 @@ export class Proposer {
     this.schedule();
   }
 
-  /** Returns why a proposal cannot be queued, if there is a reason. The apply lag is checked before the size, as in etcd. */
+  /** Returns the error if a proposal cannot be queued, or else undefined. The apply lag is checked before the size, as in etcd. */
   #refusalOf({ field, data }: Proposal, entryBytesMax: number): Error | undefined {
     const { replicatedLog, lifetime } = this.#parts;
     if (lifetime.isOver) return etcdError("stopped");
@@ -194,7 +194,7 @@ export class Proposer {
       const batch = wanted.slice(from, to);
       const result = replicatedLog.propose(batch.map(dataOf), wanted[from]!.term, this.#submissionOf(batch));
 
-      // Callbacks may have queued new proposals meanwhile. They go behind these.
+      // Callbacks may have queued new proposals meanwhile. Keep the unsubmitted ones ahead of them.
       if (result !== "accepted") return this.#replaceQueue(wanted.slice(from).concat(this.#queue));
       from = to;
     }
@@ -217,7 +217,7 @@ export class Proposer {
 
   /** Puts the proposals of a lost batch at the front of the queue. */
   #repeat(batch: readonly Proposal[]): void {
-    // A leader's task is valid only in its own term.
+    // A proposal from a leader-only task is valid only in its own term, so fail it instead of repeating it.
     for (const { id, term } of batch) if (term !== undefined) this.#fail(id, "leaderChanged");
 
     const wanted = batch.filter((proposal) => this.#isWanted(proposal, true));
@@ -232,7 +232,7 @@ export class Proposer {
     this.schedule();
   }
 
-  /** Returns whether a proposal that is in no log should be submitted, and fails it if not. */
+  /** Returns whether a proposal should still be submitted, and fails it if not. Call it only if no copy of the proposal can commit. */
   #isWanted({ id, isWanted, isAwaited }: Proposal, isLate: boolean): boolean {
     if (!this.pending.has(id)) return false;
 

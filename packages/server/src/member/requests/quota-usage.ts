@@ -18,9 +18,9 @@ export type MeasuredStore = Pick<
 
 /** Measures how much of the storage quota the backend uses. */
 export class QuotaUsage {
-  /** Set while the disk is nearly full, so that the NOSPACE alarm stops writes before the store file fills the disk. */
+  /** Whether free pages count too. True while the disk is nearly full, so that NOSPACE stops writes before the store fills the disk. */
   countsFreePages = false;
-  /** Set while the member's own maintenance holds up compaction. Maps the bytes in use to those that count. */
+  /** Maps the bytes in use to the bytes that count against the quota. Set only while the member's own maintenance delays compaction. */
   discount: ((bytes: number) => number) | undefined = undefined;
   readonly #backend: MeasuredStore;
   #allowanceBytes = 0;

@@ -90,7 +90,7 @@ export class ReadQueue {
     }
   }
 
-  /** Completes those reads of confirmed rounds that need not wait for their index. */
+  /** Completes the reads of confirmed rounds for which `isUrgent` is true, without waiting until their read index is applied. */
   releaseConfirmed(isUrgent: (done: ReadDone) => boolean): void {
     for (const round of this.#rounds.filter(({ index, isFiltered }) => index !== undefined && isFiltered !== true)) {
       const urgent = round.reads.filter(isUrgent);

@@ -15,7 +15,7 @@ import { type ReadDone, ReadQueue } from "./read-queue.ts";
 
 /** Retry interval for an unconfirmed read index request, as in etcd. */
 const retryMs = 500;
-/** Reads that arrive within this time of a read index request wait for its response before they start a round. */
+/** The time after a read index request during which new reads wait for its response instead of starting another round. */
 const holdMsMax = 2;
 /**
  * Shared buffer for encoding and decoding contexts (nonce, then round). A DataView per context would make V8 allocate a backing
@@ -66,7 +66,7 @@ export class ReadRounds {
     });
   }
 
-  /** Like `add`, but `releaseUrgent` also completes it. */
+  /** Like `add`, but `releaseUrgent` may complete the read before its read index is applied. */
   addUrgent(done: ReadDone): void {
     this.#urgent.add(done);
     this.add(done);

@@ -30,9 +30,9 @@ const waitingMax = 100_000;
 
 /** The client on whose behalf a request is proposed. */
 export interface ProposeOptions {
-  /** The user that the entry records. Default: none. */
+  /** The user to record in the entry as the requester. Default: none. */
   readonly by?: Requester | undefined;
-  /** Default: the client waits until the request times out. */
+  /** Returns whether the client still waits for the result. If absent, the client is assumed to wait until the request times out. */
   readonly isAwaited?: IsAwaited | undefined;
 }
 
@@ -167,7 +167,7 @@ export class RequestPath {
     const data = Request.encode(numbered);
     const decoded = isReadAlike(numbered) ? numbered : undefined;
 
-    // Expiring v2 keys is the leader's task.
+    // Bind a leader's `SYNC` to its term, because expiring v2 keys is a leader-only task.
     const term = numbered.method === v2Methods.sync && this.#leader.isSelf ? this.#leader.term : undefined;
 
     // The listener has already limited the body size, as etcd does. The lower limit for v3 entries does not apply.
@@ -192,7 +192,7 @@ export class RequestPath {
     this.reads.add(done);
   }
 
-  /** Like `linearizableRead`, but does not wait for a large entry of this term that is being applied. For renewals and probes. */
+  /** Like `linearizableRead`, but does not wait for a large entry of this term that is being applied. For lease renewals and probes. */
   confirmQuorum(done: ReadDone): void {
     this.reads.addUrgent(done);
   }

@@ -9,7 +9,7 @@ import type { PeerNetwork, PeerRelease } from "../../ports/index.ts";
 import { formatId, type Membership, type ReadonlyMember } from "../../state/membership/index.ts";
 import { namespaces, type V2Failure, type V2Store, v2Methods } from "../../state/v2/index.ts";
 
-/** The v2 error `Root is read only`. It maps to HTTP 400, so clients report the cause instead of retrying on the next member. */
+/** The code of the v2 error `Root is read only`. It maps to HTTP 400, so clients report the cause instead of trying another member. */
 const readOnly = 107;
 const unheard =
   "has been unreachable since this member started, and may run an etcd without a v2 store: start it once, or remove it";

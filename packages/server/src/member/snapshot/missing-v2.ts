@@ -25,7 +25,7 @@ export async function checkNoV2Missing(
   { memberId, membership, network, v2 }: MissingV2Parts,
 ): Promise<void> {
   const sender = network.releaseOf(from);
-  // The leader will retry the snapshot.
+  // Rejecting the snapshot is safe here, because the leader will send it again.
   if (sender === undefined) throw new Error("the release of the sender is not known yet");
   if (keepsV2(sender)) return;
 
@@ -40,7 +40,7 @@ export async function checkNoV2Missing(
     if (id === memberId || network.releaseOf(id)?.isOurs !== true) continue;
     const { body } = await network.request(id, { method: "GET", path: holdsV2Path, body: new Uint8Array(0) });
     const word = new TextDecoder().decode(body).trim();
-    // Earlier releases respond with 404.
+    // A response other than "true" or "false", such as the 404 of an earlier release, means that the peer may have v2 keys.
     if (word !== "false") refuse(word === "true" ? `${name} holds some` : `${name} may hold some`);
   }
 }

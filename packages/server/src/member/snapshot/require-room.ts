@@ -7,7 +7,7 @@ import type { Disk } from "../../ports/index.ts";
 const mebibyte = 1024 * 1024;
 /** Disk space that is reserved for the WAL and for backend commits. */
 const reserveBytes = 32 * mebibyte;
-/** Free space is checked again after this many bytes. */
+/** Number of received bytes between two checks of the free disk space. */
 const checkBytes = 4 * mebibyte;
 /** Size of the installed store relative to the snapshot's content: pages are not completely filled. */
 const installFactor = 1.25;

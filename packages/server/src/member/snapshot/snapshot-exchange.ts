@@ -198,7 +198,7 @@ export class SnapshotExchange {
     const startedMs = clock.nowMs();
     for await (const piece of encoded) {
       yield piece;
-      // A receiver that is faster than this member never causes backpressure.
+      // Yield to the event loop explicitly, because a receiver that is faster than this member never causes backpressure.
       await endOfTurn(clock);
     }
 

@@ -18,7 +18,7 @@ export interface SnapshotRequestParts {
   readonly snapshots: { isSendingTo(id: bigint): boolean; send(message: Message): void };
 }
 
-/** Returns the request for a snapshot that is to be sent to a member. */
+/** Builds the request that asks a peer to send a snapshot to the member with this ID. */
 export function snapshotRequest(memberId: bigint): PeerRequest {
   return { method: "POST", path: snapshotRequestPrefix + formatId(memberId), body: new Uint8Array(0) };
 }

@@ -1,6 +1,7 @@
 /**
- * Takes a Raft snapshot every `snapshotCount` applied entries or `snapshotBytes` (more often under a small memory limit, less often if the v2 tree is large), and compacts the
- * log before it. A member recovers its state from the store, not from the `.snap` file. That file holds the index, the term, the membership
+ * Takes a Raft snapshot after every `snapshotCount` applied entries or `snapshotBytes` of them, and compacts the log before it.
+ * Snapshots are more frequent under a small memory limit, and less frequent if the v2 tree is large.
+ * A member recovers its state from the store, not from the `.snap` file. That file holds the index, the term, the membership
  * and the v2 tree, which etcd 2 and 3 tools expect there.
  *
  * Order, each step durable before the next: backend commit, `.snap` file, snapshot record in the WAL, release of old segments.
@@ -24,7 +25,7 @@ export interface SnapshotterParts {
   readonly clock: Clock;
   readonly durationSeconds: Histogram;
   readonly log: Logger;
-  /** The size of entries that a restart may read into memory. A snapshot is due at half of it, and is not postponed beyond it. */
+  /** Maximum size of the entries that a restart reads into memory. A snapshot is due at half this size, and overdue at the full size. */
   readonly replayBytesMax: number;
   /** Returns the store's applied index, which is ahead of the applier's while the log is replayed at startup. */
   storeIndex(): number;
@@ -46,14 +47,14 @@ export const treeBytesMax: number = 512 * 1024 * 1024;
 
 /** Size of the applied entries that triggers a snapshot, regardless of their count. A restart reads all later entries into memory. */
 const snapshotBytes = 128 * 1024 * 1024;
-/** Serializing the v2 tree delays later snapshots by this multiple of the time it took, which limits its cost to 1% of the time. */
+/** The delay until the next snapshot, as a multiple of the time spent serializing the v2 tree. It limits that work to 1% of the time. */
 const treeRest = 100;
 /**
  * Burst allowance for the v2 tree serialization rate limit, so that small trees are not delayed, even after a first run that is slow because V8 is
  * still compiling.
  */
 const treeAheadMs = 5_000;
-/** The v2 tree serialization rate limit is ignored once this multiple of `snapshotCount` entries has accumulated. */
+/** The multiple of `snapshotCount` entries at which a snapshot is taken despite the rate limit on serializing the v2 tree. */
 const waitFactorMax = 10;
 /** Backoff after a snapshot failed for lack of a resource. */
 const retryMs = 1_000;
@@ -90,7 +91,7 @@ export class Snapshotter {
     this.#lastIndex = parts.raftLog.firstIndex() - 1;
   }
 
-  /** Whether a snapshot is in progress. It reads the in-memory log at its index. */
+  /** Whether a snapshot is in progress. It needs the entry at its index, so the in-memory log must not be trimmed meanwhile. */
   get isRunning(): boolean {
     return this.#running !== undefined;
   }

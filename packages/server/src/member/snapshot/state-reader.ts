@@ -38,7 +38,7 @@ export interface StateReading {
   close(): void;
 }
 
-/** Length of a time slice of throttled reading. A single step takes well under a millisecond. */
+/** Length of a time slice of throttled reading. One step of the throttled generator takes well under a millisecond. */
 const sliceMs = 3;
 /** Limits concurrent v2 key downloads. Each holds one of the backend's few read transactions until its client finishes. */
 const downloadLimits = { runningMax: 8, waitingMax: 256, tooMany: () => etcdError("requestTooManyRequests") };

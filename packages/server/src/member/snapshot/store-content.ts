@@ -6,7 +6,7 @@
  *   | 0 | 4 bytes CRC-32C of everything before this byte |
  *
  * Members running this implementation exchange snapshots only in this format. It includes the whole v2 tree and can be streamed
- * while the store is read. Snapshots from Go etcd have their own: see `etcd-snapshot.ts`.
+ * while the store is read. Snapshots from Go etcd have another format: see `etcd-snapshot.ts`.
  */
 import { joined } from "../../lib/bytes.ts";
 import {
@@ -20,7 +20,7 @@ import {
 } from "../../ports/index.ts";
 import { updateCrc32c } from "../../storage/wal/index.ts";
 
-/** Maximum entries per read (fewer if they are large), which takes a millisecond or two. */
+/** Maximum number of key-value pairs per backend scan, so that a scan takes a millisecond or two. */
 const sliceEntries = 500;
 const pieceBytes = 256 * 1024;
 /** Maximum size of a key or value. A larger length indicates a corrupt stream. */
@@ -127,7 +127,7 @@ async function* decodeSlices(content: AsyncIterable<Uint8Array>): AsyncGenerator
 class ContentReader {
   #buffered: Uint8Array[] = [];
   #bufferedBytes = 0;
-  /** The least number of bytes that the next record, or the trailer, is known to take. */
+  /** The minimum size in bytes of the next record or the trailer. Decoding waits until that many bytes are buffered. */
   #neededBytes = endBytes;
   #bucket: Bucket = buckets.key;
   #crc = 0;
@@ -159,7 +159,7 @@ class ContentReader {
     const { buffer, byteOffset, length } = bytes;
     const view = new DataView(buffer, byteOffset, length);
     const slices: { bucket: Bucket; entries: BackendEntry[] }[] = [];
-    /** Returns the end of the field whose length is at `at`, or of that length if it is incomplete. */
+    /** Returns the end offset of the field whose length prefix is at `at`, or the end of the prefix if that is incomplete. */
     const endOfField = (at: number) => at + 4 + (at + 4 > length ? 0 : checkedLength(view.getUint32(at)));
     let at = 0;
 
@@ -175,7 +175,7 @@ class ContentReader {
       if (!namesBucket(bytes, at, this.#bucket)) this.#bucket = bucketOf(bytes.subarray(at + 1, nameEnd));
       if (slices[slices.length - 1]?.bucket !== this.#bucket) slices.push({ bucket: this.#bucket, entries: [] });
 
-      // The key is copied, so that keeping it does not keep the chunk.
+      // Copy the key, so that a reference to it does not keep the whole chunk in memory.
       const key = new Uint8Array(keyEnd - nameEnd - 4);
       for (let i = 0; i < key.length; i++) key[i] = bytes[nameEnd + 4 + i]!;
       const value = new Uint8Array(buffer, byteOffset + keyEnd + 4, end - keyEnd - 4);

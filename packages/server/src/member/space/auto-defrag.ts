@@ -1,7 +1,8 @@
 /**
  * Defragments the store when enough of its file is free pages (`--auto-defrag`).
  *
- * One member at a time, without a coordinator: a member first marks itself as defragmenting, then queries its peers, and backs off if
+ * Only one member defragments at a time, without a coordinator.
+ * A member first marks itself as defragmenting, then queries its peers, and backs off if
  * any of them is marked too. Of two members that start together, at least one therefore sees the other. No state outlives a
  * process, and the leader may be a Go member. A peer that does not respond postpones the run, for `degradedWaitMs` at most.
  */
@@ -11,7 +12,7 @@ import type { PeerSpace } from "./space-report.ts";
 
 const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
-/** Defragmentation is worthwhile when the free pages are at least this share of the pages in use. */
+/** Minimum ratio of free pages to pages in use at which defragmentation is worthwhile. */
 const freeShareMin = 0.5;
 /** How long free pages must exceed the threshold, so that a compaction can finish and briefly free pages do not trigger defragmentation. */
 const settleMs = 5_000;
@@ -32,7 +33,7 @@ export interface AutoDefragParts {
   readonly metrics: Metrics;
   readonly quotaBytes: number | undefined;
   sizes(): { readonly sizeBytes: number; readonly sizeInUseBytes: number };
-  /** Returns whether a snapshot or backup is reading the store. The old file could not be deleted before it ends. */
+  /** Returns whether a snapshot or backup is reading the store. The old file cannot be deleted until that read ends. */
   isRead(): boolean;
   freeDiskBytes(): Promise<number>;
   requestPeers(): Promise<readonly PeerSpace[]>;
@@ -44,7 +45,7 @@ export interface AutoDefragParts {
 
 /** Decides when to defragment, and does it. */
 export class AutoDefrag {
-  /** True from before the peers are queried until the defragmentation has ended. */
+  /** Whether this member has marked itself as defragmenting. True from before the peers are queried until the run has ended. */
   isClaimed = false;
   /** The reason why the last defragmentation attempt was postponed; undefined if nothing is waiting. */
   obstacle: DefragObstacle | undefined;

@@ -2,7 +2,7 @@
  * Keeps an automatic defragmentation from raising the NOSPACE alarm. Compaction waits for a defragmentation, so history piles up
  * meanwhile. While a compaction is held up or catching up, the growth since the start of the run does not count against the quota.
  *
- * Bounds: at most one more quota of growth, and at most `catchUpMsMax` after the run.
+ * Bounds: the exempt growth is at most the size of the quota, and the exemption ends at most `catchUpMsMax` after the run.
  */
 import type { Clock } from "../../ports/index.ts";
 import type { QuotaUsage } from "../requests/quota-usage.ts";
@@ -17,7 +17,7 @@ export interface CompactionGraceParts {
   isCompacting(): boolean;
 }
 
-/** Discounts the growth that a defragmentation causes. */
+/** Exempts from the quota the growth of the store while a defragmentation delays compaction. */
 export class CompactionGrace {
   readonly #parts: CompactionGraceParts;
 

@@ -2,7 +2,7 @@
 import type { LocalState } from "../local-state.ts";
 
 const warningShare = 0.8;
-/** The warning is cleared below this fraction of the quota, so that a store that hovers at the threshold does not repeat it. */
+/** The fraction of the quota below which the warning is cleared. It is below `warningShare`, so that the warning does not flap. */
 const clearedShare = 0.75;
 const repeatMs = 3_600_000;
 /** Minimum interval between warnings, each of which scans all keys. */
@@ -62,7 +62,10 @@ export class QuotaWarning {
     });
   }
 
-  /** Returns the largest key prefixes, two levels deep because one top directory often holds everything. Flat keys share the empty prefix. */
+  /**
+   * Returns the largest key prefixes, two levels deep because one top directory often holds everything. If the scan finds no
+   * prefixes, returns the total of all keys.
+   */
   async #largestPrefixes(): Promise<PrefixSize[]> {
     const { total, rows } = await this.#local.prefixUsage.scan({
       prefix: new Uint8Array(0),

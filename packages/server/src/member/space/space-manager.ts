@@ -10,9 +10,9 @@ import { type PrefixSize, QuotaWarning } from "./quota-warning.ts";
 import { type PeerSpace, requestSpaceReport, type SpaceReport } from "./space-report.ts";
 
 const checkMs = 1_000;
-/** A rejected write leaves the store just below the quota, so the NOSPACE alarm is cleared only below this fraction of the quota. */
+/** The fraction of the quota below which NOSPACE is cleared. It is below 1 because a rejected write leaves the store just under quota. */
 const roomShare = 0.95;
-/** With less free disk space than this, the free pages of a large store file also count against the quota. */
+/** The free disk space below which the free pages of a large store file also count against the quota. */
 const lowDiskBytes = 128 * 1024 * 1024;
 
 /** The state of this member's disk space, for display. */

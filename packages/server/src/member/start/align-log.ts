@@ -23,7 +23,10 @@ export interface OpenedMember {
   readonly state: MemberState;
 }
 
-/** Durably raises the log's commit index to the store's applied index. Throws `WalCorruptionError` if the log ends before the store. */
+/**
+ * Durably raises the log's commit index to the store's applied index. If the log ends before the store, throws
+ * `WalCorruptionError`, or with `--force-new-cluster` replaces the log with a snapshot of the store.
+ */
 export async function alignLog(opened: OpenedMember): Promise<void> {
   const { options, storage, state } = opened;
   const { raftLog, wal } = storage;

@@ -48,7 +48,7 @@ export async function backUpV2(ports: BackupPorts, { from, to }: Backup): Promis
 
 /** Locks the data directory. Returns undefined if the member is running, or if it is Go etcd, which has no lock file to check. */
 async function lockIfStopped(disk: Disk, dataDir: string): Promise<DirectoryLock | undefined> {
-  // A lock file that root creates in Go etcd's directory would keep the directory's owner from migrating it.
+  // Do not create a lock file: if root created one in Go etcd's directory, the directory's owner could no longer migrate it.
   if ((await disk.stat(`${dataDir}/LOCK`)) === undefined) return undefined;
 
   try {
@@ -80,7 +80,7 @@ async function readLog(ports: BackupPorts, { from, isStopped }: { from: Director
   const start = { index: newest?.metadata.index ?? 0, term: newest?.metadata.term ?? 0 };
   if (!isStopped) return { snapshot, start, ...(await Wal.read(ports, { dir, snapshot: start })) };
 
-  // Opening also detects a WAL that has lost its end.
+  // Use `Wal.open` for a stopped member because, unlike `Wal.read`, it also detects a truncated WAL.
   const { wal, hardState, entries } = await Wal.open(ports, { dir, snapshot: start });
   await wal.close();
   return { snapshot, start, hardState, entries };

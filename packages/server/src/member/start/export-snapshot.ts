@@ -42,7 +42,7 @@ const replayOptions = {
 
 /**
  * Writes a snapshot with its checksum, and returns the number of entries that came from the WAL. The caller must hold the directory
- * lock and close the backend. The snapshot's directory needs room for the store twice.
+ * lock and close the backend. The snapshot's directory needs room for two copies of the store.
  */
 export async function exportSnapshot(
   ports: SnapshotPorts,

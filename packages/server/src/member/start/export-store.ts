@@ -40,7 +40,7 @@ export interface ExportedStore {
   readonly warnings: readonly string[];
 }
 
-/** The protobuf tag of `lease_checkpoint`, with which such an entry starts. */
+/** The protobuf tag of the field `lease_checkpoint`, which is the first byte of a lease checkpoint entry. */
 const leaseCheckpointTag = 0x5a;
 /** The first etcd release without v2 keys. It and later releases exit if they find any. */
 const firstWithoutV2 = "3.6.0";

@@ -18,7 +18,7 @@ export interface FetchParts {
   /** The peer network, which must not have been started yet. */
   readonly network: PeerNetwork;
   readonly inbox: SnapshotInbox;
-  /** The snapshot must cover the log up to this index. */
+  /** The lowest log index that the fetched snapshot may have. */
   readonly neededIndex: number;
 }
 
@@ -106,7 +106,7 @@ class SnapshotFetcher implements PeerReceiver {
 
     this.#isReceiving = true;
     try {
-      // A snapshot from Go etcd may lack the v2 keys.
+      // Reject a snapshot from Go etcd, because it may lack the v2 keys.
       if (snapshot === undefined || snapshot.data.length > 0 || form?.isDatabase === true) {
         throw new Error("a store is not rebuilt from a database file");
       }

@@ -6,7 +6,7 @@
  *
  * The first change begins a new generation (ADR 0033). A write is acknowledged before the commit index is durable, so entries beyond
  * that index are kept wherever commits may have depended on this member: with at most two voters, or with a witness. Otherwise they
- * are discarded, as in etcd, unless the terms of the recovery keep them.
+ * are discarded, as in etcd, unless `RecoveryTerms.keepsWholeLog` is set.
  *
  * Crash safety: the only write is one fsynced append. A torn write leaves an uncommitted tail, and the next attempt starts over.
  * A complete write leaves a single-member cluster, and the next attempt has nothing to do.
@@ -52,10 +52,10 @@ export interface ForcedStart {
   readonly log: Logger;
 }
 
-/** Refuses to force a new cluster from a member whose log records its removal. */
+/** Thrown when `--force-new-cluster` is used on a member whose log records its own removal. */
 export class RemovedMemberError extends Error {}
 
-/** Converts the stored state into a single-member cluster. Throws `RemovedMemberError` before it writes anything. */
+/** Converts the stored state into a single-member cluster. If this member was removed, throws `RemovedMemberError` and writes nothing. */
 export async function forceNewCluster(start: ForcedStart): Promise<void> {
   const { raftLog, identity, wal } = start.storage;
   const known = committedGroup(start);

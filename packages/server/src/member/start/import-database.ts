@@ -52,12 +52,12 @@ export interface FoundDatabase {
   readonly appliedIndex: number;
 }
 
-/** Page size for reading entries from the store or the log. */
+/** Maximum number of entries in one read from the store or the log. */
 const pageEntries = 1000;
 
 /**
  * Imports etcd's database into the backend, if there is one, and returns whether it did. After an import the backend is
- * closed, and the caller must reopen it. A store that Go etcd has since overtaken is replaced; one that is as new as the database
+ * closed, and the caller must reopen it. An existing store is replaced if the database is newer, and otherwise it
  * is kept. Throws, keeping no partial data, if the database cannot be imported completely.
  */
 export async function importDatabase({ ports, options, storage, backend }: DatabaseImport): Promise<boolean> {
@@ -256,8 +256,8 @@ async function* contentOf(
   const { cluster, members, membersRemoved, meta, v2 } = buckets;
   for (const bucket of [cluster, members, membersRemoved, meta, v2]) yield* slicesIn(backend, bucket);
 
-  // Term 1 precedes every election: the directory was restored from a snapshot, and has never run. Otherwise Go etcd has
-  // run on it, which does not apply extensions, so their records are outdated.
+  // Term 1 precedes every election, so it means a directory that was restored from a snapshot and never run. With a later term,
+  // Go etcd has run on the directory. It does not apply extensions, so their records are outdated and are left out.
   const content = readDatabase(database, applied.term > 1 ? [] : snapshotPrefixesOf(extensions));
   for await (const slice of content.slices) if (slice.bucket !== cluster) yield slice;
   yield* sliced(appliedPairs(applied));

@@ -3,7 +3,7 @@
  * v2 tree, which also contains the members and the cluster version; the log continues from there. The import is a single backend
  * commit, so an interrupted one starts over.
  *
- * A database that matches the log has already been imported (`import-database.ts`). One that does not match and contains v3 data
+ * A database that matches the log has already been imported (`import-database.ts`). A database that does not match and has v3 data
  * is an error, because that data would be lost silently.
  */
 

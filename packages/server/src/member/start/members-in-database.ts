@@ -10,7 +10,10 @@ import {
   recordRemovedMember,
 } from "../../state/v2/index.ts";
 
-/** Returns the v2 requests that record the file's members, removed members and cluster version. Throws when it has no members, or one is corrupt. */
+/**
+ * Returns the v2 requests that record the file's members, removed members and cluster version. Throws if the file lists no
+ * members, or has a corrupt member record.
+ */
 export async function clusterRequestsIn(database: BoltFile): Promise<Request[]> {
   const requests: Request[] = [];
   for await (const { id, value } of entriesById(database, buckets.members)) {

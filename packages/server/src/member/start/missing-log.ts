@@ -28,7 +28,7 @@ export async function refuseStoreWithoutLog(
   await backend.close();
   if (appliedIndex > 0) throw missingLog({ path: store, wal });
 
-  // Earlier releases restored without a marker file.
+  // An empty store without a WAL comes from an interrupted restore by an earlier release, which wrote no marker file.
   throw new Error(`${store} has no WAL in ${wal}, so a restore was interrupted: remove ${member} and restore again`);
 }
 
@@ -37,7 +37,7 @@ export function journalMarkerPath(options: Pick<MemberOptions, "dataDir" | "walD
   return `${memberPaths(options).member}/journal`;
 }
 
-/** Returns whether the directory belongs to a journal server. */
+/** Returns whether the data directory belongs to a member that uses a PostgreSQL journal. */
 export async function isJournalDirectory(
   disk: Disk,
   options: Pick<MemberOptions, "dataDir" | "walDir">,

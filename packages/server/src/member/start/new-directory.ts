@@ -1,6 +1,6 @@
 /**
  * Builds a new data directory offline and atomically. The data directory and the WAL directory may be mount points on different file
- * systems, so no rename can publish the result. A marker file does: it is durable before anything else is written, and is removed after
+ * systems, so a rename cannot make the build atomic. Instead, a marker file is made durable before any other write, and removed after
  * everything else is durable. No member starts on a directory with the marker, and the next build discards what an interrupted one left.
  */
 import { type DirectoryLock, type Disk, DiskError, type DiskFile, diskErrorCodes } from "../../ports/index.ts";

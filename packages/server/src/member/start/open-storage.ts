@@ -150,7 +150,7 @@ interface OpenedLog {
 }
 
 /**
- * Fast path: reads the WAL once, from the newest snapshot file. Returns `undefined` if the two do not match, because of
+ * Fast path: reads the WAL once, from the newest snapshot file. Returns `undefined` if the WAL and that file do not match, because of
  * corruption or a crash between writing the file and recording it in the WAL.
  */
 async function openAtNewest(reopening: Reopening): Promise<OpenedLog | undefined> {

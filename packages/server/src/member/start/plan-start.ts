@@ -113,8 +113,8 @@ function inTime(clock: Clock, response: Promise<PeerResponse>): Promise<PeerResp
 }
 
 /**
- * Returns this member for comparison with `--initial-cluster`. URLs listed there are accepted if they resolve to the advertised
- * addresses.
+ * Returns this member's name and peer URLs for comparison with `--initial-cluster`. If the URLs listed there resolve to the
+ * advertised addresses, it returns the listed URLs, so that the comparison succeeds.
  */
 async function comparedAddresses({ dns, clock }: StartPorts, { options, cluster }: Planning): Promise<LocalMember> {
   const { name, advertisePeerUrls } = options;

@@ -6,7 +6,7 @@ import type { MemberStorage } from "./open-storage.ts";
 /** Limit on uncommitted bytes in the leader's log, above which it drops proposals, as in etcd. */
 const uncommittedBytesMax = 1024 ** 3;
 /**
- * Limits election jitter to half an election timeout, so a follower campaigns within 1.5 timeouts of a leader failure. Less
+ * The election timeout divided by this number is the maximum jitter, so a follower campaigns within 1.5 timeouts of a leader failure. Less
  * jitter causes more split votes, but those are cheap because failed elections are retried quickly (`election-retry.ts`).
  */
 const jitterDivisor = 2;

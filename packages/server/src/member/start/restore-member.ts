@@ -51,7 +51,7 @@ export interface RestoreOptions
     "name" | "dataDir" | "walDir" | "initialCluster" | "initialClusterToken" | "advertisePeerUrls"
   > {
   /**
-   * Added to the latest revision, which is then marked compacted. Clients that saw revisions newer than the snapshot get a
+   * The number to add to the latest revision; the sum is marked compacted. Clients that saw revisions newer than the snapshot get a
    * "compacted" error instead of stale data. 0 leaves the revisions unchanged.
    */
   readonly revisionBump: number;
@@ -117,7 +117,7 @@ interface StoreContent extends Pick<RestoreOptions, "revisionBump"> {
   readonly members: readonly ReadonlyMember[];
 }
 
-/** Fills the store and closes it. Returns the Raft snapshot that matches it. */
+/** Fills the store and closes it. Returns the Raft snapshot at the store's applied index. */
 async function fillStore(backend: Backend, { content, members, revisionBump }: StoreContent): Promise<Snapshot> {
   try {
     const newest = { revision: 0 };

@@ -15,7 +15,7 @@ export async function removeStaleDatabases(opened: DatabaseImport): Promise<void
   const dir = memberPaths(opened.options).snapshots;
   const names = (await disk.readdir(dir)).filter((name) => databaseName.test(name));
 
-  // The process that imported the store may have been killed before it synced the store's directory.
+  // Commit before deleting: the process that imported the store may have been killed before it synced the store's directory.
   if (names.length > 0) await opened.backend.commit();
   for (const name of names) {
     const path = `${dir}/${name}`;

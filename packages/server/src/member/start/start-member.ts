@@ -36,9 +36,9 @@ export interface MemberCallbacks {
   onFatal(error: Error): void;
   /** Called when the member was removed from the cluster. The caller must stop it. */
   onRemoved(): void;
-  /** If set, it replaces `--initial-cluster` and discovery. */
+  /** Finds the cluster to bootstrap or join. If set, it is used instead of `--initial-cluster` and discovery. */
   readonly planner?: StartPlanner;
-  /** Called once the WAL is open, before the planner. The log stays current while the member runs. */
+  /** Called once the WAL is open, before the planner. `raftLog` is the live log, which keeps changing while the member runs. */
   onLogOpened?(storage: Pick<MemberStorage, "identity" | "raftLog">): void;
   /** Called once the store is open, before the member runs. A rejection fails the start. */
   onStoreOpened?(identity: Identity, membership: Membership, appliedIndex: number): Promise<void>;
@@ -134,7 +134,7 @@ async function openMember<Created extends Member>(opening: Opening, create: Crea
 
   const { storage, network } = await rebuildStore({ ...opening, inbox, backend });
 
-  // An import closes the backend.
+  // An import closes the backend, so reopen it afterwards.
   const source = { ports, options, storage, backend };
   if ((await importDatabase(source)) || (await importSnapshot(source))) backend = ports.openBackend(store);
 

@@ -30,7 +30,7 @@ export interface HostOf<Started extends Member> {
   isStuck: boolean;
   /** The duration of a WAL fsync on this host. */
   fsyncMs: number;
-  /** Settings of this host's next start, which override the cluster's. */
+  /** Member options for this host's next start. They override the options of the cluster. */
   options: Partial<MemberOptions>;
   /** The clock of the host's current process. */
   clock: LifeClock;
@@ -136,7 +136,7 @@ export abstract class ClusterFixture<Started extends Member = Member> {
     host.member = undefined;
   }
 
-  /** Simulates a power loss, or recovers the disk after an injected one. `survival` selects which unsynced writes survive. */
+  /** Simulates a power loss, or recovers the disk after an injected power loss. `survival` selects which unsynced writes survive. */
   cutPower(host: HostOf<Started>, survival: Survival): void {
     host.clock.end();
     host.disk = host.disk.cutPower({ survival });

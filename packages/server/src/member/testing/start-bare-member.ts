@@ -4,7 +4,7 @@ import type { Member } from "../member.ts";
 import type { MemberOptions, MemberPorts } from "../member-options.ts";
 import { type MemberCallbacks, startRaftMember } from "../start/start-member.ts";
 
-/** Starts the kind of member that a fixture runs. */
+/** The function with which a test fixture starts its members. */
 export type StartMember<Started extends Member> = (
   ports: MemberPorts,
   options: MemberOptions,

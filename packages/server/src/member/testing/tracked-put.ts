@@ -6,7 +6,7 @@ import type { MemberCore } from "../member-core.ts";
 export interface TrackedPut {
   /** "ok" or the error's message; undefined while the put is pending. */
   outcome: string | undefined;
-  /** Set it to false to make the client give up. */
+  /** Whether the client still waits for the put. Set it to false to simulate a client that gives up. */
   isAwaited: boolean;
 }
 

@@ -7,7 +7,7 @@ import { type Message, MessageType } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
 import { AppendDecoder, AppendEncoder, EntriesEncoder, MessageDecoder, MessageEncoder } from "../index.ts";
 
-/** One in this many pieces is split into two parts. */
+/** The interval, in encoded pieces, at which a piece is split in two before it is decoded. */
 const wholePieces = 8;
 
 /** All peer connections of one member process. */

@@ -2,7 +2,7 @@
 
 /** Resolves once the microtask queue is empty. */
 export async function drainMicrotasks(): Promise<void> {
-  // Node runs a tick after all microtasks only if a microtask has queued it.
+  // Enter a microtask first: a `nextTick` callback runs after all microtasks only if it was queued from a microtask.
   await undefined;
   await new Promise((resolve) => process.nextTick(resolve));
 }
