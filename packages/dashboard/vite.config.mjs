@@ -7,7 +7,7 @@ export default defineConfig({
   build: {
     outDir: "dist/page",
     emptyOutDir: true,
-    // The style sheet leaves light and dark to the browser, with `light-dark()`.
+    // These are the first browser versions that support the CSS function `light-dark()`, which the style sheet uses.
     target: ["chrome123", "firefox120", "safari17.5"],
     // Inlined assets would violate the content security policy.
     assetsInlineLimit: 0,

@@ -11,7 +11,7 @@ import protobuf from "protobufjs";
 const meta = ".k8s.io.apimachinery.pkg.apis.meta.v1";
 const scalarTypes = { string: "string", bytes: "bytes", bool: "bool", int32: "int", int64: "int" };
 
-/** Messages that have a JSON form of their own. */
+/** Map from each message with custom JSON marshalling to its type name in the table. */
 const specialTypes = {
   [`${meta}.Time`]: "time",
   [`${meta}.MicroTime`]: "microTime",
@@ -27,7 +27,7 @@ const retiredFields = { [`${meta}.ObjectMeta`]: ["15 clusterName string omitZero
 const root = new protobuf.Root();
 /** The Go source of each protobuf package. */
 const goSources = new Map();
-/** The index of each row. Messages with the same fields share a row. */
+/** Map from the text of a table row to its index. Messages with the same fields share a row. */
 const rows = new Map();
 
 function loadModule(module) {
@@ -78,7 +78,7 @@ function describeField(field) {
   if (field.repeated) return `${described} list`;
   if (goType === undefined && jsonName === "") return `${described} inline`;
 
-  // Go omits neither a pointer that is set nor, under `omitempty`, a struct.
+  // Go's JSON encoder always writes a non-nil pointer, and `omitempty` has no effect on a struct.
   const isOmitted = jsonOptions.includes("omitzero") || (jsonOptions.includes("omitempty") && !field.resolvedType);
   return isOmitted && !goType?.startsWith("*") ? `${described} omitZero` : described;
 }

@@ -4,7 +4,7 @@ import { ExitError, type Piece } from "../ports/index.ts";
 import { runEtcdctl } from "../run-etcdctl.ts";
 import { bytesOf, joinBytes, textOf } from "../text/index.ts";
 
-/** Describes how a process would be started. Arguments and variables are bytes, or text that stands for its UTF-8. */
+/** The arguments, environment variables and standard input of one `etcdctl` run. Each is given as bytes or as a string. */
 export interface CommandLine {
   readonly args: readonly Piece[];
   readonly env?: Readonly<Record<string, Piece>>;
@@ -22,7 +22,7 @@ export interface Outcome {
 
 const asText = (piece: Piece): string => (typeof piece === "string" ? piece : textOf(piece));
 const asBytes = (piece: Piece): Uint8Array => (typeof piece === "string" ? bytesOf(piece) : piece);
-/** Upper bound on delays, such as the grace period before a range is deleted. */
+/** Maximum duration of a `sleep`. It shortens delays such as the grace period before a range is deleted. */
 const sleepMaxMs = 10;
 
 /** Runs one command line to completion. Rejects if a real process would have crashed. */

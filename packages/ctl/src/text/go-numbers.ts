@@ -1,7 +1,7 @@
 /** Parses integers as Go's `strconv` does, with the same error messages. */
 import { goQuote } from "./go-quote.ts";
 
-/** A parsed value, or Go's error message for its text. */
+/** The result of parsing a text: the value, or Go's error message if the text is invalid. */
 export type Read<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: string };
 
 const digitsOf: Readonly<Record<number, RegExp>> = { 2: /^[01]+$/, 8: /^[0-7]+$/, 10: /^\d+$/, 16: /^[\da-f]+$/i };
@@ -9,7 +9,7 @@ const prefixes: Readonly<Record<string, number>> = { "0x": 16, "0o": 8, "0b": 2 
 
 /** The syntax and the range of an integer type. */
 export interface IntegerKind {
-  /** 0 reads the base from the text: `0x1f`, `0o17`, `017`, `0b11`, and underscores between digits. */
+  /** The radix. With 0, the prefix selects the radix (`0x1f`, `0o17`, `017`, `0b11`), and underscores between digits are allowed. */
   readonly base: 0 | 10 | 16;
   readonly signed: boolean;
 }
@@ -38,7 +38,7 @@ export function parseInteger(text: string, { base, signed }: IntegerKind): Read<
   return size > most ? refuse("value out of range") : { ok: true, value: sign * size };
 }
 
-/** Converts to the nearest integer that a `number` holds exactly. No revision, TTL or limit comes near that bound. */
+/** Converts a bigint to a `number`, clamped to the safe integer range. Real revisions, TTLs and limits are far inside that range. */
 export function clampInteger(value: bigint): number {
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, Number(value)));
 }

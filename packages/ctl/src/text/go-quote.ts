@@ -1,5 +1,5 @@
 /**
- * Texts in double quotes as Go's `%q` writes them and `strconv.Unquote` reads them. Source: the documentation of `strconv`.
+ * Quotes strings as Go's `%q` does, and unquotes them as `strconv.Unquote` does. Source: the documentation of `strconv`.
  */
 import { bytesOf, joinBytes, runesOf, textOf } from "./bytes-text.ts";
 
@@ -14,7 +14,7 @@ const named: Readonly<Record<string, string>> = {
   "\\": "\\\\",
   '"': '\\"',
 };
-/** Characters that Go prints as they are: letters, marks, numbers, punctuation, symbols, and of the spaces only the usual one. */
+/** Matches a character that Go prints unescaped: a letter, mark, number, punctuation, symbol or the ASCII space. */
 const printable = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 
 /** Returns a text or bytes in double quotes, with everything escaped that a terminal would not show. */
@@ -57,7 +57,7 @@ export interface Unquoted {
   readonly rest: string;
 }
 
-/** Reads a text in double or back quotes from the start of `input`; undefined when Go would refuse it. */
+/** Parses the double-quoted or backquoted string at the start of `input`. Returns undefined if Go would reject the string. */
 export function readQuoted(input: string): Unquoted | undefined {
   if (input.startsWith("`")) {
     const end = input.indexOf("`", 1);

@@ -3,7 +3,7 @@
 const sizeForm = /^(\d+(?:\.\d+)?|\.\d+) *(?:([kmgtp])(i?))?b?$/i;
 
 /**
- * Returns the bytes of a size such as `4096`, `100MiB`, `100MB` or `1.5G`; undefined if it is malformed or too large. As in
+ * Converts a size such as `4096`, `100MiB`, `100MB` or `1.5G` to a number of bytes; undefined if it is malformed or too large. As in
  * Kubernetes, units with an `i` are powers of 1024, and the others powers of 1000.
  */
 export function parseSize(text: string): number | undefined {

@@ -1,8 +1,8 @@
-/** Keys and values in a form that cannot control a terminal. */
+/** Escapes keys and values, so that printing them cannot send control sequences to a terminal. */
 import { controlCharacters, strictText } from "@etcd-ts/data";
 import { goQuote } from "./go-quote.ts";
 
-/** Returns harmless text unchanged, and anything else quoted and escaped. `isMultiline` counts tabs and line feeds as harmless. */
+/** Returns UTF-8 without control characters unchanged, and other bytes quoted and escaped. `isMultiline` allows tabs and line feeds. */
 export function terminalText(bytes: Uint8Array, { isMultiline = false } = {}): string {
   const text = strictText(bytes);
   if (text === undefined || text.search(controlCharacters) >= 0) return goQuote(bytes);

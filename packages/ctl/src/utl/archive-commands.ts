@@ -146,7 +146,7 @@ Like every etcd snapshot file, it is not encrypted and has no v2 keys.`,
   },
 };
 
-/** The subcommands of `etcdutl snapshot` that take only a URL. */
+/** The subcommands of `etcdutl snapshot` that work only on the URL of an archive, not on a snapshot file. */
 export const archiveCommands: readonly Command<UtlSession>[] = [
   listCommand,
   verifyCommand,
@@ -157,7 +157,7 @@ export const archiveCommands: readonly Command<UtlSession>[] = [
 /** The flags that `etcdutl snapshot restore` takes only with a URL. */
 export const archiveRestoreFlags = [...pointFlags, ...archiveFlags];
 
-/** Ends the program if a restore from a file was given a flag that only an archive supports. */
+/** Throws an ExitError if a restore from a file was given a flag that only an archive supports. */
 export function refuseArchiveFlags({ flags }: UtlSession): void {
   const given = archiveRestoreFlags.find(({ name }) => flags.isSet(name));
   if (given !== undefined)

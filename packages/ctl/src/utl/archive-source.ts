@@ -5,7 +5,7 @@ import { parseTime } from "../text/index.ts";
 import { ProgressLine } from "../v3/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
-/** The flags that open an archive. */
+/** The flags needed to read an archive: its encryption key and the timeline. */
 export const archiveFlags: readonly Flag[] = [
   { name: "backup-key-file", kind: "string", preset: "", usage: "Path to the key of an encrypted archive" },
   {
@@ -16,7 +16,7 @@ export const archiveFlags: readonly Flag[] = [
   },
 ];
 
-/** The flags that select a point of an archive. */
+/** The flags that select the restore point in an archive: by revision, time or log index. */
 export const pointFlags: readonly Flag[] = [
   {
     name: "to-revision",
@@ -48,7 +48,7 @@ export const scratchFlag: Flag = {
 
 const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 
-/** Returns the point that `pointFlags` select. Ends the program if they are invalid. */
+/** Returns the restore point that `pointFlags` select. Throws an ExitError if the flags are invalid. */
 export function pointOf({ flags }: UtlSession): Pick<ArchiveSource, "toRevision" | "toTimeMs" | "toIndex"> {
   const [given, other] = pointFlags.map(({ name }) => name).filter((name) => flags.isSet(name));
   if (other !== undefined) throw refuse(`--${given} and --${other} cannot be used together`);
@@ -74,7 +74,7 @@ function timeFlag(text: string): number {
   );
 }
 
-/** Runs `read` on the archive in the first argument, with a progress bar on a terminal. Any failure ends the program. */
+/** Runs `read` on the archive in the first argument, with a progress bar on a terminal. Rethrows any failure as an ExitError. */
 export async function readingArchive<Result>(
   session: UtlSession,
   read: (source: ArchiveSource) => Promise<Result>,
@@ -116,7 +116,7 @@ export function describePoint(point: ArchivePoint): string {
   return `revision ${point.revision} (${timeOf(point)})`;
 }
 
-/** Ends the program unless the only argument is the URL of an archive. */
+/** Throws an ExitError unless there is exactly one argument, which is taken as the URL of the archive. */
 export function requireUrl({ args }: UtlSession, command: string): void {
   if (args.length !== 1) throw refuse(`snapshot ${command} requires exactly one argument, the URL of the archive`);
 }

@@ -5,7 +5,7 @@ import { crc32c } from "@node-rs/crc32";
 import { type DataFile, type DataFiles, ExitError, exitCodes } from "../ports/index.ts";
 import { fileErrorText, textOf } from "../text/index.ts";
 
-/** Opens a database file, passes it to `use`, and closes it. Exits the program on failure. */
+/** Opens a database file, passes it to `use`, and closes it. Throws an ExitError if the file cannot be opened or is corrupt. */
 export async function readingDatabase<T>(
   files: DataFiles,
   path: string,
@@ -70,7 +70,7 @@ export async function statusOf(database: BoltFile): Promise<DatabaseStatus> {
   return { hash, revision, totalKey: live.size, totalSize, version: version === undefined ? "" : textOf(version) };
 }
 
-/** A revision as the backend's keys encode it: main and sub revision, and a tombstone mark. */
+/** The main revision and the tombstone mark, decoded from a key of the `key` bucket. */
 interface RecordRevision {
   readonly main: number;
   readonly isTombstone: boolean;
@@ -92,7 +92,7 @@ function revisionOf(key: Uint8Array): RecordRevision {
   return { main: Number(main), isTombstone: key.length > plainBytes };
 }
 
-/** Checks what can be checked without a checksum: the pages, and that every key record decodes. */
+/** Validates a file without using a checksum: checks the page structure, and that every record of the `key` bucket decodes. */
 export async function checkStructure(database: BoltFile): Promise<void> {
   await database.check();
   for await (const entries of (await database.bucket("key"))?.slices() ?? []) {
@@ -100,7 +100,7 @@ export async function checkStructure(database: BoltFile): Promise<void> {
   }
 }
 
-/** The hash by which members compare their keys, and the revisions it belongs to. */
+/** The hash that HashKV would return, with the hashed revision and the compaction revision. */
 export interface KeysHash {
   readonly hash: number;
   readonly hashRevision: number;
@@ -152,7 +152,7 @@ async function* recordsOf(database: BoltFile): AsyncGenerator<StoredRecord> {
   }
 }
 
-/** Returns the records that a reader at `revision` sees; if there are none, those that the compaction leaves. */
+/** Returns the `newestRecords` at `revision`. If no key exists at `revision`, returns those at the compaction revision instead. */
 async function visibleRecords(
   database: BoltFile,
   at: { revision: number; compacted: number },
@@ -161,7 +161,7 @@ async function visibleRecords(
   return atRevision.size > 0 ? atRevision : newestRecords(database, at.compacted);
 }
 
-/** Returns the newest record of each key that exists at a revision. */
+/** Returns a map from each user key that exists at `revision` to the backend key of its newest record up to that revision. */
 async function newestRecords(database: BoltFile, revision: number): Promise<Map<string, string>> {
   const newest = new Map<string, string>();
   for await (const { main, isTombstone, name, key } of recordsOf(database)) {

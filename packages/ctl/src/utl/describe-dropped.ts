@@ -1,10 +1,10 @@
-/** The output of `etcdutl export` about the state that Go etcd cannot keep. */
+/** Formats the warning of `etcdutl export` about the quotas and rate limits that it drops, because Go etcd does not support them. */
 import type { DataFiles } from "../ports/index.ts";
 import { goQuote, textOf } from "../text/index.ts";
 
 type Dropped = Awaited<ReturnType<DataFiles["exportStore"]>>["dropped"];
 
-/** Returns a line for each dropped quota and rate limit, and what that means for the cluster; empty if there are none. */
+/** Returns a line for each dropped quota and rate limit, followed by a warning. Returns "" if nothing was dropped. */
 export function describeDropped({ quotas, rateLimits }: Dropped): string {
   const lines = [
     ...quotas.map(({ prefix }) => `dropped the quota of prefix ${goQuote(textOf(prefix))}\n`),

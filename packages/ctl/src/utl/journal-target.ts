@@ -3,10 +3,10 @@ import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
-/** Flags that describe a Raft member, which a journal does not have. */
+/** The flags that describe a Raft member. They are rejected with `--journal-url`, because a journal does not use Raft. */
 const raftFlags = ["name", "wal-dir", "initial-cluster", "initial-cluster-token", "initial-advertise-peer-urls"];
 
-/** Returns the restore command with the flag added. Without the flag it runs unchanged. */
+/** Returns the restore command with `--journal-url` added. If that flag is not set, the command behaves as the original. */
 export function withJournalTarget(restore: Command<UtlSession>): Command<UtlSession> {
   const usage = "Restore to a new journal in this PostgreSQL database; --data-dir then only holds temporary files";
   return {

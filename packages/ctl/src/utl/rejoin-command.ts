@@ -1,4 +1,4 @@
-/** `etcdutl rejoin`: the operator's decision about a quarantined data directory. */
+/** `etcdutl rejoin`: ends the quarantine of a data directory, by setting its data aside or, with `--keep-data`, by keeping it. */
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import type { UtlSession } from "./utl-session.ts";

@@ -5,7 +5,7 @@ import { goQuote } from "../text/index.ts";
 import { ProgressLine, readKeyFile } from "../v3/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
-/** Restores a file if it is JSON, and returns whether it was. Any other file is left to the reader of snapshots. */
+/** Restores an export and returns true. Returns false if the file cannot be opened or is not JSON, so it can be read as a snapshot. */
 export async function restoreIfExport(
   { files, shell, flags }: UtlSession,
   { path, restoring }: { path: string; restoring: Restoring },

@@ -5,7 +5,7 @@ import { checkStructure } from "./database-file.ts";
 import type { UtlSession } from "./utl-session.ts";
 
 const checksumBytes = 32;
-/** The size of a database is a multiple of this. */
+/** A block size that divides the size of every database. A remainder of `checksumBytes` shows that a checksum is appended. */
 const blockBytes = 512;
 
 /** Fails the command if the checksum is wrong or cut short, and warns if the file has none. */

@@ -32,7 +32,7 @@ export class UtlSession {
     this.program = world.program;
   }
 
-  /** Exits with an error if `--write-out` is not a known output format. */
+  /** Returns the output format in `--write-out`. Throws an ExitError if the format is unknown. */
   checkFormat(): Format {
     const format = this.flags.text("write-out") as Format;
     if (!formats.includes(format)) throw new ExitError(exitCodes.badFeature, "unsupported output format");

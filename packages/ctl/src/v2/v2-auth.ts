@@ -91,7 +91,7 @@ const userCommands: readonly V2Command[] = [
         roles: readonly (string | { readonly role: string })[] | null;
       };
 
-      // Go's client prints an extra empty name for each role object, and scripts that split at spaces rely on that.
+      // Match Go's client, which prints an extra empty name for each role object: scripts that split at spaces rely on those names.
       const names = (roles ?? []).map((role) => (typeof role === "string" ? role : role.role));
       if (roles?.some((role) => typeof role !== "string")) names.unshift(...names.map(() => ""));
       session.shell.out(`User: ${user}\nRoles: ${names.join(" ")}\n`);

@@ -1,6 +1,6 @@
 /**
- * A client for the HTTP API of etcd 2. It tries the next member when one does not respond, and learns from the first one that
- * does where the others are.
+ * A client for the HTTP API of etcd 2. It tries the next member when one does not respond, and can discover the client URLs of
+ * all members from the first member that responds.
  */
 import type { PageResponse, PageTls, Shell } from "../ports/index.ts";
 import { bytesOf } from "../text/index.ts";
@@ -21,20 +21,20 @@ export interface V2Request {
   readonly path: string;
   readonly method?: string;
   readonly query?: Readonly<Record<string, string>>;
-  /** A form, or a value to send as JSON. */
+  /** Fields to send as a URL-encoded form. If `form` is absent, `json` is sent as the body. */
   readonly form?: Readonly<Record<string, string>>;
   readonly json?: unknown;
-  /** Tries one member only, because a retry might apply the request twice. */
+  /** Whether to send the request to one member only, because a retry might apply it twice. */
   readonly isOnce?: boolean;
   /** Whether the request is a long poll, which has no timeout. */
   readonly isLongPoll?: boolean;
 }
 
-/** No member responded; `reasons` has the error of each. */
+/** Thrown when every endpoint is unreachable or returns a 5xx status. `reasons` has the error of each endpoint. */
 export class ClusterError extends Error {
   override readonly name = "ClusterError";
   readonly reasons: readonly string[];
-  /** Whether no member could be connected to. */
+  /** True if no member sent any HTTP response, not even a server error. */
   readonly isUnreachable: boolean;
 
   constructor(reasons: readonly string[], isUnreachable: boolean) {
@@ -45,7 +45,7 @@ export class ClusterError extends Error {
   }
 }
 
-/** The client of one command. */
+/** Sends the v2 requests of one command, with failover between the endpoints. */
 export class V2Client {
   readonly #shell: Shell;
   readonly #cluster: V2Cluster;
@@ -61,7 +61,7 @@ export class V2Client {
     return this.#endpoints;
   }
 
-  /** Replaces the configured endpoints with those that the members advertise. Returns false if there are none. */
+  /** Replaces the configured endpoints with those that the members advertise. Returns false if the member list has no client URLs. */
   async sync(): Promise<boolean> {
     const { status, text } = await this.ask({ path: "/members" });
     if (status !== 200) return true;
@@ -71,7 +71,7 @@ export class V2Client {
     return published.length > 0;
   }
 
-  /** Tries each member until one responds; throws a ClusterError if none does. */
+  /** Sends the request to each endpoint in turn, and returns the first response below status 500. Throws if there is none. */
   async ask(request: V2Request): Promise<PageResponse> {
     const reasons: string[] = [];
     let isUnreachable = true;

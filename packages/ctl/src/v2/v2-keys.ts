@@ -22,11 +22,11 @@ export interface V2Response {
   readonly action: string;
   readonly node: V2Node;
   readonly prevNode?: V2Node;
-  /** Index of the cluster when the response was made. */
+  /** The cluster's v2 index at the time of the response, from the `X-Etcd-Index` header. */
   readonly index: number;
 }
 
-/** Returns the path of a key below `/v2`, cleaned up as etcdctl does. */
+/** Returns the percent-encoded URL path of a key below `/v2`. Resolves `.`, `..` and repeated slashes, as Go's etcdctl does. */
 export function keyPath(key: string): string {
   const isFolder = key.endsWith("/");
   const parts: string[] = [];
@@ -64,7 +64,7 @@ export function printResponse({ shell, format }: V2Session, { action, node, prev
   shell.out(`TTL: ${ttl}\nIndex: ${index}\n${isDeleted ? "" : `\n${value}\n`}`);
 }
 
-/** Returns a node with the JSON fields that etcdctl prints, in its order and not the response's. */
+/** Returns a node with the JSON fields that Go's etcdctl prints, in the same order as it prints them. */
 function nodeForm(node: V2Node): object {
   const { key = "", dir, value = "", nodes, createdIndex = 0, modifiedIndex = 0, expiration, ttl } = node;
   return {
@@ -267,7 +267,7 @@ export const v2KeyCommands: readonly V2Command[] = [
   folderCommand("updatedir", "update an existing directory", true),
 ];
 
-/** Follows a key or a directory: each call waits for the next change. */
+/** Watches a key or a directory by long polling. Each call of `next` waits for the next change. */
 class V2Watcher {
   readonly #client: V2Client;
   readonly #request: { readonly path: string; readonly isRecursive: boolean };

@@ -44,7 +44,7 @@ export class V2Session {
     return this.globals.text("output");
   }
 
-  /** Exits with an error, as etcdctl's key commands do. */
+  /** Prints the error on stderr in the format of Go etcdctl's key commands, and exits with `exitCode`. */
   fail(exitCode: number, error: Error): never {
     this.shell.err(`Error:  ${error.message}\n`);
     if (error instanceof ClusterError) {

@@ -11,7 +11,7 @@ import type { Session } from "./session.ts";
 
 const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 const { Auth } = services;
-/** Changes of users and roles have no deadline in etcdctl. */
+/** Call options without a deadline, because Go's etcdctl sets none for user and role requests. */
 const unhurried = { timeoutMs: undefined };
 
 /** Enables authentication. As in Go's etcdctl, a root user without the root role is granted it first. */
@@ -70,7 +70,7 @@ const permissionTypes: Readonly<Record<string, authpb.PermissionType>> = {
   READWRITE: authpb.PermissionType.READWRITE,
 };
 
-/** Returns the range of a permission: `--prefix` and `--from-key` take the place of an end. */
+/** Returns the key range of a permission. The range end comes from the `endkey` argument, `--prefix` or `--from-key`. */
 function permissionRange(
   { flags }: Session,
   [first = "", end]: readonly string[],

@@ -44,7 +44,7 @@ export class Backoff {
     this.#delayMs = Math.min(2 * this.#delayMs, delayMaxMs);
   }
 
-  /** Prepares the next attempt after a failed one. Rejects if no attempt can succeed, unless the signal has aborted. */
+  /** Replaces a stale token if needed, then waits before the next attempt. Rejects on a permanent error, unless the signal has aborted. */
   async recover(error: unknown): Promise<void> {
     if (this.#options.signal?.aborted === true) return;
     // `lostWatcher` is how the Election service reports that its own watch was refused.
@@ -57,7 +57,7 @@ export class Backoff {
 
   /**
    * Replaces a stale token by reading a range: the client logs in again when a unary call needs it. Returns the error if the cluster
-   * refuses the read even so, and undefined if another attempt is worth making.
+   * still refuses the read, and undefined if the read succeeded or failed with a transient error.
    */
   async logInAgain({ key, rangeEnd }: Interval): Promise<EtcdError | undefined> {
     const request = { key: key.length === 0 ? anyKey.key : key, rangeEnd, countOnly: true, serializable: true };

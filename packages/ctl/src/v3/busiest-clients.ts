@@ -4,7 +4,7 @@ import type { quotapb } from "@etcd-ts/proto";
 import { formatBinaryBytes, formatTable, printable } from "../print/index.ts";
 import type { Session } from "./session.ts";
 
-/** A short timeout, so that a member that is down does not stall the display. */
+/** The timeout of each request. It is short, so that a member that is down does not stall the display. */
 const timeoutMs = 2_000;
 const rateFields = ["writes", "reads", "writeBytes", "readBytes", "rejected"] as const;
 const types: Readonly<Record<string, string>> = { user: "user", cn: "certificate", addr: "address" };
@@ -15,7 +15,7 @@ export interface ClientReports {
   readonly missing: readonly string[];
 }
 
-/** Queries every member of the cluster, whether or not it is among the endpoints. Never rejects. */
+/** Fetches the client activity from every voting member, whether or not it is among the endpoints. Failed requests do not reject. */
 export async function readClientReports(session: Session): Promise<ClientReports> {
   const client = await session.client();
   const { endpoints } = await session.cluster();
@@ -44,7 +44,7 @@ async function ask(client: EtcdClient, urls: readonly string[]): Promise<quotapb
   return undefined;
 }
 
-/** Returns the table, with at most `rowsMax` users, as many certificates and as many addresses; empty without any. */
+/** Formats the busiest clients as a table, with at most `rowsMax` rows each for users, certificates and addresses. */
 export function clientTable({ reports, missing }: ClientReports, rowsMax: number): string {
   const rates = new Map<string, quotapb.ClientActivity>();
   for (const { clients, windowMs } of reports) {
@@ -70,7 +70,7 @@ export function clientTable({ reports, missing }: ClientReports, rowsMax: number
 
 const idle = { writes: 0, reads: 0, writeBytes: 0, readBytes: 0, rejected: 0, watches: 0 };
 
-/** Returns a client's load in requests, counting each 4 KiB of data as one more, as the server's own ranking does. */
+/** Returns a client's load in requests, counting each 4 KiB of data as one more request, as the server's own ranking does. */
 function loadOf({ writes, reads, rejected, watches, writeBytes, readBytes }: quotapb.ClientActivity): number {
   return writes + reads + rejected + watches + (writeBytes + readBytes) / 4096;
 }

@@ -1,4 +1,4 @@
-/** `etcdctl check`: loads a cluster for a while and rates its performance. */
+/** `etcdctl check`: runs a write load against a cluster, and reports its performance or memory usage. */
 import { type EtcdClient, services } from "@etcd-ts/client";
 import type { Command, Flag } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
@@ -45,7 +45,7 @@ interface Load {
   readonly valueBytes: number;
 }
 
-/** Checks that the prefix has no existing keys. */
+/** Returns the client and settings for a load test. Throws if keys with the prefix already exist. */
 async function prepare(
   session: Session,
   sizes: { keyBytes: number; valueBytes: number },
@@ -67,7 +67,7 @@ async function prepare(
   return { client: await session.client(), prefix, ...sizes };
 }
 
-/** Writes one key of random bytes. */
+/** Puts one random key below the prefix, and records the latency or the error in `statistics`. */
 async function writeOne({ shell }: Session, load: Load, statistics: LoadStatistics): Promise<void> {
   const key = new Uint8Array(load.prefix.length + load.keyBytes);
   key.set(bytesOf(load.prefix));
@@ -132,7 +132,7 @@ const perfCommand: Command<Session> = {
         const dueMs = begin + (begun++ / rate) * 1000;
         if (dueMs >= endMs) return;
         await shell.sleep(Math.max(0, dueMs - shell.elapsedMs()));
-        // Stop at the deadline, even if the cluster is behind.
+        // Stop at the deadline, even if a slow cluster has left some of the scheduled writes unsent.
         if (shell.elapsedMs() >= endMs) return;
         await writeOne(session, load, statistics);
         line.update({ done: Math.floor((shell.elapsedMs() - begin) / 1000), total: perfSeconds });
@@ -238,7 +238,7 @@ class LoadStatistics {
   readonly #tookMs: number[] = [];
   readonly errors = new Map<string, number>();
 
-  /** Records a request that got a response. */
+  /** Records the latency of a successful request. */
   add(tookMs: number): void {
     this.#tookMs.push(tookMs);
   }
@@ -248,7 +248,7 @@ class LoadStatistics {
     this.errors.set(reason, (this.errors.get(reason) ?? 0) + 1);
   }
 
-  /** Number of requests that got a response. */
+  /** The number of requests that succeeded. */
   get count(): number {
     return this.#tookMs.length;
   }

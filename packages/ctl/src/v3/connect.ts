@@ -6,7 +6,7 @@ import type { FlagValues } from "../cli/index.ts";
 import { ExitError, exitCodes, type Shell } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
 
-/** A cluster and its connection settings. The `--dest-…` flags describe a second one. */
+/** A cluster and its connection settings. They come from the global flags, or from `--dest-…` for a destination cluster. */
 export interface Cluster {
   readonly endpoints: readonly string[];
   readonly cert: string;
@@ -66,7 +66,7 @@ export async function clusterOf(flags: FlagValues, shell: Shell, prompting: Prom
   };
 }
 
-/** Reads `name:password`, and prompts for the password where there is none. */
+/** Returns the credentials from `user` (`name` or `name:password`) and `password`. Prompts if neither contains a password. */
 export async function fetchIdentity(
   {
     user,
@@ -101,7 +101,7 @@ export async function connectTo(
   const { cert, cacert, serverName, isInsecure, insecureSkipVerify, auth } = cluster;
   const isSecure = cert !== "" || cacert !== "" || serverName !== "" || insecureSkipVerify || !isInsecure;
   const transport = openTransport(cluster, shell);
-  // A transport has the certificates itself. Empty options then only select TLS for endpoints without a scheme.
+  // A custom transport loads the certificates itself. In that case, the empty `tls` only selects TLS for endpoints without a scheme.
   const tls = transport === undefined ? await readTlsOptions(cluster, shell) : {};
 
   const options = {
@@ -112,7 +112,7 @@ export async function connectTo(
     ports: { ...shell.clientPorts, ...(transport && { transport }) },
     ...(isSecure && { tls }),
     ...(auth && { auth }),
-    // Go's etcdctl prints nothing for TLS flags with an http:// endpoint, and scripts read stderr.
+    // Suppress warnings: Go's etcdctl prints none for TLS flags with an http:// endpoint, and scripts read stderr.
     onWarning: () => {},
   };
   try {

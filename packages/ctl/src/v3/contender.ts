@@ -1,7 +1,7 @@
 /**
  * One contender for a lock or an election, in the queue that etcd's clients share: it puts the key `NAME/LEASE` and has its turn when no
- * older key is left. Names and values are any bytes. The server's Lock and Election services are not used: a call to them that breaks
- * off deletes the key, even after a second call has found it again.
+ * older key is left. Names and values are any bytes. The server's Lock and Election services are not used: an interrupted call to them
+ * deletes the key, even if a retry of that call is already using the same key.
  */
 import { type EtcdClient, type Lease, services } from "@etcd-ts/client";
 import {
@@ -36,7 +36,7 @@ export class Contender {
   readonly #lease: Lease;
   readonly #options: ContenderOptions;
   readonly #lost = new AbortController();
-  /** Aborts on loss and on `resign`. */
+  /** Aborts when the lease or key is lost, or when `resign` is called. */
   readonly #ended = new AbortController();
 
   private constructor(session: Session, parts: { client: EtcdClient; lease: Lease; options: ContenderOptions }) {
@@ -57,7 +57,7 @@ export class Contender {
     return new Contender(session, { client, lease, options });
   }
 
-  /** Aborts when the lease has ended or was not renewed within its TTL, or when the key was deleted. Its reason is a text. */
+  /** Aborts when the lease has ended or was not renewed within its TTL, or when the key was deleted. The reason is a string. */
   get lost(): AbortSignal {
     return this.#lost.signal;
   }
@@ -91,7 +91,7 @@ export class Contender {
     return undefined;
   }
 
-  /** Leaves the queue by revoking the lease; rejects if that fails. After a loss the lease is left to expire. */
+  /** Leaves the queue by revoking the lease; rejects if that fails. If `lost` has aborted, the lease is left to expire instead. */
   async resign(): Promise<void> {
     this.#ended.abort();
     this.#lease.release();
@@ -132,7 +132,7 @@ export class Contender {
     return false;
   }
 
-  /** Watches the contender's own key until the end. If the watch is refused or compacted, reads the key and watches again. */
+  /** Aborts `lost` when the contender's own key is deleted. If the watch is refused or compacted, reads the key and watches again. */
   async #monitor(createRevision: number): Promise<void> {
     const { signal } = this.#ended;
     const backoff = new Backoff(this.#client, { shell: this.#session.shell, signal });
@@ -143,7 +143,7 @@ export class Contender {
         if (response.kvs[0]?.createRevision !== createRevision) return this.#loseKey();
         revision = revisionOf(response);
       } catch {
-        // The key cannot be read for now. A user who lost access cannot renew the lease either, so it will expire.
+        // The key cannot be read for now. A user who lost access cannot renew the lease either, so the lease will expire.
       }
     }
   }

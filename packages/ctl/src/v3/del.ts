@@ -13,7 +13,7 @@ import type { Session } from "./session.ts";
 /** The grace period before deleting a range that was not confirmed with a flag. */
 const gracePeriodMs = 2_000;
 
-/** Flags of `del`, which requests in a transaction take, too. */
+/** The flags of `del`. A `del` request inside `etcdctl txn` accepts them too. */
 export const deleteFlags: readonly Flag[] = [
   switchFlag("prefix", "delete keys with matching prefix"),
   switchFlag("prev-kv", "return deleted key-value pairs"),

@@ -1,4 +1,4 @@
-/** Formats errors as etcd's tools do: etcd's own messages alone, and all others in gRPC's format. */
+/** Formats errors as etcd's tools do: an `etcdserver:` message is printed as it is, and other RPC errors as `rpc error: code = …`. */
 import { EtcdError } from "@etcd-ts/client";
 import { grpcCodeNames } from "@etcd-ts/proto";
 

@@ -4,9 +4,9 @@ import { type inspectpb, mvccpb } from "@etcd-ts/proto";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import type { Session } from "./session.ts";
 
-/** Only this many of the newest changes are looked up, so that their revisions fit in one request. */
+/** Maximum number of changes to look up, counted from the newest, so that their revisions fit in one request. */
 const revisionsMax = 100_000;
-/** A long timeout, because a search may read a gigabyte of audit logs. */
+/** The default timeout of a search. It is long, because a search may read a gigabyte of audit logs. */
 const searchTimeoutMs = 60_000;
 
 /** Returns the audit record of each change that has one, by revision. Warns about members whose log could not be searched. */

@@ -28,7 +28,7 @@ export const consistencyFlag: Flag = textFlag("consistency", "Linearizable(l) or
   choices: ["l", "s"],
 });
 
-/** Flags of `get`, which requests in a transaction take, too. */
+/** The flags of `get`. A `get` request inside `etcdctl txn` accepts them too. */
 export const getFlags: readonly Flag[] = [
   consistencyFlag,
   textFlag("order", "Order of results; ASCEND or DESCEND (ASCEND by default)", { choices: Object.keys(sortOrders) }),
@@ -163,7 +163,7 @@ export const getCommand: Command<Session> = {
   },
 };
 
-/** Merges the chunks of a streamed response: the keys of all chunks, and the header and count of the last. */
+/** Calls RangeStream, and merges its chunks into one response: the keys of all chunks, and the header and count of the last. */
 async function readStream(
   session: Session,
   request: Partial<RangeRequest>,

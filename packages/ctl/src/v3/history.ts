@@ -71,7 +71,7 @@ interface Stretch {
   readonly until: number | undefined;
 }
 
-/** Interval of progress requests: the server responds once the watch has caught up. */
+/** The interval between progress requests. They are repeated because the server responds only once the watch has caught up. */
 const retryMs = 50;
 
 /** Returns the changes from a revision on, or the compaction revision if some of them are compacted. */

@@ -89,7 +89,7 @@ const keepAliveCommand: Command<Session> = {
       if (isOnce) return;
 
       const intervalMs = (response.ttl * 1000) / 3;
-      // A member that does not respond must leave time to try another one.
+      // Limit each attempt, so that if a member does not respond, there is time to try another before the lease expires.
       timeoutMs = Math.min(intervalMs, renewalTimeoutMaxMs);
       await session.shell.sleep(intervalMs);
     }

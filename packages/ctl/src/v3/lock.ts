@@ -14,7 +14,7 @@ const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, 
 /** TTL of an election's lease, and of a lock's when `--ttl` is not positive, as in etcd. */
 const ttlSecondsDefault = 60;
 
-/** Aborts when the user interrupts the program. */
+/** Returns a signal that aborts when the user interrupts the program. */
 function interruptSignal({ shell }: Session): AbortSignal {
   const interrupt = new AbortController();
   shell.onInterrupt(() => interrupt.abort());
@@ -32,15 +32,15 @@ interface Turn {
 
 /** Options for the lock or election to wait for, and the action to run once it is acquired. */
 interface TurnOptions extends ContenderOptions {
-  /** Runs during the turn, and returns soon after `lost` aborts. */
+  /** The action to run while the lock or leadership is held. It must return soon after `lost` aborts. */
   readonly hold: (turn: Turn) => Promise<void>;
-  /** Precedes the reason when the turn is lost. */
+  /** The prefix of the error message that reports the loss of the lock or leadership. */
   readonly errorPrefix: string;
 }
 
-/** Acquires the lock or leadership, holds it and releases it. Of several failures it reports a loss first, and a failed release last. */
+/** Acquires the lock or leadership, runs `hold`, and releases it. Throws for a lost lock if any, and otherwise the earliest error. */
 async function takeTurn(session: Session, { hold, errorPrefix, ...options }: TurnOptions): Promise<void> {
-  // The password prompt comes first, while Ctrl-C still ends the program.
+  // Create the client before the interrupt handler is installed, so that Ctrl-C at the password prompt ends the program.
   await session.client();
   const interrupt = interruptSignal(session);
 

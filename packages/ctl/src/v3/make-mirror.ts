@@ -16,7 +16,7 @@ import type { Session } from "./session.ts";
 
 const pageKeys = 1_000;
 const reportMs = 30_000;
-/** Below the default request size limit of 1.5 MiB. */
+/** Maximum bytes of keys and values in one transaction of the initial copy. It is below the default request limit of 1.5 MiB. */
 const batchBytesMax = 1_000_000;
 
 /** Defines the command `etcdctl make-mirror`. */
@@ -142,7 +142,7 @@ class Mirror {
     return revision + 1;
   }
 
-  /** Mirrors the changes from a revision on. Those of one revision share a transaction unless there are too many. */
+  /** Mirrors the changes from a revision on. Each source revision becomes one transaction, or several if it exceeds `operationsMax`. */
   async follow(startRevision: number): Promise<void> {
     const { source, operationsMax } = this.#options;
     const request = { key: this.#key, rangeEnd: this.#rangeEnd, startRevision };
@@ -187,7 +187,7 @@ class Mirror {
 
   /**
    * Repeats a request until its cluster responds; a batch that is applied twice leaves the same keys and values. Before the first key
-   * is copied, an unreachable cluster is more likely a wrong address, and is an error.
+   * is copied, requests are not retried, because an unreachable cluster then probably means a wrong address.
    */
   #call<Request, Response>(
     client: EtcdClient,

@@ -4,7 +4,7 @@ import type { Session } from "./session.ts";
 /** The metrics that `top` shows for one member. */
 export interface MemberFigures {
   readonly endpoint: string;
-  /** Calls so far, by method. */
+  /** The number of gRPC calls that the member has handled since it started, by method name. */
   readonly requests: ReadonlyMap<string, number>;
   readonly watchers: number;
   readonly keys: number;
@@ -13,7 +13,7 @@ export interface MemberFigures {
 const responseTimeoutMs = 2_000;
 const line = /^([a-z0-9_]+)(?:\{([^}]*)\})? (\S+)$/gm;
 
-/** Queries every endpoint; one that has no metrics is left out. */
+/** Fetches and parses `/metrics` at every endpoint. An endpoint that does not serve its metrics is omitted from the result. */
 export async function readMemberFigures(session: Session): Promise<MemberFigures[]> {
   const { endpoints, isInsecure: _, ...tls } = await session.cluster();
   const found = await Promise.all(

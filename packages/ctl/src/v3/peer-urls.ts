@@ -1,4 +1,4 @@
-/** Peer URLs of a member, as etcd's tools check them before they send a request. */
+/** Validates the peer URLs of a member, as Go's etcdctl does before it sends a request. */
 import { ExitError, exitCodes } from "../ports/index.ts";
 
 const form = /^(?<scheme>[a-z][a-z0-9+.-]*):\/\/(?<host>[^/?#]*)(?<path>[^?#]*)/i;

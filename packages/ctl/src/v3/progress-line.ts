@@ -52,7 +52,7 @@ export class ProgressLine {
     this.#isShown = false;
   }
 
-  /** Writes to standard output. If that is the terminal too, the line is removed first. */
+  /** Writes to standard output. If standard output is also a terminal, the progress line is erased first. */
   print(text: string): void {
     if (this.#isShown && this.#shell.isOutputTerminal !== false) this.clear();
     this.#shell.out(text);

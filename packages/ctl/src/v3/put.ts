@@ -9,7 +9,7 @@ import { switchFlag, textFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
-/** Flags of `put`, which requests in a transaction take, too. */
+/** The flags of `put`. A `put` request inside `etcdctl txn` accepts them too. */
 export const putFlags: readonly Flag[] = [
   textFlag("lease", "lease ID (in hexadecimal) to attach to the key", { preset: "0" }),
   switchFlag("prev-kv", "return the previous key-value pair before modification"),

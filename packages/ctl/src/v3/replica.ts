@@ -8,7 +8,7 @@ import { numberFlag, switchFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
-/** The server waits up to 30 seconds for the rest of the archive. */
+/** The default timeout of Promote. It exceeds the 30 seconds for which the server may wait for the rest of the archive. */
 const promoteTimeoutMs = 45_000;
 
 /** The default of `--bump-revision`: more revisions than a cluster makes in a week at 1,500 writes a second. */

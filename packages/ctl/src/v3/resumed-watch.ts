@@ -1,6 +1,6 @@
 /**
- * A watch that outlives its connection and its token: it resumes from the revision after the last event, so that none is missed and
- * none comes twice. Only a permanent refusal by the server ends it.
+ * A watch that survives a lost connection or an expired token. It resumes from the revision after the last event, so that no event is
+ * missed or repeated. Only a permanent refusal by the server ends it.
  */
 import { type EtcdClient, EtcdError, type MessageStream, services } from "@etcd-ts/client";
 import {
@@ -23,7 +23,7 @@ const authRefusals = [
   wireErrors.permissionDenied,
 ];
 
-/** A watch to follow, and the callback for when it restarts. */
+/** The options of a `ResumedWatch`. `onCut` is called when the stream fails with Unavailable, before the watch is resumed. */
 export interface WatchOptions {
   readonly request: Partial<WatchCreateRequest>;
   readonly shell: Shell;
@@ -31,7 +31,7 @@ export interface WatchOptions {
   readonly onCut?: (error: EtcdError) => void;
 }
 
-/** Follows the events of one range. */
+/** Watches one key range, and reopens the watch stream after a transient failure. */
 export class ResumedWatch implements AsyncIterable<WatchResponse> {
   readonly #client: EtcdClient;
   readonly #options: WatchOptions;
@@ -73,7 +73,7 @@ export class ResumedWatch implements AsyncIterable<WatchResponse> {
     }
   }
 
-  /** Logs in again if that may help, and returns whether the range can be read then. */
+  /** Logs in again if an authentication error canceled the watch. Returns whether the watch should be retried. */
   async #mayRetry({ cancelReason }: WatchResponse, backoff: Backoff): Promise<boolean> {
     if (!authRefusals.some(({ text }) => cancelReason.endsWith(text))) return false;
     return (await backoff.logInAgain(CreateType.create(this.#options.request))) === undefined;
@@ -86,7 +86,7 @@ export class ResumedWatch implements AsyncIterable<WatchResponse> {
     return this.#stream;
   }
 
-  /** Records the revision to resume at. A response holds complete revisions, so that is the one after the last it reports. */
+  /** Advances `#nextRevision` past the last revision that a response covers. This is safe because a response holds whole revisions. */
   #note({ header, events, created }: WatchResponse): void {
     const last = events.at(-1)?.kv?.modRevision;
     const isCaughtUp = events.length === 0 && (!created || this.#nextRevision === 0);

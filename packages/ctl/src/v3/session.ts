@@ -31,11 +31,11 @@ export class Session {
   /** The number of arguments before `--`; undefined if there is no `--`. */
   readonly dashAt: number | undefined;
   readonly program: Program<Session>;
-  /** Omits the keys from the simple format. */
+  /** Whether the simple output format prints only the values, without their keys. */
   valuesOnly = false;
-  /** Keeps the password prompt out of standard output, where Go's etcdctl prints it. */
+  /** Whether the password prompt goes to stderr. By default it goes to standard output, as in Go's etcdctl. */
   promptsOnStderr = false;
-  /** Makes printed values readable, if `--decode` is set. */
+  /** The function that converts values to readable text for printing; undefined unless `--decode` is set. */
   decoder: ValueDecoder | undefined;
   readonly #inherited: readonly Flag[];
   readonly #clients: EtcdClient[] = [];
@@ -56,7 +56,7 @@ export class Session {
     this.program = world.program;
   }
 
-  /** Returns the client of the global flags; the same one each time. */
+  /** Returns the client for the cluster that the global flags describe. The first call creates it, and later calls reuse it. */
   client(): Promise<EtcdClient> {
     this.#client ??= this.cluster().then((cluster) => this.connect(cluster));
     return this.#client;
@@ -120,7 +120,7 @@ export class Session {
     }
   }
 
-  /** Converts an error into the program's exit. An authentication failure counts as a connection error. */
+  /** Converts an error into an ExitError. An authentication failure counts as a connection error. */
   failure(
     error: unknown,
     { exitCode = exitCodes.error, complaint }: { exitCode?: number | undefined; complaint?: string | undefined } = {},
@@ -132,7 +132,7 @@ export class Session {
     return new ExitError(exitCode, complaint === undefined ? reason : `${complaint} (${reason})`);
   }
 
-  /** Returns an error's text, and warns of the connection error behind a timeout. */
+  /** Returns an error's text, and prints a warning with the last connection error if one caused a timeout. */
   reasonOf(error: unknown): string {
     if (error instanceof EtcdError && error.code === "deadlineExceeded" && error.cause instanceof EtcdError) {
       const { endpoint = "a member", message } = error.cause;
@@ -149,12 +149,12 @@ export class Session {
     for (const piece of shown.pieces) this.shell.out(piece);
   }
 
-  /** Whether the timeout expired before the user was authenticated. */
+  /** Returns whether a timeout probably occurred during the login: `--user` is set, and no `call` has succeeded yet. */
   #isLoginLate(error: EtcdError): boolean {
     return error.code === "deadlineExceeded" && !this.#isAnswered && this.flags.text("user") !== "";
   }
 
-  /** Reads the global flags, from the environment too, that describe the cluster. */
+  /** Returns the cluster settings from the global flags and their environment variables. With `--debug`, prints those flags. */
   #readCluster(): Promise<Cluster> {
     this.#readEnvironment();
     if (this.flags.isOn("debug")) {

@@ -15,7 +15,7 @@ const example = `  # Save a snapshot of the member at 127.0.0.1:2379
   # Save a snapshot of another member, over TLS
   etcdctl --endpoints=https://10.0.0.2:2379 --cacert=ca.crt --cert=client.crt --key=client.key snapshot save backup.db`;
 
-/** Database files are made of whole blocks, and a SHA-256 follows them. */
+/** A block size that divides the size of every database file. A complete snapshot is such a file followed by a SHA-256. */
 const blockBytes = 512;
 const checksumBytes = 32;
 
@@ -98,7 +98,7 @@ const restoreFlags: readonly Flag[] = [
   { name: "mark-compacted", kind: "bool", preset: "false", usage: "See etcdutl snapshot restore --help" },
 ];
 
-/** Defines a subcommand that runs `etcdutl`. If it were missing, etcdctl would print its help and exit with 0, misleading scripts. */
+/** Defines a subcommand that runs `etcdutl`. Without the subcommand, etcdctl would print its help and exit with 0, misleading scripts. */
 function forwarded(name: string, own: readonly Flag[]): Command<Session> {
   return {
     use: `${name} <filename>`,

@@ -5,7 +5,7 @@
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { readQuoted } from "../text/index.ts";
 
-/** Only ASCII white space separates words, as in Go's regular expressions: a no-break space is part of a key. */
+/** Matches one quoted or bare word. As in Go, only ASCII white space separates words, so a no-break space can be part of a key. */
 const word = /"[^"\\]*(?:\\[^\n][^"\\]*)*"|'[^']*'|[^'" \t\n\f\r][^ \t\n\f\r]*/g;
 
 /** Returns the words of a line. An invalid escape is a fatal error. */

@@ -135,7 +135,7 @@ class KeySpace {
     this.#depth = depth;
   }
 
-  /** Counts each group by skipping from its first key to the next group's. Returns the revision of the count. */
+  /** Counts the keys of each prefix group, with one Range to find the group and one to count it. Returns the revision that was read. */
   async count(): Promise<number> {
     const end = this.#prefix.length === 0 ? new Uint8Array(1) : prefixEnd(this.#prefix);
     let key = this.#prefix.length === 0 ? new Uint8Array(1) : this.#prefix;

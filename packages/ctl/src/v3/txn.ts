@@ -1,6 +1,6 @@
 /**
- * `etcdctl txn`: reads a transaction from standard input. Three paragraphs, each ended by an empty line: conditions, requests for when
- * all of them hold, requests for when one does not.
+ * `etcdctl txn`: reads a transaction from standard input. The input has three parts, each ended by an empty line: the
+ * comparisons, the success requests and the failure requests.
  */
 import { services } from "@etcd-ts/client";
 import { Compare, CompareResult, CompareTarget, RequestOp } from "@etcd-ts/proto";
@@ -69,7 +69,7 @@ async function readPart<Item>({ shell }: Session, parse: (line: string) => Item 
   }
 }
 
-/** Standard input holds the transaction, so a `put` without a value must not take the rest of it as one. */
+/** An empty stand-in for standard input, so that a `put` without a value does not read the rest of the transaction as its value. */
 const noInput = { readInput: () => Promise.resolve(new Uint8Array()) };
 
 const requestCommands: Command<Session> = {

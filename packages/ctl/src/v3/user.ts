@@ -10,7 +10,7 @@ import type { Session } from "./session.ts";
 
 const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
 const { Auth } = services;
-/** Changes of users and roles have no deadline in etcdctl. */
+/** Call options without a deadline, because Go's etcdctl sets none for user and role requests. */
 const unhurried = { timeoutMs: undefined };
 
 /** Gets a new password: typed twice at the terminal, or with `--interactive=false` the first line of the input. */
@@ -41,7 +41,7 @@ const addCommand: Command<Session> = {
     let password = noPassword ? "" : flags.text("new-user-password");
     if (!noPassword && password === "") {
       const cut = name.indexOf(":");
-      // Otherwise this would add the user "spiffe", with the rest of the ID as a password that anybody can guess.
+      // Splitting a SPIFFE ID at its colon would add the user "spiffe", with the rest of the ID as a guessable password.
       if (name.startsWith("spiffe://")) throw refuse(`${name} logs in with its certificate: add --no-password`);
       if (cut === 0) throw refuse("empty user name is not allowed");
       password = cut < 0 ? await newPassword(session, name) : name.slice(cut + 1);

@@ -84,7 +84,7 @@ function watchRequest(flags: FlagValues, range: readonly string[]): Partial<Watc
 interface Following {
   readonly request: Partial<WatchCreateRequest>;
   readonly program: readonly string[];
-  /** Called with the watch once it has been created. */
+  /** Called with the `ResumedWatch` as soon as it is constructed, before its stream is opened. */
   readonly onOpen?: (watch: ResumedWatch) => void;
 }
 

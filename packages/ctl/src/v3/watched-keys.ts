@@ -3,13 +3,13 @@ import { services } from "@etcd-ts/client";
 import type { inspectpb } from "@etcd-ts/proto";
 import type { Session } from "./session.ts";
 
-/** Keys from `start` to before `end`; an empty `end` means the one key, a single zero byte means all from there on. */
+/** The key range [`start`, `end`). An empty `end` selects only `start`, and a single zero byte means no upper bound. */
 export interface KeyRange {
   readonly start: Uint8Array;
   readonly end: Uint8Array;
 }
 
-/** Returns all watches of the endpoints, or undefined when one of them does not report them. */
+/** Returns the watched ranges of all endpoints, or undefined if the request fails at any endpoint. */
 export async function readWatchedKeys(session: Session): Promise<readonly inspectpb.WatchedKeys[] | undefined> {
   const { endpoints } = await session.cluster();
   const client = await session.client();
@@ -35,7 +35,7 @@ function overlap(one: KeyRange, other: KeyRange): boolean {
   return reaches(one, other.start) && reaches(other, one.start);
 }
 
-/** Whether the range ends after the key. */
+/** Returns whether `key` is below the range's upper bound. The lower bound is not checked. */
 function reaches({ start, end }: KeyRange, key: Uint8Array): boolean {
   if (end.length === 0) return compare(key, start) <= 0;
   return (end.length === 1 && end[0] === 0) || compare(key, end) < 0;

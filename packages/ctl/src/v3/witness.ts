@@ -6,9 +6,9 @@ import { ExitError, exitCodes } from "../ports/index.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
-/** The server probes the store with about a dozen round trips, before it proposes the change. */
+/** The default timeout of `witness set`. The server probes the object store with about a dozen round trips before it responds. */
 const setTimeoutMs = 30_000;
-/** The other members and the leader's first write need a moment before a new witness is ready. */
+/** Maximum time to wait for a new witness to become ready, which depends on the other members and on the leader's first write. */
 const settleMs = 15_000;
 const pollMs = 200;
 

@@ -25,8 +25,8 @@ export function oncePerFrame(run: () => void): () => void {
 }
 
 /**
- * Runs a function at once, and again after each pause, while the page is visible. A page that becomes visible again does not wait.
- * Without a pause it runs once. The returned function stops it, and aborts the signal that each run gets. `run` must not throw.
+ * Runs a function at once, and again after each pause, while the page is visible. It also runs as soon as the page is shown again.
+ * Without `pauseMs` it runs once. The returned function stops the loop, and aborts the signal passed to `run`. `run` must not throw.
  */
 export function repeatWhileVisible(
   pauseMs: number | undefined,

@@ -1,6 +1,6 @@
 /** Requests to the member that served this page. URLs are relative to the page, so they work under any path and proxy. */
 
-/** A request, which is aborted if nothing has arrived within `timeoutMs`. */
+/** An HTTP request. It is aborted if the whole response has not arrived within `timeoutMs`. */
 export interface HttpRequest {
   readonly method: "GET" | "POST" | "PUT" | "DELETE";
   readonly path: string;
@@ -16,7 +16,7 @@ export interface HttpReply {
   readonly text: string;
 }
 
-/** Sends a request and returns its response. Throws if there is none, or if it was aborted. */
+/** Sends a request and returns its response. Throws if no response arrives, or if the request is aborted. */
 export async function sendRequest(request: HttpRequest): Promise<HttpReply> {
   const response = await start(request);
   return { status: response.status, text: await response.text() };

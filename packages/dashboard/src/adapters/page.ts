@@ -1,4 +1,4 @@
-/** The page around the views: its title, its address, its colours, the clipboard and files. */
+/** Browser APIs for the page as a whole: the title, the URL fragment, the colour scheme, the clipboard and downloads. */
 
 /** Returns the element that the views are drawn in. */
 export function viewRoot(): HTMLElement {
@@ -54,7 +54,7 @@ export function onThemeChange(run: () => void): () => void {
   };
 }
 
-/** Copies text to the clipboard. Returns false if the browser forbids that for pages without TLS. */
+/** Copies text to the clipboard. Returns false if the browser refuses, as it does for pages without TLS. */
 export async function copyText(text: string): Promise<boolean> {
   try {
     await navigator.clipboard.writeText(text);

@@ -1,4 +1,4 @@
-/** Lines over time on a canvas. uPlot draws; colours come from the style sheet, so that they follow the page's. */
+/** Draws time-series line graphs on a canvas with uPlot. Colours come from the style sheet, so that they match the page's theme. */
 import UPlot from "uplot";
 import { formatTime } from "../lib/format.ts";
 
@@ -105,7 +105,7 @@ export class Plot {
 
 const powersOfTwo = Array.from({ length: 50 }, (_, power) => 2 ** power);
 
-/** Dots are drawn only for isolated values, which no line would show. */
+/** uPlot's point options. They draw a dot only for a value between two gaps, which no line would show. */
 const lonePoints: UPlot.Series.Points = {
   show: false,
   size: 4,
@@ -155,7 +155,7 @@ function timesOf(moments: readonly number[]): string[] {
 /** Returns the current colour of a CSS custom property. */
 type ColorReader = (variable: string) => string;
 
-/** The style sheet's colours depend on the colour scheme, so they must be read from an element that uses them. */
+/** Returns a caching `ColorReader`. It reads each colour from a temporary element, because the value depends on the colour scheme. */
 function colorReader(element: HTMLElement): ColorReader {
   const colors = new Map<string, string>();
   return (variable) => {

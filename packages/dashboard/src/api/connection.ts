@@ -1,4 +1,4 @@
-/** Requests on behalf of the logged-in user, with the header that no other website can send. */
+/** Sends requests for the logged-in user. Each has the `X-Etcd-Dashboard` header, which prevents CSRF: other sites cannot send it. */
 import type { HttpReply, HttpRequest } from "../adapters/index.ts";
 import { errorOfReply, RequestError } from "./request-error.ts";
 
@@ -11,17 +11,17 @@ export interface Http {
 /** A request's options, all of which have defaults. */
 export interface Call {
   readonly method?: HttpRequest["method"];
-  /** An object is sent as JSON, a text as a form. */
+  /** The request body. An object is sent as JSON, and a string as a URL-encoded form. */
   readonly body?: object | string;
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs?: number;
-  /** Replaces the token, for APIs with separate users. */
+  /** An `Authorization` header to send in place of the connection's token, for an API that has its own users. */
   readonly authorization?: string | undefined;
 }
 
 const timeoutMsDefault = 10_000;
 
-/** Sends requests to the member that served the page; `authorization` is sent with every request while there is one. */
+/** Sends requests to the member that served the page; `authorization`, if set, is sent as the header of that name. */
 export class Connection {
   authorization: string | undefined;
   readonly #http: Http;

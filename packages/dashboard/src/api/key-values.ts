@@ -1,4 +1,4 @@
-/** Keys of v3 through the JSON gateway, with bytes as byte strings, revisions as numbers and leases in hexadecimal. */
+/** Reads and writes v3 keys through the JSON gateway. Bytes become byte strings, revisions numbers, and lease IDs hexadecimal. */
 import type { ByteString } from "../lib/byte-string.ts";
 import type { Call, Connection } from "./connection.ts";
 
@@ -10,11 +10,11 @@ export interface KeyValue {
   readonly modRevision: number;
   /** The number of writes to the key since its creation. */
   readonly version: number;
-  /** Undefined for a key without a lease. */
+  /** The lease ID in hexadecimal; undefined for a key without a lease. */
   readonly lease: string | undefined;
 }
 
-/** A key-value as the gateway writes it; defaults are left out. */
+/** A KeyValue in the gateway's JSON, which omits fields that have their default value. */
 export interface RawKeyValue {
   readonly key?: string;
   readonly value?: string;
@@ -24,11 +24,11 @@ export interface RawKeyValue {
   readonly lease?: string;
 }
 
-/** Keys to read: one, or all from `key` to before `rangeEnd`. */
+/** The options of a Range request. It reads `key` alone or, with `rangeEnd`, the range [`key`, `rangeEnd`). */
 export interface RangeOptions {
   readonly key: ByteString;
   readonly rangeEnd?: ByteString;
-  /** Reads at this revision instead of the current one. */
+  /** The revision to read. Default: the current revision. */
   readonly revision?: number;
   readonly limit?: number;
   readonly form?: "keys" | "count";
@@ -43,7 +43,7 @@ export interface RangeResult {
   readonly revision: number;
 }
 
-/** A put that succeeds only if the key is still at the revision that the user saw; 0 means that it must not exist. */
+/** A put that succeeds only if the key's mod revision is still `seenRevision`. If that is 0, the key must not exist. */
 export interface GuardedPut {
   readonly key: ByteString;
   readonly value: ByteString;
@@ -52,7 +52,7 @@ export interface GuardedPut {
   readonly lease: string | undefined;
 }
 
-/** Keys from `key` to before `rangeEnd`, as the user saw them at a revision. */
+/** The range [`key`, `rangeEnd`) to delete, provided that none of its keys was written after `seenRevision`. */
 export interface GuardedRange {
   readonly key: ByteString;
   readonly rangeEnd: ByteString;
@@ -76,7 +76,7 @@ interface RawTxn {
   readonly responses?: readonly { readonly response_range?: RawRange }[];
 }
 
-/** Whether a guarded write succeeded. If not, the key's current state, which is undefined if it was deleted. */
+/** The result of a guarded write. If the write failed, `present` is the key's current state, or undefined if the key was deleted. */
 export type GuardedResult =
   | { readonly isDone: true; readonly revision: number }
   | { readonly isDone: false; readonly present: KeyValue | undefined };
@@ -89,7 +89,7 @@ export class KeyValues {
     this.#connection = connection;
   }
 
-  /** Returns keys in their order. */
+  /** Sends a Range request, and returns the keys in ascending order. */
   async range(options: RangeOptions, call: Pick<Call, "signal"> = {}): Promise<RangeResult> {
     const { key, rangeEnd = "", revision = 0, limit = 0, form } = options;
     const body = {
@@ -119,7 +119,7 @@ export class KeyValues {
     return this.#change(guard, { request_delete_range: { key: btoa(guard.key) } });
   }
 
-  /** Deletes a range of keys unless one of them was written after `seenRevision`; returns whether it did. */
+  /** Deletes a range of keys unless one of them was written after `seenRevision`. Returns whether the range was deleted. */
   async deleteRange({ key, rangeEnd, seenRevision }: GuardedRange): Promise<boolean> {
     const range = { key: btoa(key), range_end: btoa(rangeEnd) };
     const body = {
@@ -130,7 +130,7 @@ export class KeyValues {
     return succeeded;
   }
 
-  /** Writes all keys in one transaction, unless another client has changed one of them; returns whether it did. */
+  /** Writes all keys in one transaction, unless another client has changed one of them. Returns whether they were written. */
   async writeAll(writes: readonly GuardedWrite[]): Promise<boolean> {
     const success = writes.map(({ key, value }) =>
       value === undefined

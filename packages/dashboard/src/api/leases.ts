@@ -3,9 +3,9 @@ import type { ByteString } from "../lib/byte-string.ts";
 import type { Connection } from "./connection.ts";
 import { decimalId, hexId } from "./key-values.ts";
 
-/** A lease that has not ended. */
+/** A lease that has not expired or been revoked. */
 export interface Lease {
-  /** Its id in hexadecimal, as etcdctl shows it. */
+  /** The lease ID in hexadecimal, as etcdctl shows it. */
   readonly id: string;
   readonly secondsLeft: number;
   readonly secondsGranted: number;
@@ -47,7 +47,7 @@ export class Leases {
     return Number(grantedTTL);
   }
 
-  /** Returns a lease with its keys; undefined when it has ended. */
+  /** Returns a lease with its keys; undefined if it has expired or was revoked. */
   async find(id: string, signal?: AbortSignal): Promise<Lease | undefined> {
     type Raw = { readonly TTL?: string; readonly grantedTTL?: string; readonly keys?: readonly string[] };
     const body = { ID: decimalId(id), keys: true };

@@ -15,7 +15,7 @@ export class MemberPages {
     return this.#connection.ask("api/cluster", { signal });
   }
 
-  /** Returns a member's figures since a time on that member's clock. */
+  /** Returns a member's metric samples since `sinceMs`, which is a time on that member's clock. */
   history(
     member: string,
     { sinceMs, signal }: { sinceMs: number | undefined; signal: AbortSignal },

@@ -18,12 +18,12 @@ export class Permissions {
     this.isUnlimited = roles.includes(rootRole);
   }
 
-  /** Whether a key may be written. */
+  /** Returns whether the user may write a key. */
   mayWrite(key: ByteString): boolean {
     return this.isUnlimited || this.granted.some((one) => one.kind !== "read" && holds(one, key));
   }
 
-  /** Ranges that may be read, in the order of keys. */
+  /** The granted ranges that the user may read, sorted by start key. */
   get readable(): readonly Permission[] {
     const ranges = this.granted.filter(({ kind }) => kind !== "write");
     return ranges.sort((left, right) => (left.key < right.key ? -1 : 1));
@@ -33,7 +33,7 @@ export class Permissions {
 /** The permissions of every client while authentication is disabled. */
 export const allPermissions = new Permissions({ roles: [rootRole], granted: [] });
 
-/** The permissions of a user until the real ones are loaded. */
+/** Empty permissions, which the page uses until the user's real permissions are loaded. */
 export const noPermissions = new Permissions({ roles: [], granted: [] });
 
 /** Fetches a user's permissions; every user may read their own. */

@@ -37,7 +37,7 @@ const failureByCode: Readonly<Record<number, Failure>> = {
 export function errorOfReply({ status, text }: { readonly status: number; readonly text: string }): RequestError {
   const { code, message, cause } = readError(text);
   const words = [message, cause].filter(Boolean).join(": ") || text.trim().slice(0, 300) || `status ${status}`;
-  // An API that serves the path would report its error as JSON.
+  // A 404 without a JSON error means that the API is disabled: an enabled API reports its errors as JSON.
   if (status === 404 && code === undefined && message === undefined) return new RequestError("off", words);
   const byStatus: Failure =
     status === 401 ? "login" : status === 403 ? "forbidden" : status >= 502 ? "unavailable" : "refused";

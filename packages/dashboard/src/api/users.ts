@@ -6,11 +6,11 @@ import type { Connection } from "./connection.ts";
 export interface Permission {
   readonly kind: "read" | "write" | "readwrite";
   readonly key: ByteString;
-  /** Empty for a single key; one zero byte for all from `key` on. */
+  /** The exclusive end of the range. It is empty for a single key, and one zero byte for all keys from `key` on. */
   readonly rangeEnd: ByteString;
 }
 
-/** The changes to a user and their extra arguments, keyed by method name. */
+/** The arguments of a method that changes a user: the user's name, and a password or role if the method needs one. */
 export interface UserChange {
   readonly name: string;
   readonly password?: string;

@@ -15,7 +15,7 @@ export interface Assessment {
 
 /** Fraction of a quota at which the page warns. */
 const fullShare = 0.8;
-/** The number of entries by which a healthy member may briefly lag. */
+/** Maximum number of Raft entries by which a member may lag before the page warns. */
 const lagMax = 5_000;
 
 /** Assesses the cluster as one member sees it. */
@@ -52,13 +52,13 @@ function isDegraded(members: readonly MemberSummary[]): boolean {
   return members.some(({ witness }) => witness?.isDegraded === true);
 }
 
-/** Returns advice that identifies the members with the details needed to restart or replace them. */
+/** Returns the advice to restart or reconnect these members, with the name, ID and peer URLs of each. */
 function restartAdvice(members: readonly MemberSummary[]): string {
   const described = members.map((one) => `${nameOf(one)} (ID ${one.id}, peer URL ${one.peerUrls.join(", ")})`);
   return `Restart or reconnect ${listed(described)}.`;
 }
 
-/** Yields the problems that it finds, and nothing for a healthy cluster. */
+/** A check for one kind of problem. It yields an assessment for each problem found, and nothing for a healthy cluster. */
 type Rule = (cluster: ClusterReport) => Iterable<Assessment>;
 
 const rules: readonly Rule[] = [
@@ -74,7 +74,7 @@ const rules: readonly Rule[] = [
   ofWitness,
   ofQuota,
   ofBackup,
-  // Last, because one tenant may stay at its quota permanently.
+  // This rule is last, because a prefix may stay at its quota permanently, and would then hide every later warning.
   ofPrefixQuota,
 ];
 

@@ -6,7 +6,7 @@ import { counted, listed } from "../lib/format.ts";
 import { Command, Notice, useApp, useRequest } from "../ui/index.ts";
 
 const everyMs = 10_000;
-/** A long timeout, because the member waits several seconds for an unresponsive peer. */
+/** The timeout of the request. It is long, because the member waits several seconds for an unresponsive peer. */
 const timeoutMs = 10_000;
 const stateOf = { ok: "good", warning: "warn", critical: "bad", unknown: "none" } as const;
 
@@ -56,7 +56,7 @@ export function DoctorView() {
   );
 }
 
-/** Points to the findings, if there are any and the user may see them. */
+/** Shows the first finding with a link to all of them. Renders nothing if there are no findings, or if the request fails. */
 export function DoctorNotice() {
   const { value, error } = useDiagnosis();
   const [first] = value?.findings ?? [];

@@ -1,4 +1,4 @@
-/** The members of the cluster, a row each. */
+/** The table of the cluster's members, with one row for each member. */
 import type { ClusterReport, MemberSummary } from "@etcd-ts/server";
 import { formatBytes, formatCount, formatMs, formatShare, formatSpan } from "../lib/format.ts";
 import { type Column, placeText, StateMark, Table } from "../ui/index.ts";

@@ -1,10 +1,10 @@
 /**
- * One member's figures over the last minutes or the last hour, merged from many responses, each with the steps since
- * the previous one. Responses may overlap, and a recently started member has coarse steps only for its first seconds.
+ * One member's metrics over the last two minutes or the last hour, merged from many responses. Each response has the samples since
+ * the previous one. Responses may overlap, and may use a longer sampling interval (step) than the window does.
  */
 import type { FigureName, HistoryReport } from "@etcd-ts/server";
 
-/** The selectable time spans, and the step of each. */
+/** The selectable time spans, each with its sampling interval (step) and its number of samples. */
 export const spans = {
   live: { stepMs: 1_000, steps: 120 },
   hour: { stepMs: 5_000, steps: 720 },
@@ -12,7 +12,7 @@ export const spans = {
 /** The name of a time span. */
 export type SpanName = keyof typeof spans;
 
-/** The member reports one-second samples for the last two minutes, and coarser ones before that. */
+/** The length of the most recent period for which the member reports one-second samples. Older samples are coarser. */
 const fineMs = 120_000;
 
 /** Returns the times from the first to the last step of any of these windows, so that members share one time axis. */
@@ -25,7 +25,7 @@ export function timesOfAll(windows: readonly FigureWindow[], span: SpanName): nu
   return Array.from({ length: Math.round((endMs - startMs) / stepMs) + 1 }, (_, step) => startMs + step * stepMs);
 }
 
-/** Figures by step. `add` appends new steps and drops the oldest. */
+/** A sliding window of one member's metric samples, one for each time step. `add` appends new steps and drops the oldest. */
 export class FigureWindow {
   readonly #span: (typeof spans)[SpanName];
   /** The start times of the steps, in order and without a gap. */
@@ -41,7 +41,7 @@ export class FigureWindow {
     return this.#timesMs;
   }
 
-  /** Returns the start time of the next request, given the member's current time. */
+  /** Returns the `sinceMs` for the next history request, or undefined for the whole history. `now` is the member's current time. */
   nextMs(now: number): number | undefined {
     const { stepMs, steps } = this.#span;
     const endMs = (this.#timesMs.at(-1) ?? now - stepMs * steps) + stepMs;
@@ -81,7 +81,7 @@ export class FigureWindow {
     });
   }
 
-  /** Starts over, because the member's clock was adjusted or the page was suspended for long. */
+  /** Replaces all samples with those of `response`. This is needed after the member's clock was adjusted or the page was suspended. */
   #beginAnew(response: HistoryReport): void {
     this.#timesMs = [];
     this.#series.clear();

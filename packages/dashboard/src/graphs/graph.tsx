@@ -8,7 +8,7 @@ import { useApp } from "../ui/index.ts";
 export interface GraphLine extends PlotLine {
   readonly name: string;
   readonly values: readonly (number | null)[];
-  /** Whether its member responds. Otherwise the last value is not a current one. */
+  /** Whether the line's member is reachable. If it is not, the legend does not show the last value as current. */
   readonly isLive: boolean;
 }
 
@@ -99,7 +99,7 @@ function Canvas({ data, lines, format, isBinary, heightPx, setPoint }: CanvasOpt
   return <div ref={element} class="canvas" aria-hidden="true" />;
 }
 
-/** A figure that is more than this many steps old is not shown as current. */
+/** Maximum age, in samples, of a value that the legend shows as current. */
 const recentSteps = 5;
 
 function currentValue({ values, isLive }: GraphLine): number | null | undefined {

@@ -1,6 +1,6 @@
 /**
- * The names below one prefix, of which only those that have been shown are loaded. An unloaded range is a gap, which knows its number
- * of keys. Its number of rows is exact if each key is a row, and otherwise an estimate that every loaded slice corrects.
+ * The names below one prefix, of which only those that have been shown are loaded. An unloaded range is a gap, which records its number
+ * of keys. A gap's number of rows is exact if each key is a row, and otherwise an estimate that every loaded slice corrects.
  *
  * Invariants: slices are sorted by name and disjoint; no two gaps are adjacent.
  */
@@ -26,7 +26,7 @@ export interface Gap {
   readonly rows: number;
 }
 
-/** The names to request in order to show a row: after a name, or from an offset. */
+/** A request for the page of names that contains a row of `gap`. The page starts after a given name, or at a key offset. */
 export interface WantedPage {
   readonly gap: Gap;
   /** The name to continue after; undefined at the start of the list. */
@@ -39,7 +39,7 @@ export interface WantedPage {
 
 /** A request that refreshes names that are already loaded. */
 export interface Renewal {
-  /** Undefined in a list without names. */
+  /** The slice to refresh; undefined if the list has no names. */
   readonly slice: Slice | undefined;
   readonly after: ByteString | undefined;
   readonly limit: number;
@@ -47,14 +47,14 @@ export interface Renewal {
 
 /** The number of names requested at once. */
 export const sliceLength = 200;
-/** Extra rows to load above the requested one, so that a little scrolling needs no request. */
+/** The number of extra rows to load above the requested row, so that a little scrolling needs no request. */
 const leadRows = 60;
 
 /** The names below one prefix, as loaded slices and unloaded gaps. */
 export class ChildList {
   #parts: readonly (Slice | Gap)[];
 
-  /** `keys` is the number of all keys below the prefix; one that is not known yet counts as one. */
+  /** Creates a list with nothing loaded. `keys` is the number of keys below the prefix; if it is undefined, 1 is assumed. */
   constructor(keys: number | undefined) {
     this.#parts = keys === 0 ? [] : [{ keys: keys ?? 1, rows: 1 }];
   }
@@ -111,7 +111,7 @@ export class ChildList {
     this.#parts = this.#parts.toSpliced(at, 1, ...parts);
   }
 
-  /** Returns the names that were loaded together with this one. */
+  /** Returns the loaded slice whose range of names includes `name`, if there is one. */
   sliceWith(name: ByteString): Slice | undefined {
     return this.#parts.find(
       (part): part is Slice =>
@@ -158,7 +158,7 @@ export class ChildList {
     return [...old.keys()];
   }
 
-  /** Counts a key that was created (1) or deleted (-1) below a name. A name exists as long as it has keys. */
+  /** Updates a name's key count after a key was created (1) or deleted (-1). Adds a new name, and removes one whose count reaches 0. */
   count({ name, isFolder }: Pick<Child, "name" | "isFolder">, change: 1 | -1): void {
     const at = this.#parts.findIndex((part) => (nameAtEnd(part) ?? "") >= name);
     const part = this.#parts[at];
@@ -168,7 +168,7 @@ export class ChildList {
     } else if (change === 1) this.#insert({ name, count: 1, isFolder }, at < 0 ? this.#parts.length : at);
   }
 
-  /** Inserts a name before or into the first part that ends after it. */
+  /** Inserts a name into part `at`, the first slice that ends after the name, or into the part before. A gap just grows by one row. */
   #insert(child: Child, at: number): void {
     const part = this.#parts[at];
     const before = this.#parts[at - 1];

@@ -1,4 +1,4 @@
-/** A change that was not made, because another client had changed the key since it was read. */
+/** The error for a write that was not applied, because another client had changed the key since it was read. */
 import { formatCount } from "../lib/format.ts";
 import type { Entry } from "./key-space.ts";
 

@@ -55,7 +55,7 @@ export function DifferenceView({
   );
 }
 
-/** Compares two values in the best form that both have and in which they differ. */
+/** Returns the diff of two values, in the most preferred `ValueForm` that both support and in which they differ; by default in hex. */
 function diffOf(before: ReadableValue | undefined, after: ReadableValue) {
   const formsBefore = formsOf(before ?? after);
   const differs = (form: ValueForm) => before === undefined || valueLines(before, form) !== valueLines(after, form);

@@ -132,7 +132,7 @@ function Tools({ space, onSeparator, onAdd }: Pick<FinderOptions, "space" | "onS
   );
 }
 
-/** The prefix field. It keeps the text as typed until the prefix changes in another way. */
+/** The prefix field. It shows the text exactly as typed, until navigation sets `prefix` to something else. */
 function PrefixField({
   prefix,
   onType,

@@ -1,6 +1,6 @@
 /**
- * The revisions of a key, newest first, each with its change. They are fetched one at a time, because etcd can only return the version before a given
- * revision.
+ * The revisions of a key, newest first, each with its change. They are fetched one at a time, because a Range request
+ * returns only one version of a key.
  */
 import { useEffect, useState } from "preact/hooks";
 import { explain, RequestError } from "../api/index.ts";
@@ -17,7 +17,7 @@ interface Found {
   readonly end: "more" | "created" | "compacted" | unknown;
 }
 
-/** Returns the next revisions that are older than those already loaded. */
+/** Loads up to `stepLength` older versions of the key, and returns them appended to `known`. */
 async function olderThan(space: KeySpace, known: readonly Entry[]): Promise<Found> {
   const entries = [...known];
   try {

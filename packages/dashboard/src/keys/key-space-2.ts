@@ -1,4 +1,4 @@
-/** The tree of v2: directories and files, each directory read whole. It keeps no history of a key. */
+/** Implements `KeySpace` for the v2 API. A directory is listed in a single request, and keys have no history. */
 import { nowMs } from "../adapters/index.ts";
 import { type Connection, errorOfReply } from "../api/index.ts";
 import { type ByteString, utf8Bytes, utf8Text } from "../lib/byte-string.ts";
@@ -94,7 +94,7 @@ function entryOf(key: ByteString, { value = "", ttl, modifiedIndex = 0, createdI
   };
 }
 
-/** Returns the `ttl` of a write. To keep a key's TTL, the remaining time is sent, because a v2 write without one removes it. */
+/** Returns the `ttl` of a write. To keep a key's TTL, the remaining time is sent, because a v2 write without `ttl` clears the TTL. */
 function lifeOf(lifetime: Lifetime, seen: Entry | undefined): { readonly ttl?: number } {
   if (typeof lifetime === "number") return { ttl: lifetime };
   if (lifetime === "always" || seen?.expiresMs === undefined) return {};

@@ -1,4 +1,4 @@
-/** The key space of v3: names from the member's index, values and changes through the JSON gateway. */
+/** Implements `KeySpace` for the v3 API. Names come from the member's key index; values are read and written via the JSON gateway. */
 import { nowMs } from "../adapters/index.ts";
 import { type Connection, type KeyValue, KeyValues, Leases } from "../api/index.ts";
 import { type ByteString, prefixRange } from "../lib/byte-string.ts";

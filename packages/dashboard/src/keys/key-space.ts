@@ -1,4 +1,4 @@
-/** The two key spaces of etcd behind one interface, so that one view serves both. */
+/** A common interface for the v2 and v3 key spaces, so that one view serves both. */
 import type { ByteString } from "../lib/byte-string.ts";
 import type { LoadChildren } from "./key-tree.ts";
 
@@ -10,7 +10,7 @@ export interface Entry {
   readonly createdRevision: number;
   /** The number of writes to the key since its creation; undefined in v2. */
   readonly version: number | undefined;
-  /** A lease of v3, in hexadecimal. */
+  /** The ID of the key's lease, in hexadecimal; undefined without a lease, and always in v2. */
   readonly lease: string | undefined;
   /** The expiry time on the browser's clock; undefined if the key does not expire. */
   readonly expiresMs: number | undefined;
@@ -19,27 +19,27 @@ export interface Entry {
 /** A key's TTL: unchanged, unlimited, or a number of seconds. */
 export type Lifetime = "keep" | "always" | number;
 
-/** A new or changed key. */
+/** The arguments of `KeySpace.write`, which creates or updates a key. */
 export interface Writing {
   readonly key: ByteString;
   readonly value: ByteString;
-  /** The entry that is changed; undefined for a new key. */
+  /** The key as the user last read it; undefined for a new key. */
   readonly seen: Entry | undefined;
   readonly lifetime: Lifetime;
 }
 
-/** `done`, or after a conflict the key's current state, which is undefined if it was deleted. */
+/** The result of a write or delete: `done`, or after a conflict the key's current state, which is undefined if it was deleted. */
 export type Outcome = "done" | { readonly present: Entry | undefined };
 
-/** The size of all keys below a prefix at one time. */
+/** The number of keys below a prefix, and the revision at which they were counted. */
 export interface Extent {
-  /** Number of keys; undefined where it is not known beforehand. */
+  /** The number of keys; undefined in v2, which cannot count them. */
   readonly keys: number | undefined;
   /** A number that changes with every change of the key space. */
   readonly revision: number;
 }
 
-/** Reads and changes keys of one space. */
+/** Reads and changes the keys of either the v2 or the v3 API. */
 export interface KeySpace {
   readonly name: "v3" | "v2";
   /** The prefix of every key; `/` in v2. */
@@ -47,13 +47,13 @@ export interface KeySpace {
   /** The separator that ends a folder's name; empty if there are no folders. */
   readonly separator: string;
   readonly load: LoadChildren;
-  /** Returns the extent of the keys below a prefix. It is cheap enough to call every second. */
+  /** Returns the number of keys below a prefix, and the current revision. It is cheap enough to call every second. */
   measure(prefix: ByteString, signal?: AbortSignal): Promise<Extent>;
   /** Returns the current state of a key, or undefined if it does not exist. */
   read(key: ByteString): Promise<Entry | undefined>;
-  /** Returns the revision of a key's last change, or 0, without its value. */
+  /** Returns the revision of a key's last change, or 0 if the key does not exist. */
   revisionOf(key: ByteString, signal: AbortSignal): Promise<number>;
-  /** Returns a key as it was before this state; undefined when it did not exist. Missing where no history is kept. */
+  /** Returns the version of the key that precedes `entry`, or undefined if there is none. v2 has no history, and omits this method. */
   readonly before?: (entry: Entry) => Promise<Entry | undefined>;
   /** Writes a key, unless it has changed since `seen`. */
   write(writing: Writing): Promise<Outcome>;
@@ -66,5 +66,5 @@ export interface KeySpace {
   removeAll(prefix: ByteString, seen: Extent): Promise<void>;
 }
 
-/** Moves the view to other keys with a prefix, to another key, or to both. */
+/** Navigates the keys view to another prefix, another selected key, or both. */
 export type GoToKeys = (to: { readonly prefix?: ByteString; readonly key?: ByteString }) => void;

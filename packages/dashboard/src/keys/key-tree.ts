@@ -13,9 +13,9 @@ const limitMax = 1_000;
 /** Which names below a prefix to return. */
 export interface ChildrenQuery {
   readonly prefix: ByteString;
-  /** Only names after this one are requested. */
+  /** The name after which the page starts; undefined to start at the first name. */
   readonly after: ByteString | undefined;
-  /** Alternatively, the number of keys to skip. */
+  /** The number of keys to skip. If set, it is used in place of `after`. */
   readonly offset: number | undefined;
   readonly limit: number;
 }
@@ -32,7 +32,7 @@ export interface TreeRow {
   readonly prefix: ByteString;
   readonly child: Child | undefined;
   readonly isOpen: boolean;
-  /** Why the names of this folder cannot be loaded. */
+  /** The error from loading the names of the folder that contains this row; undefined if there was none. */
   readonly error: unknown;
 }
 
@@ -46,7 +46,7 @@ interface Folder {
   error: unknown;
 }
 
-/** One row of names that are not loaded. */
+/** The position of an unloaded row: its gap, and its index within that gap. */
 interface GapRow {
   readonly gap: Gap;
   readonly row: number;
@@ -58,7 +58,7 @@ interface RowHandlers {
   readonly onName?: (folder: Folder, child: Child) => void;
 }
 
-/** The rows collected by a traversal, and its current position. */
+/** The state of a traversal, which calls `visit` for the rows [`from`, `to`). `at` is the index of the current row. */
 interface Walk {
   readonly from: number;
   readonly to: number;
@@ -75,7 +75,7 @@ export interface TreeOptions {
   readonly open?: readonly ByteString[];
 }
 
-/** The loader of the names, and the callback that draws them. */
+/** The dependencies of a `KeyTree`: the function that loads names, and the callback that redraws the tree. */
 export interface TreeParts {
   readonly load: LoadChildren;
   /** Called when rows have changed. */
@@ -88,7 +88,7 @@ export class KeyTree {
   readonly #onChange: () => void;
   readonly #root: Folder;
   readonly #separator: string;
-  /** Folders that were open before, and have not become visible since. */
+  /** The prefixes of folders that were open in the previous tree and are not loaded yet. Each is reopened when its name is loaded. */
   readonly #wanted: Set<ByteString>;
   /** The range of rows that was most recently visible. */
   #visible = { from: 0, to: 0 };
@@ -106,7 +106,7 @@ export class KeyTree {
     return rowsOf(this.#root);
   }
 
-  /** The prefixes of all open folders, for a tree that replaces this one. */
+  /** The prefixes of all open folders, so that a tree that replaces this one can reopen them. */
   get open(): readonly ByteString[] {
     return [...prefixesOf(this.#root), ...this.#wanted];
   }
@@ -117,7 +117,7 @@ export class KeyTree {
     return this.#rowsBetween({ from, to }, { onGap: (folder, place) => void this.#fill(folder, place) });
   }
 
-  /** Why the first names cannot be loaded; undefined when they can. */
+  /** The error from loading the top-level names; undefined if there was none. */
   get error(): unknown {
     return this.#root.error;
   }
@@ -133,7 +133,7 @@ export class KeyTree {
     this.#onChange();
   }
 
-  /** Returns the row of a row's parent folder; undefined at the top level. It searches only a limited number of preceding rows. */
+  /** Returns the row index of a row's parent folder; undefined at the top level. It scans backwards, `parentStep` rows at a time. */
   parentRow({ row, depth }: TreeRow): number | undefined {
     for (let end = row; depth > 0 && end > 0; end -= parentStep) {
       const parent = this.#rowsBetween({ from: Math.max(0, end - parentStep), to: end }).findLast(
@@ -152,7 +152,7 @@ export class KeyTree {
     this.#onChange();
   }
 
-  /** Counts a key that was created (1) or deleted (-1) by this page. */
+  /** Updates the rows and key counts, without a reload, after this page has created (1) or deleted (-1) a key. */
   count(key: ByteString, change: 1 | -1): void {
     const separator = this.#separator;
     let folder: Folder | undefined = this.#root;

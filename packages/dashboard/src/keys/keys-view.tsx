@@ -13,7 +13,7 @@ import { KeyTree } from "./key-tree.ts";
 import { NewKey } from "./new-key.tsx";
 import { RemoveAll } from "./remove-all.tsx";
 
-/** Returns the location that shows a key together with its neighbours. */
+/** Returns the URL fragment that selects a key and lists the other keys in its folder. */
 export function placeOfKey(key: ByteString, space: KeySpace["name"] = "v3"): string {
   const folder = key.slice(0, key.lastIndexOf("/") + 1);
   return placeText(`keys/${space}`, { prefix: shownText(folder), key: shownText(key) });
@@ -88,7 +88,7 @@ export function KeysView({ place }: { readonly place: Place }) {
 /** How often to poll for changed keys. */
 const lookMs = 2_000;
 
-/** A tree, the keys that it was created for, and their extent at the last refresh. */
+/** A tree, the key space and prefix whose keys it shows, and their count and revision at the last refresh. */
 interface MeasuredTree extends Extent {
   readonly tree: KeyTree;
   readonly space: KeySpace;

@@ -34,12 +34,12 @@ export function KubernetesSummary({ value }: { readonly value: ByteString }) {
 /** The content to guard, and the values that it reveals. */
 export interface SecretGuardOptions {
   readonly values: readonly ByteString[];
-  /** If set, the guard shows a Cancel button, because it hides the content together with the content's own button. */
+  /** The handler of an optional Cancel button. Set it if the hidden content, such as the editor, has a Cancel button of its own. */
   readonly onCancel?: (() => void) | undefined;
   readonly children: ComponentChildren;
 }
 
-/** Shows its children, but only on request if one of the values is a Secret. */
+/** Shows its children. If one of the values may be a Kubernetes Secret, they stay hidden until the user clicks a button. */
 export function SecretGuard({ values, onCancel, children }: SecretGuardOptions) {
   const [isRevealed, setRevealed] = useState(false);
   const isSecret = useMemo(() => values.some(mayBeSecret), values);

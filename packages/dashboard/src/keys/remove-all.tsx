@@ -13,7 +13,7 @@ export interface RemoveAllOptions {
   readonly onClose: () => void;
 }
 
-/** Lets the user delete a whole folder, or all keys that a search has found. */
+/** Shows the confirmation dialog, and deletes all keys with the prefix when the user confirms. */
 export function RemoveAll({ space, prefix, extent, onRemoved, onClose }: RemoveAllOptions) {
   const number = extent.keys === undefined ? "all keys" : counted(extent.keys, "key");
   return (

@@ -114,13 +114,13 @@ function Row({ row, isActive, isChosen }: RowOptions) {
 }
 
 function Name({ row: { child, depth, prefix } }: { readonly row: TreeRow }) {
-  // A search prefix can end inside a name, so that partial name is prepended to each match.
+  // The typed prefix can end in the middle of a name. Prepend its last segment, so that top-level rows show whole names.
   const begun = depth === 0 ? prefix.slice(prefix.lastIndexOf("/", prefix.length - 1) + 1) : "";
   const name = begun + child!.name;
   return name === "" ? <span class="hint">(the folder's own key)</span> : <KeyText bytes={name} />;
 }
 
-/** Returns the row that a key press moves to, or the action on this row; undefined if the key is not handled. */
+/** Returns the row that a key press moves to, "act" to toggle or select the current row, or undefined for an unhandled key. */
 function rowAfterKey(
   key: string,
   { row, rows, tree }: { row: TreeRow; rows: number; tree: KeyTree },

@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { utf8Bytes } from "../lib/byte-string.ts";
 
-/** Prompts for a v2 user and returns the credentials to send. */
+/** Prompts for a v2 user and password, and passes them to `onLogin` as a Basic `Authorization` header. */
 export function V2Login({ onLogin }: { readonly onLogin: (authorization: string) => void }) {
   const [name, setName] = useState("");
   const [password, setPassword] = useState("");

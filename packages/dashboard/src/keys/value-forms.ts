@@ -29,7 +29,7 @@ export function useDecoder(values: readonly ByteString[]): KubernetesDecoder | u
   return loadedDecoder;
 }
 
-/** Decodes a value if it can. The result has a Secret's data, so it belongs inside a `SecretGuard`. */
+/** Returns the value with its JSON, if it is a Kubernetes protobuf. Secrets are not masked, so show it only inside a `SecretGuard`. */
 export function readableValue(bytes: ByteString, decode: KubernetesDecoder | undefined): ReadableValue {
   const result = bytes.startsWith(protobufMagic) ? decode?.(toArray(bytes), { showSecrets: true }) : undefined;
   return { bytes, decoded: result?.form === "object" ? result.text : undefined };
@@ -53,7 +53,7 @@ export function valueLines({ bytes, decoded }: ReadableValue, form: ValueForm): 
   return shownLines(json === undefined ? bytes : utf8Bytes(json));
 }
 
-/** Returns the language in which to colour the lines of a form. For text, the first line that is not a comment decides. */
+/** Returns the language for syntax highlighting. For the text form, it is guessed from the first line that is not a comment. */
 export function languageOf(lines: string, form: ValueForm): Language | undefined {
   if (form !== "text") return form === "hex" ? undefined : "json";
 

@@ -8,7 +8,7 @@ import { Choice, CopyButton } from "../ui/index.ts";
 import { ColouredText } from "./coloured-text.tsx";
 import { formsOf, languageOf, readableValue, useDecoder, type ValueForm, valueLines } from "./value-forms.ts";
 
-/** The number of bytes shown at first, and added on each request for more. Browsers lay that out quickly. */
+/** The number of bytes shown at first, which browsers lay out quickly. Each click on "Show more" adds four times as many. */
 const stepBytes = 64 * 1024;
 
 /** Shows a value, with a choice of forms and a way to save it. */

@@ -1,6 +1,6 @@
 /**
- * Keys and values as byte strings: one character, U+0000 to U+00FF, for each byte. They compare in the order of etcd's keys, join with `+` and
- * serve as names in a `Map`; base64 is one call away.
+ * Keys and values as byte strings: one character, U+0000 to U+00FF, for each byte. Such strings sort as etcd's keys do, can be
+ * joined with `+` and used as `Map` keys, and convert to and from base64 with `btoa` and `atob`.
  */
 import { strictText } from "@etcd-ts/data";
 
@@ -8,7 +8,7 @@ import { strictText } from "@etcd-ts/data";
 export type ByteString = string;
 
 const encoder = new TextEncoder();
-/** The number of arguments that every browser accepts in one call. */
+/** Maximum number of arguments passed to `String.fromCharCode` in one call. Every browser accepts this many. */
 const argumentsMax = 8_192;
 
 /** Returns the UTF-8 encoding of a text. */
@@ -45,7 +45,7 @@ export function endOfPrefix(prefix: ByteString): ByteString {
   return "\0";
 }
 
-/** Returns the range of all keys that begin with a prefix, as requests of v3 name it. */
+/** Returns the `key` and `rangeEnd` with which a v3 request selects all keys that begin with a prefix. */
 export function prefixRange(prefix: ByteString): { readonly key: ByteString; readonly rangeEnd: ByteString } {
   return { key: prefix === "" ? "\0" : prefix, rangeEnd: endOfPrefix(prefix) };
 }

@@ -5,7 +5,7 @@
 import { type ByteString, utf8Bytes, utf8Text } from "./byte-string.ts";
 import { bytesOfHex, hexText } from "./hex-lines.ts";
 
-/** The text of a value in a field, and how to read it. */
+/** The text of a value in the editor, and the encoding (`form`) by which it converts back to bytes. */
 export interface EditableText {
   readonly text: string;
   readonly form: "lines" | "crlf-lines" | "hex";
@@ -14,7 +14,7 @@ export interface EditableText {
 /** Control characters that cannot be seen or typed. */
 const unseen = /(?![\t\n])\p{Cc}/u;
 
-/** Returns a value in the first form that keeps every byte. */
+/** Returns a value as editable text without losing a byte: as lines with LF or CRLF endings if possible, and otherwise as hex. */
 export function editableText(value: ByteString): EditableText {
   const text = utf8Text(value);
   if (text !== undefined && !unseen.test(text)) return { text, form: "lines" };

@@ -40,7 +40,7 @@ export function threeDigits(value: number): string {
   return digits === 0 ? formatCount(value) : text.replace(/\.?0+$/, "");
 }
 
-/** Formats a duration in at most two units: `12 s`, `3 min`, `2 h 5 min`. A short one has tenths of seconds. */
+/** Formats a duration in at most two units: `12 s`, `3 min`, `2 h 5 min`. The `short` form keeps fractions of a second. */
 export function formatSpan(ms: number, form: "long" | "short" = "long"): string {
   if (ms < minuteMs) return `${form === "short" ? threeDigits(ms / secondMs) : Math.floor(ms / secondMs)} s`;
   if (ms < hourMs) return `${Math.floor(ms / minuteMs)} min`;
@@ -72,7 +72,7 @@ function padded(parts: readonly number[], between: string): string {
   return parts.map((part) => String(part).padStart(2, "0")).join(between);
 }
 
-/** Returns a word with its number, in the plural unless there is one: `1 key`, `2 keys`. */
+/** Returns a count and a noun, which is plural unless the count is 1: `1 key`, `2 keys`. */
 export function counted(count: number, word: string): string {
   return `${formatCount(count)} ${word}${count === 1 ? "" : "s"}`;
 }

@@ -3,7 +3,7 @@ import type { ByteString } from "./byte-string.ts";
 
 const perLine = 16;
 
-/** Returns a line for every sixteen bytes. */
+/** Returns a hex dump with sixteen bytes on each line. */
 export function hexLines(bytes: ByteString): string {
   const lines: string[] = [];
   for (let at = 0; at < bytes.length; at += perLine) {

@@ -14,7 +14,7 @@ export interface KubernetesObject {
 export const protobufMagic = "k8s\0";
 const varintBytesMax = 10;
 
-/** Returns the object in a value; undefined if there is none. A truncated protobuf yields what precedes the cut. */
+/** Returns the object in a value; undefined if there is none. For a truncated protobuf, returns the fields that are present. */
 export function decodeKubernetesObject(value: ByteString): KubernetesObject | undefined {
   const object = value.startsWith(protobufMagic) ? fromProtobuf(value.slice(protobufMagic.length)) : fromJson(value);
   return object?.kind && object.apiVersion ? object : undefined;

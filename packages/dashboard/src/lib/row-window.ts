@@ -3,7 +3,7 @@
  * longer list is drawn in a shorter element, whose scroll position is scaled.
  */
 
-/** The list, and how far it is scrolled. */
+/** A list's number of rows, and in pixels its row height, viewport height and scroll position. */
 export interface RowWindowOptions {
   readonly rows: number;
   readonly rowPx: number;
@@ -11,9 +11,9 @@ export interface RowWindowOptions {
   readonly scrollPx: number;
 }
 
-/** Rows to draw, and where. */
+/** The range of rows to draw, and their position in the scrolling element. */
 export interface RowWindow {
-  /** Height of the whole list. */
+  /** The height of the element that represents the whole list, capped at `heightMaxPx`. */
   readonly heightPx: number;
   readonly from: number;
   /** The index after the last row to draw. */
@@ -22,9 +22,9 @@ export interface RowWindow {
   readonly topPx: number;
 }
 
-/** Firefox limits an element's height to 17.9 million pixels. */
+/** Maximum height of the list's element. It is below Firefox's limit of 17.9 million pixels. */
 const heightMaxPx = 15_000_000;
-/** Extra rows above and below the visible ones, so that scrolling shows no gaps. */
+/** The number of extra rows drawn above and below the visible ones, so that scrolling shows no gaps. */
 const spareRows = 4;
 
 /** Returns the visible rows, plus a margin on both sides. */

@@ -8,7 +8,7 @@ import { type ByteString, utf8Bytes, utf8Text } from "./byte-string.ts";
 const runs =
   // biome-ignore lint/suspicious/noControlCharactersInRegex: these are bytes
   /(?:[\x00-\x7f]|[\xc2-\xdf][\x80-\xbf]|\xe0[\xa0-\xbf][\x80-\xbf]|[\xe1-\xec\xee\xef][\x80-\xbf]{2}|\xed[\x80-\x9f][\x80-\xbf]|\xf0[\x90-\xbf][\x80-\xbf]{2}|[\xf1-\xf3][\x80-\xbf]{3}|\xf4[\x80-\x8f][\x80-\xbf]{2})+|[\s\S]/g;
-/** A fast path for plain ASCII, which most keys are. */
+/** Matches printable ASCII without a backslash, which needs no escaping. Most keys take this fast path. */
 const plain = /^[ -[\]-~]*$/;
 const hidden = /[\p{C}\p{Zl}\p{Zp}\\]|(?! )\p{Zs}/gu;
 const hiddenInLines = /(?![\n\t])[\p{Cc}\u202a-\u202e\u2066-\u2069\u2028\u2029]/gu;
@@ -20,7 +20,7 @@ export function shownText(bytes: ByteString): string {
   return plain.test(bytes) ? bytes : written(bytes, hidden);
 }
 
-/** Returns bytes as lines of text, with only harmful characters escaped. It is for display, and cannot be parsed back. */
+/** Returns bytes as lines of text, escaping only invalid UTF-8, control and bidirectional characters. It cannot be parsed back. */
 export function shownLines(bytes: ByteString): string {
   return written(bytes, hiddenInLines);
 }

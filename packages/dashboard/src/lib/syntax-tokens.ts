@@ -24,11 +24,11 @@ const entities: Readonly<Record<string, string>> = {
   "&#x27;": "'",
 };
 
-/** The grammars' regular expressions can take more than linear time, so each call gets one line of limited length. */
+/** Maximum length of a line that is coloured, because highlight.js's regular expressions can take more than linear time. */
 const lineLengthMax = 400;
 const linesMax = 4_000;
 
-/** Returns tokens that add up to the text. Very long lines, and lines beyond the first thousands, are not coloured. */
+/** Splits a text into tokens for colouring. Lines longer than `lineLengthMax`, and those after the first `linesMax`, stay plain. */
 export function syntaxTokens(text: string, language: Language): Token[] {
   const lines = text.split(/(?<=\n)/);
   const coloured = lines.slice(0, linesMax).flatMap((line) => lineTokens(line, language));

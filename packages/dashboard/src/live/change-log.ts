@@ -17,7 +17,7 @@ export class ChangeLog {
   #count = 0;
   #isCut = false;
 
-  /** The newest changes, the last one first. */
+  /** The retained changes, sorted from newest to oldest. */
   get kept(): readonly LoggedChange[] {
     return this.#kept;
   }

@@ -1,4 +1,4 @@
-/** Watches a key prefix. The watch pauses while the page is hidden, and then catches up. */
+/** Watches a key prefix. An interrupted watch is reopened only while the page is visible, and then catches up. */
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { moveTo, nowMs, repeatWhileVisible } from "../adapters/index.ts";
 import { explain, followChanges } from "../api/index.ts";
@@ -97,7 +97,7 @@ export function FollowView({ place }: { readonly place: Place }) {
   );
 }
 
-/** Watches while the page is visible. A broken watch resumes after the last change received. */
+/** Returns a live log of the changes below a prefix. If the page is visible, a broken watch resumes after the last change received. */
 function useChanges(prefix: ByteString): {
   readonly log: ChangeLog;
   readonly error: unknown;

@@ -28,7 +28,7 @@ const columnsOf = (owners: Owners): readonly Column<LockReport>[] => [
 export function LocksView({ cluster }: { readonly cluster: ClusterReport }) {
   const { connection } = useApp();
   const asked = useRequest((signal) => new MemberPages(connection).locks(signal), { everyMs });
-  // Only root may see clients. Other users see the leases alone.
+  // Only root may see which client holds a lease. Other users see only the lease IDs.
   const reports = useAllMembers<readonly Owner[]>({ cluster, topic: "holders" }).value?.reports ?? [];
   const oldestFirst = reports.flatMap(({ report }) => report).sort((left, right) => left.at - right.at);
   const columns = columnsOf(new Map(oldestFirst.map((owner) => [owner.lease, owner])));

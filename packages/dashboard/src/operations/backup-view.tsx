@@ -8,7 +8,7 @@ interface Point {
   readonly timeMs: number;
 }
 
-/** The response of `api/backup`; without a status if backup is off. */
+/** The response of `api/backup`. `status` is absent if continuous backup is off. */
 interface Backup {
   readonly status?: {
     readonly url: string;
@@ -45,7 +45,7 @@ export function BackupView({ cluster }: { readonly cluster: ClusterReport }) {
 
 function Summary({ reports, now }: { readonly reports: readonly Reported<Backup>[]; readonly now: number }) {
   const all = reports.flatMap(({ report }) => report.status ?? []);
-  // Members on standby learn of uploads a few seconds late.
+  // Prefer the status of the uploading member, because members on standby learn of uploads a few seconds late.
   const status = all.find(({ isUploading }) => isUploading) ?? all[0];
   if (status === undefined)
     return <Notice state="warn">Continuous backup is off. To enable it, start every member with --backup-url.</Notice>;

@@ -9,7 +9,7 @@ import { type Column, KeyText, Notice, type Place, placeText, Table, useApp, use
 const limit = 50;
 const timeoutMs = 120_000;
 
-/** A `PrefixUsage` as the gateway writes it: integers as strings, and without defaults. */
+/** A `PrefixUsage` in the gateway's JSON: integers are strings, and fields with default values are omitted. */
 type RawUsage = Partial<Record<"prefix" | "keys" | "live_bytes" | "history_bytes", string>>;
 type Usage = ReturnType<typeof usageOf>;
 

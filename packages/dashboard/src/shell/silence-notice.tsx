@@ -5,10 +5,10 @@ import { nameOf } from "../cluster/index.ts";
 import { formatSpan, formatTime } from "../lib/format.ts";
 import { Notice, type RequestState, useNow } from "../ui/index.ts";
 
-/** A response that takes longer is reported as missing. The margin allows for distant members and slow links. */
+/** Maximum wait for a response before the member is shown as unreachable. It allows for distant members and slow links. */
 const responseTimeoutMs = 1_500;
 
-/** Returns why the page may not be up to date; undefined when it is. */
+/** Returns the request's last error, or an "unreachable" error if its response is overdue. Otherwise returns undefined. */
 export function useTrouble({ error, sentMs }: RequestState<unknown>): unknown {
   const waitedMs = useNow() - (sentMs() ?? Number.POSITIVE_INFINITY);
   return error ?? (waitedMs > responseTimeoutMs ? new RequestError("unreachable", "no response yet") : undefined);
@@ -32,7 +32,7 @@ export function SilenceNotice({ asked: { value, answeredMs }, trouble: error }: 
     <Notice state="bad">
       <p>
         <b>{isSilent ? `${nameOf(self)} is unreachable` : explain(error)}</b>
-        {/* Screen readers must not announce every second. */}
+        {/* The duration changes every second, so hide it from screen readers. */}
         <span aria-hidden="true"> for {formatSpan(Math.max(0, now - answeredMs))}</span>. Last updated at{" "}
         {formatTime(answeredMs)}.
       </p>

@@ -1,4 +1,4 @@
-/** Data that each member has only about itself, collected from all of them. */
+/** Collects per-member reports, such as slow requests or watchers, from all members of the cluster. */
 import type { ClusterReport } from "@etcd-ts/server";
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
@@ -9,7 +9,7 @@ import { Notice } from "./state-mark.tsx";
 import { useRequest } from "./use-request.ts";
 
 const everyMs = 2_000;
-/** A short timeout, so that a member that hangs does not stall the view. */
+/** The timeout of each member's request. It is short, so that a member that hangs does not stall the view. */
 const timeoutMs = 3_000;
 
 /** One member's report, with the member's name. */

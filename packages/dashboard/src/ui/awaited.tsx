@@ -1,10 +1,10 @@
-/** The three states of a list without rows: loading, failed and empty. */
+/** Renders a list that is fetched from the member, including its loading, error and empty states. */
 import type { ComponentChildren } from "preact";
 import { explain } from "../api/index.ts";
 import { Notice } from "./state-mark.tsx";
 import type { RequestState } from "./use-request.ts";
 
-/** A pending response, the text for an empty result, and the function that renders it. */
+/** The state of the request, the text for an empty result, and the function that renders the rows. */
 export interface AwaitedOptions<T> {
   readonly asked: RequestState<readonly T[]>;
   readonly empty: ComponentChildren;

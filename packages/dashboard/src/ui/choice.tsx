@@ -1,6 +1,6 @@
 /** A row of buttons for selecting one option. */
 
-/** The options by name, and the selected one. */
+/** The props of `Choice`: the value and label of each option, the selected value, and the selection handler. */
 export interface ChoiceOptions<T extends string> {
   /** The label of the choice for screen readers. */
   readonly name: string;

@@ -10,7 +10,7 @@ export interface DialogOptions {
   /** The label of the submit button. */
   readonly action: string;
   readonly isDangerous?: boolean;
-  /** Whether there is nothing to submit yet. */
+  /** Whether the submit button is disabled, because there is nothing to submit yet. */
   readonly isDisabled?: boolean;
   readonly children: ComponentChildren;
   /** Performs the action. The dialog closes on success, and shows the error if this throws. */
@@ -42,7 +42,7 @@ export function Dialog({ title, action, isDangerous, isDisabled, children, onSub
   );
 }
 
-/** Runs a form's action, at most one at a time, and keeps its error. */
+/** Returns a `submit` handler that runs a form's action unless it is already running, with the action's busy state and last error. */
 export function useSubmit(run: () => Promise<void>, onDone: () => void = () => {}) {
   const [error, setError] = useState<unknown>();
   const [isBusy, setBusy] = useState(false);

@@ -2,7 +2,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { currentPlace, onMove } from "../adapters/index.ts";
 
-/** A location in the page, split into its three parts. */
+/** A parsed URL fragment of the form `view/part?about`, where `about` holds the query parameters. */
 export interface Place {
   readonly view: string;
   readonly part: string;

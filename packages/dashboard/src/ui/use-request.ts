@@ -4,19 +4,19 @@ import { nowMs, repeatWhileVisible } from "../adapters/index.ts";
 
 /** The last response, and any error since then. */
 export interface RequestState<T> {
-  /** Undefined until the first response. */
+  /** The last successful response; undefined until the first one arrives. */
   readonly value: T | undefined;
   /** The error of the last request; undefined if it succeeded. */
   readonly error: unknown;
   /** When `value` arrived, on the browser's clock. */
   readonly answeredMs: number;
-  /** Returns when the pending request was sent. */
+  /** Returns the time at which the pending request was sent, or undefined if no request is pending. */
   readonly sentMs: () => number | undefined;
-  /** Repeats the request at once, without waiting for the pause. */
+  /** Repeats the request at once, without waiting for the polling interval. */
   readonly again: () => void;
 }
 
-/** The options of a request. A change of `about` starts a new request. */
+/** The options of a request. `about` is a dependency list: a change in it discards the response and starts a new request. */
 export interface RequestOptions {
   /** The polling interval. Without it, the request is sent once. */
   readonly everyMs?: number;
@@ -25,7 +25,7 @@ export interface RequestOptions {
 
 type Held<T> = Omit<RequestState<T>, "again" | "sentMs">;
 
-/** Polls while the page is visible and returns the last response. */
+/** Calls `ask` once or, with `everyMs`, repeatedly while the page is visible. Returns the last response and error. */
 export function useRequest<T>(
   ask: (signal: AbortSignal) => Promise<T>,
   { everyMs, about = [] }: RequestOptions = {},

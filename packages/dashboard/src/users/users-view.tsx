@@ -7,7 +7,7 @@ import { PermissionList } from "./permission-list.tsx";
 import { RolesTable } from "./roles-table.tsx";
 import { UsersTable } from "./users-table.tsx";
 
-/** Shows all users to those with permission, and every user their own permissions. */
+/** Shows the logged-in user's own permissions. With the role root, or without authentication, it also shows all users and roles. */
 export function UsersView() {
   const { connection, permissions, userName, isReadOnly } = useApp();
   const users = new Users(connection);

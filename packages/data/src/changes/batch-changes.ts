@@ -1,9 +1,9 @@
 /** Groups changes into transactions that a server with default limits accepts. */
 import type { KeyChange } from "./pair-keys.ts";
 
-/** Equals the default of the server's `--max-txn-ops`. */
+/** Maximum number of keys in a batch. It equals the default of the server's `--max-txn-ops`. */
 const batchKeysMax = 128;
-/** Below the default of `--max-request-bytes`, 1.5 MiB. */
+/** Maximum bytes of keys and values in a batch. It is below the default of `--max-request-bytes`, 1.5 MiB. */
 const batchBytesMax = 1024 * 1024;
 
 /** The changes of one transaction, which must compare each key's modification revision with `guardRevision`. */

@@ -1,7 +1,7 @@
 /** Compares two sorted streams of keys in constant memory. */
 import { compareBytes, type KeyRecord, type SortedRecords } from "../keys/index.ts";
 
-/** One key in two states. `current` or `target` is undefined where the key does not exist. */
+/** A key's current record and the record that it should have. Either is undefined if the key does not exist on that side. */
 export interface KeyChange {
   readonly key: Uint8Array;
   readonly current: KeyRecord | undefined;
@@ -36,7 +36,7 @@ export function differs({ current, target }: KeyChange): boolean {
   return (current.lease === 0n) !== (target.lease === 0n) || compareBytes(current.value, target.value) !== 0;
 }
 
-/** Returns the write that leads from `current` to `target`. */
+/** Returns the kind of write that turns `current` into `target`. */
 export function actionOf({ current, target }: KeyChange): "create" | "update" | "delete" {
   return current === undefined ? "create" : target === undefined ? "delete" : "update";
 }

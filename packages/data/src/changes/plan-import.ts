@@ -23,11 +23,11 @@ export type ImportStep =
   | {
       readonly kind: "write";
       readonly change: KeyChange;
-      /** If set, the target's lease is the file's, and must be replaced with a new lease of this TTL. */
+      /** If set, the TTL of a new lease that the caller must grant, and use in place of the file's lease ID in `change.target`. */
       readonly grantTtl?: number;
     };
 
-/** Plans one key, whose `current` state is the cluster's and whose `target` is the file's. */
+/** Returns what an import does with one key. `pair.current` is the key in the cluster, and `pair.target` is the key in the file. */
 export function planImport(pair: KeyChange, { prunes, leased }: ImportPolicy): ImportStep {
   const { current, target } = pair;
   const liveLease = current?.lease ?? 0n;
@@ -47,7 +47,7 @@ export function planImport(pair: KeyChange, { prunes, leased }: ImportPolicy): I
   return { kind: "write", change: pair, grantTtl: target.ttl };
 }
 
-/** Returns why a key of `prefix` may be absent from a file although it existed, which makes pruning unsafe. */
+/** Returns the reason why pruning `prefix` is unsafe, if the file may lack keys that its source had. Otherwise returns undefined. */
 export function pruneProblem(file: KeyFile, prefix: Uint8Array): string | undefined {
   if (file.partialReason !== undefined) return file.partialReason;
 

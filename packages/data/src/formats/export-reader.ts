@@ -24,12 +24,12 @@ export const recordFields: ReadonlySet<string> = new Set([
 /** Reads one export from start to end. Its methods throw `KeyFileError`. */
 export class ExportReader {
   #header: ExportHeader | undefined;
-  /** The number of keys according to the trailer; undefined before it. */
+  /** The number of keys according to the trailer; undefined until the trailer has been read. */
   #statedCount: number | undefined;
   #count = 0;
   #line = 1;
 
-  /** Takes the next JSON value, and returns its key unless it is the header or the trailer. */
+  /** Validates the next JSON value and returns it as a `FileEntry`. Returns undefined for the header and the trailer. */
   read(value: unknown, line: number): FileEntry | undefined {
     this.#line = line;
     if (typeof value !== "object" || value === null || Array.isArray(value))
@@ -46,7 +46,7 @@ export class ExportReader {
     return entryOf(fields, line);
   }
 
-  /** Checks that the file was complete, and returns the facts about it. */
+  /** Throws if the export has a header but no trailer. Otherwise returns the header, if any, and whether the file is partial or edited. */
   finish(): FileFacts {
     if (this.#header === undefined)
       return { partialReason: "the export lacks its first and last line, so it may be cut off", warnings: [] };

@@ -10,11 +10,11 @@ export const exportVersion = 1;
 
 const pieceLength = 32 * 1024;
 
-/** An export holds every key that had this prefix at this revision. */
+/** The first line of an export. It states that the export holds every key that had `prefix` at `revision`. */
 export interface ExportHeader {
-  /** Undefined if the keys are a selection, such as those of a YAML map. */
+  /** The exported prefix; undefined if the keys are an arbitrary selection, such as those of a YAML map. */
   readonly prefix: Uint8Array | undefined;
-  /** 0 if the keys came from a source without revisions. */
+  /** The revision at which the keys were read; 0 if they came from a source without revisions. */
   readonly revision: number;
 }
 
@@ -35,7 +35,7 @@ export async function* writeExport({ prefix, revision }: ExportHeader, records: 
   yield `${piece}{"etcd_export_end":true,"keys":${count}}\n`;
 }
 
-/** Returns the JSON object of one key, as an export has it. */
+/** Returns the JSON text of one key's line in an export, without the line feed. */
 export function recordJson({ key, value, createRevision, modRevision, version, lease, ttl }: KeyRecord): string {
   let members = `${bytesMember("key", key)},${bytesMember("value", value)}`;
   if (modRevision > 0) {

@@ -13,10 +13,10 @@ export interface CaId {
 /** The number of milliseconds in a day. */
 export const dayMs = 86_400_000;
 const caValidityMs = 3650 * dayMs;
-/** Certificates are backdated, so that a machine whose clock is behind accepts them at once. */
+/** The time by which certificates are backdated, so that a machine whose clock is behind accepts them at once. */
 const backdatingMs = dayMs;
 
-/** Returns the period of a certificate that is issued now. Certificates count in whole seconds. */
+/** Returns the validity period of a certificate that is issued now. The expiry is rounded up, because X.509 stores whole seconds. */
 export function periodOf({ nowMs }: ClusterDraft, validityMs: number): Period {
   return { notBeforeMs: nowMs - backdatingMs, notAfterMs: Math.ceil((nowMs + validityMs) / 1000) * 1000 };
 }

@@ -25,7 +25,7 @@ export class ClusterDraft {
     this.#folder = folder;
   }
 
-  /** Returns a path in the folder as the user would type it. Without an argument, returns the folder itself. */
+  /** Returns `DIR/path`, quoted for a shell, for use in messages. Without an argument, returns the cluster's folder `DIR`. */
   shown(path?: string): string {
     return shellWord(path === undefined ? this.#dir : `${this.#dir.replace(/\/+$/, "")}/${path}`);
   }
@@ -58,7 +58,7 @@ export class ClusterDraft {
   commit(obsolete: readonly string[] = []): void {
     this.#changes.set(recordPath, `${JSON.stringify(this.record, undefined, 2)}\n`);
 
-    // With a listener, Ctrl-C does not end the process between two files.
+    // Ignore Ctrl-C during the commit, so that the process does not exit with only some of the files written.
     const stopListening = this.#shell.onInterrupt(() => {});
     try {
       this.#folder.commit(this.#changes);
@@ -69,9 +69,9 @@ export class ClusterDraft {
   }
 }
 
-/** How a command gets the record if the folder has none, and what it does with the draft. */
+/** The callbacks of `withDraft`: `create` supplies a missing record, and `use` does the command's work on the draft. */
 export interface DraftUse {
-  /** Returns the record of a new cluster. Without it, a folder that `init` has not written is an error. */
+  /** Returns the record of a new cluster. If `create` is omitted, a folder that `init` has not written is an error. */
   readonly create?: () => ClusterRecord;
   readonly use: (draft: ClusterDraft) => Promise<void> | void;
 }

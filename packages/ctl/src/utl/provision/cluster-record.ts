@@ -6,7 +6,7 @@
 /** The path of the record in the cluster's folder. */
 export const recordPath = "ca/cluster.json";
 
-/** The client CA signs the certificates of client ports and users, and the peer CA those of peer ports. */
+/** The kind of a CA. The client CA signs the certificates of client ports and users, and the peer CA signs those of peer ports. */
 export type CaKind = "client" | "peer";
 
 /** Both kinds of CA, which are created and rotated together. */
@@ -103,7 +103,7 @@ export function trustedGenerations({ generation, rotation }: ClusterRecord): num
   return rotation === "retire" ? [generation + 1] : [generation, generation + 1];
 }
 
-/** Returns the generation of the CA that signs a holder's certificates now. In a rotation, users change before members. */
+/** Returns the generation of the CA that signs a holder's certificates now. A rotation moves users to the new CA before members. */
 export function issuingGeneration({ generation, rotation }: ClusterRecord, { kind }: Holder): number {
   const firstStep = kind === "user" ? "clients" : "members";
   return rotationSteps.indexOf(rotation) >= rotationSteps.indexOf(firstStep) ? generation + 1 : generation;

@@ -17,7 +17,7 @@ import { userEnvironment } from "./user-environment.ts";
 /** The path of the backup's encryption key, of which each member gets a copy. */
 export const backupKeyPath = "ca/backup.key";
 
-/** An expired certificate stays in the record for this long, in case this machine's clock is ahead. */
+/** The time for which an expired certificate stays in the record, in case this machine's clock is ahead. */
 const expiredRetentionMs = 365 * dayMs;
 const loopbackAddresses = ["127.0.0.1", "::1"];
 
@@ -72,8 +72,8 @@ export function newSerial({ pki }: ClusterDraft): string {
 type Identity = Pick<CertificateRequest, "name" | "hasCommonName" | "hosts" | "usages">;
 
 /**
- * Returns what a certificate allows. The client port's certificate is valid only for servers, so it cannot log in. The peer port's is
- * also a client certificate, but of a CA that client ports do not trust.
+ * Returns the subject, hosts and key usages of a certificate. The client port's certificate is valid only for servers, so it cannot
+ * log in. The peer port's certificate is also valid for clients, but is signed by a CA that client ports do not trust.
  */
 function identityOf(holder: Holder, certificate: CertificateName): Identity {
   if (holder.kind === "user")

@@ -6,7 +6,7 @@ import { clientUrlOf, isLoopback } from "./hosts.ts";
 import { joinLine } from "./member-config.ts";
 import { endpointsLine } from "./user-environment.ts";
 
-/** Returns what to do with the folders of a new cluster. */
+/** Returns the instructions for starting and using a new cluster. */
 export function newClusterText(draft: ClusterDraft): string {
   const { settings } = draft.record;
   const members = membersOf(draft.record);
@@ -29,7 +29,7 @@ ${notes.join("\n")}
 `;
 }
 
-/** Returns what to do with the folders of members that were added to a cluster. */
+/** Returns the instructions for starting added members, and for updating the existing config files. */
 export function addedMembersText(draft: ClusterDraft, added: readonly Member[]): string {
   return `Added ${added.map(({ name }) => name).join(", ")} to the cluster ${draft.record.settings.name} in ${draft.shown()}.
 

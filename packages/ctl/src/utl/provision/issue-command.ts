@@ -8,7 +8,7 @@ import { addHolders } from "./holder-files.ts";
 import { refusal } from "./refusal.ts";
 import { readValidityMs, validityFlag } from "./validity-flag.ts";
 
-/** A user name must be valid as a folder name and as a certificate's common name, and need no quoting in a shell. */
+/** Matches an allowed user name: one that is valid as a folder name and as a certificate's common name, and needs no shell quoting. */
 const userName = /^[\p{L}\p{N}_][\p{L}\p{M}\p{N}_.@:+-]{0,63}$/u;
 
 /** Defines the command `etcdutl cert issue`. */

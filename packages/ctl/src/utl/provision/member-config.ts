@@ -31,7 +31,7 @@ export function memberConfig(record: ClusterRecord, member: Member): string {
 }
 
 function addressLines(member: Member): string[] {
-  // A listener needs an IP address. 0.0.0.0 stands for all of them, including those of IPv6.
+  // A listener needs an IP address. For a DNS name, use 0.0.0.0, which binds all IPv4 and IPv6 addresses.
   const listenHost = kindOfHost(member.host) === "dns" && member.host !== "localhost" ? "0.0.0.0" : member.host;
   const metrics = [
     "# /metrics, /livez and /readyz, without TLS or a login.",

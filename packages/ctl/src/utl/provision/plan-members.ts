@@ -5,11 +5,11 @@ import type { MemberAddress } from "./cluster-record.ts";
 import { isLoopback, parseHost } from "./hosts.ts";
 import { refusal } from "./refusal.ts";
 
-/** A member name is also a folder name, and part of a certificate's common name, which is limited to 64 characters. */
+/** Matches a valid member name. The name is also a folder name, and part of a certificate's common name (at most 64 characters). */
 const memberName = /^[a-z\d][\w.-]{0,56}$/i;
 const reservedNames = ["admin", "ca", "users"];
 const portFlags = ["client-port", "peer-port", "metrics-port"] as const;
-/** The distance between the ports of members on one host. */
+/** The difference between the port numbers of consecutive members on the same host. */
 const portStride = 10;
 const portMax = 65_535;
 
@@ -23,7 +23,7 @@ export function planMembers(args: readonly string[], { flags, existing }: Planni
   const members = [...existing];
   for (const [index, arg] of args.entries()) {
     const { name, host } = parseMember(arg);
-    // Some file systems ignore case.
+    // Compare names case-insensitively: they are folder names, and some file systems ignore case.
     if (members.some((other) => other.name.toLowerCase() === name.toLowerCase()))
       throw refusal(`the cluster already has a member named ${name}, and init overwrites nothing`);
 
@@ -85,7 +85,7 @@ function readPort(
   return { port, isFixed: port === 0 || (flags.isSet(flag) && values.length === count) };
 }
 
-/** Returns the wanted ports. Those that are not fixed move up together until no member on the same host has one of them. */
+/** Returns a member's ports. The ports that are not fixed are raised together by `portStride` until all are free on its host. */
 function choosePorts(
   wanted: readonly WantedPort[],
   { name, neighbours }: { name: string; neighbours: readonly MemberAddress[] },

@@ -1,6 +1,7 @@
 /**
  * `etcdutl cert rotate`: replaces both CAs and all keys, one step for each run. Any mix of the files of two consecutive steps works, and a
- * step is written only once all members are seen to use the files of the one before. So no order of commands and copies locks members out.
+ * step is written only after probes show that all members use the previous step's files. Members are therefore never locked out,
+ * in whichever order the operator runs the command and copies the files.
  */
 import type { Command } from "../../cli/index.ts";
 import type { UtlSession } from "../utl-session.ts";
@@ -76,7 +77,7 @@ async function reissueUsers(session: UtlSession, draft: ClusterDraft): Promise<s
 
 async function reissueMembers(session: UtlSession, draft: ClusterDraft): Promise<string> {
   const users = usersOf(draft.record);
-  // A server cannot find out which CAs its clients trust.
+  // The operator must confirm this step, because a server cannot find out which CAs its clients trust.
   if (!session.flags.isOn("clients-updated"))
     throw refusal(
       `after step 3, a client without the files of step 2 cannot connect. Nothing was changed.\n${copyText(draft, users)}When all clients use them, add --clients-updated.`,

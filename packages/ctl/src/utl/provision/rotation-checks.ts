@@ -11,10 +11,10 @@ import { type CaKind, caKinds, type Member, membersOf } from "./cluster-record.t
 import { newSerial } from "./holder-files.ts";
 import { clientUrlOf, peerUrlOf } from "./hosts.ts";
 
-/** The behaviour that a step requires of every port. Each expectation includes those before it. */
+/** How every port must treat certificates of the new and old CAs before the next rotation step. Each value implies the earlier ones. */
 export type Expectation = "accepts new" | "presents new" | "rejects old";
 
-/** A member looks for changed files at most once a second, so a probe just after a copy can be too early. */
+/** The delay before failed probes are repeated. A member checks for changed certificate files at most once a second. */
 const reloadDelayMs = 1100;
 
 interface Check {
@@ -84,7 +84,7 @@ async function probeCredentials(draft: ClusterDraft, ca: Credentials): Promise<C
   return { key, cert: await draft.pki.issue(request, ca) };
 }
 
-/** Reports cluster members that the record lacks. They would get no new files, so the rotation would lock them out. */
+/** Returns a line for each cluster member missing from `cluster.json`. It would get no new files, so the rotation would lock it out. */
 function checkMemberList(draft: ClusterDraft, { port, text }: { port: string; text: string }): string[] {
   let names: string[];
   try {

@@ -6,7 +6,7 @@ import { dayMs } from "./cluster-cas.ts";
 import { refusal } from "./refusal.ts";
 
 const validityMsMin = 1000;
-/** The maximum validity, which is that of a CA. */
+/** The maximum value of `--validity`, which equals the validity period of a CA. */
 const validityMsMax = 3650 * dayMs;
 
 /** Sets how long new certificates are valid. */

@@ -22,7 +22,7 @@ export function changeLine(change: KeyChange): string {
   return `${signs[actionOf(change)]} ${goQuote(change.key)} ${valuesOf(change)}\n`;
 }
 
-/** Compares decoded values, and texts of several lines, line by line. Shows any other change as `changeLine` does. */
+/** Returns a line-by-line diff of the two values if they are decoded or are multi-line text. Otherwise returns `changeLine`. */
 export function changeLines(change: KeyChange, decoder?: ValueDecoder): string {
   const { key, current, target } = change;
   const [before, after] = [current, target].map(

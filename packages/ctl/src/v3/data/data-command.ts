@@ -6,7 +6,7 @@ import { helpTitles } from "../help-titles.ts";
 import type { Session } from "../session.ts";
 import { isDenied } from "../sources/cluster-source.ts";
 
-/** Completes the description of a command. If it has a `usageExitCode`, every failure exits with that code. */
+/** Wraps a command with the output format check and error handling. If it has a `usageExitCode`, every failure exits with that code. */
 export function dataCommand(command: Command<Session> & { run(session: Session): Promise<void> }): Command<Session> {
   return {
     ...command,
@@ -20,7 +20,7 @@ export function dataCommand(command: Command<Session> & { run(session: Session):
         }
         await command.run(session);
       } catch (error) {
-        // An exit without a message is a result, not a failure.
+        // An ExitError without a message reports a result, such as `diff` finding differences, so keep its exit code.
         if (error instanceof ExitError && error.message === "") throw error;
 
         const { exitCode, message } = session.failure(error);

@@ -69,7 +69,7 @@ function sourceNames({ args }: Session): Sides<SourceName> {
   return { before: parseSourceName(before), after: parseSourceName(after) };
 }
 
-/** Opens a file before a cluster, because the file shows which keys a user with a limited role may read. */
+/** Opens both sources and passes them to `use`. A file is opened first, to learn a key that a user with a limited role may read. */
 function withSides(
   session: Session,
   { names, prefix }: { names: Sides<SourceName>; prefix: Uint8Array | undefined },

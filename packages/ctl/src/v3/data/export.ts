@@ -52,7 +52,7 @@ function outputPath({ flags }: Session): string | undefined {
   return !flags.isSet("output") || path === "-" || path === "/dev/stdout" ? undefined : path;
 }
 
-/** Ends the program if the rename at the end would replace a device, a pipe, a folder or a snapshot. */
+/** Throws an ExitError if `path` is a device, a pipe, a folder or a snapshot, which `saveFile` must not replace. */
 async function checkReplaceable(shell: Shell, path: string): Promise<void> {
   if (path === "" || /^\/dev\/(fd\/)?[^/]+$/.test(path) || (await shell.isSpecialFile?.(path))) {
     throw new ExitError(exitCodes.badArgs, "--output needs the path of a regular file; omit it for standard output");
@@ -66,7 +66,7 @@ async function checkReplaceable(shell: Shell, path: string): Promise<void> {
   }
 }
 
-/** Ends the program if an export without keys would replace a file with content, as a mistyped prefix or endpoint would. */
+/** Throws an ExitError if an empty export would replace a non-empty file. This guards against a mistyped prefix or endpoint. */
 async function checkNotEmptying(
   shell: Shell,
   { source, prefix, path }: { source: Source; prefix: Uint8Array; path: string },
@@ -135,7 +135,7 @@ function coveredPrefix({ file }: Source, prefix: Uint8Array): Uint8Array | undef
   throw new ExitError(exitCodes.error, "the file is an export of a different prefix");
 }
 
-/** Renames the file into place at the end, so that a failure leaves an earlier export intact. */
+/** Writes the export to `PATH.part` and then renames it to `path`, so that a failure leaves an earlier export intact. */
 async function saveFile(
   shell: Shell,
   { path, pieces }: { path: string; pieces: AsyncIterable<string> },

@@ -3,7 +3,7 @@
  * overwritten. The server's limits are unknown: a batch that it refuses is split, and later batches are smaller.
  *
  * The exception is a value so close to `--max-request-bytes` that it fits a put, but not a transaction. etcd cannot guard a put, so
- * the caller decides about it in `beforeUnguardedPut`.
+ * the caller allows or refuses such a put in `beforeUnguardedPut`.
  */
 import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
 import { guardRevision, type KeyChange, type KeyRecord } from "@etcd-ts/data";
@@ -15,7 +15,7 @@ import { isTooLarge } from "../sources/read-keys.ts";
 /** An upper bound on the bytes that a transaction adds to a put, excluding the second copy of the key. */
 const txnOverheadBytes = 48;
 
-/** A change is left out if another client has changed the key (`conflicts`), or if its lease has expired. */
+/** The outcome of one change: it was written, or was skipped because another client changed the key or its lease has expired. */
 export type WriteOutcome = "written" | "conflicts" | "expired";
 
 interface WriterOptions {
@@ -93,7 +93,7 @@ export class GuardedWriter {
     return this.#client.call(services.KV.Txn, request, this.#options);
   }
 
-  /** Writes a value that fits in a request only without a transaction around it. The guard is a read just before. */
+  /** Writes a value that is too large for a transaction with a plain Put. Reads before and after the Put detect a concurrent write. */
   async #putAlone(change: KeyChange): Promise<void> {
     const { key, current, target } = change;
     const risk = "if this command is interrupted now, check the key's history for an overwritten write";

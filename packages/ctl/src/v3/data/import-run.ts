@@ -25,7 +25,7 @@ interface ImportParts {
   readonly file: KeyFile | undefined;
 }
 
-/** Lets the server write some batches while the next are planned. They have no keys in common. */
+/** Maximum number of batches that are written concurrently while later ones are planned. Batches have no keys in common. */
 const batchesInFlightMax = 4;
 
 const failureReasons = {
@@ -42,7 +42,7 @@ export class ImportRun {
   readonly #progress: ProgressLine;
   readonly #writer: GuardedWriter;
   readonly #counts = { create: 0, update: 0, delete: 0, unchanged: 0, leased: 0, conflicts: 0, expired: 0 };
-  /** The new lease for each lease of the source. */
+  /** Map from a lease ID in the source to the ID of the lease that was granted in its place. */
   readonly #grantedLeases = new Map<bigint, bigint>();
   #batchCount = 0;
 
@@ -59,7 +59,7 @@ export class ImportRun {
     });
   }
 
-  /** Imports the pairs of the cluster's and the source's keys. Ends the program after an error or a concurrent change. */
+  /** Writes the keys that differ between the cluster and the source, and prints a summary. Throws on an error or a write conflict. */
   async apply(pairs: AsyncIterable<KeyChange>): Promise<void> {
     const counts = this.#counts;
     try {
@@ -114,7 +114,7 @@ export class ImportRun {
     return { ...change, target: { ...target, lease } };
   }
 
-  /** Stops at the first error, but waits for the batches in flight, so that the counts are final. */
+  /** Writes all batches. Stops at the first error, but waits for the batches in flight, so that the counts are final. */
   async #writeAll(batches: AsyncIterable<ChangeBatch>): Promise<void> {
     const inFlight: Promise<unknown>[] = [];
     const errors: unknown[] = [];
@@ -150,7 +150,7 @@ export class ImportRun {
     await this.#writer.write(changes);
   }
 
-  /** Finds an oversized value before the first write, instead of halfway. */
+  /** Throws if the file's largest value exceeds the request size limit, so that the import fails before any write, not halfway. */
   async #requireLargestFits(): Promise<void> {
     const largest = this.#parts.file?.largest;
     if (largest === undefined || !hasPrefix(largest.key, this.#parts.prefix)) return;
@@ -206,7 +206,7 @@ function conflictError(problem: string): ExitError {
   return new ExitError(exitCodes.error, `${problem}; check the difference with --dry-run, and run the import again`);
 }
 
-/** Returns a change with no views into its range response, so that a queued batch does not keep that page in memory. */
+/** Returns the change without references to the buffer of its Range response, so that a queued batch does not retain the buffer. */
 function withoutPage(change: KeyChange): KeyChange {
   if (change.current === undefined) return change;
 

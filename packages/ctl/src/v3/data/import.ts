@@ -70,7 +70,7 @@ function policyOf({ flags }: Session): ImportPolicy {
   return { prunes, leased };
 }
 
-/** Ends the program if the source and the prefix do not belong together. Returns a key that the import has to read. */
+/** Throws if `--prefix` matches none of the source's keys, or cannot be pruned. Returns a key that the import has to read. */
 async function checkScope(
   source: Source,
   { prefix, policy }: { prefix: Uint8Array; policy: ImportPolicy },

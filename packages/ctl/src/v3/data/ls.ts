@@ -1,4 +1,4 @@
-/** `etcdctl ls`: lists one level of keys, as if a separator in their names made folders. */
+/** `etcdctl ls`: lists the keys and folders directly below a prefix, treating a separator in key names as a path separator. */
 import { binaryText, bytesMember, compareBytes, hasPrefix } from "@etcd-ts/data";
 import type { Command } from "../../cli/index.ts";
 import { ExitError, exitCodes } from "../../ports/index.ts";
@@ -84,7 +84,7 @@ async function* listLevel(source: Source, level: Level): AsyncGenerator<LevelEnt
   while (range !== undefined) range = yield* listUntilLargeFolder(source, { ...level, range });
 }
 
-/** Counts small folders from their keys. At a large folder it asks the source for the count, and returns the range after it. */
+/** Yields entries up to the first large folder, whose keys the source counts. Returns the range that remains after that folder. */
 async function* listUntilLargeFolder(
   source: Source,
   { prefix, separator, range }: Level & { readonly range: KeyRange },

@@ -1,4 +1,4 @@
-/** Finds the flags that make the commands which `etcdctl doctor` suggests connect the same way as it did. */
+/** Collects the connection flags of an `etcdctl doctor` run, so that the commands it suggests can connect in the same way. */
 import { type DoctorAccess, shellWord } from "@etcd-ts/server";
 import { overrideEndpointsFlag, variableOf } from "../global-flags.ts";
 import type { Session } from "../session.ts";
@@ -18,7 +18,8 @@ export async function accessOf(session: Session): Promise<DoctorAccess> {
   if (usesPassword && isTyped("user")) flags.push(shellWord(`--user=${auth.username}`));
   if (isTyped("auth-jwt-token")) flags.push(`--auth-jwt-token="$(printf 'Token: ' >&2; head -n 1)"`);
 
-  // Omitting the endpoints instead would send the command to another cluster from a shell that lacks the variable.
+  // If an environment variable sets the endpoints, a suggested command must override it. A command without endpoints would go to
+  // another cluster when it is run from a shell that lacks the variable.
   const mustOverride = isInEnvironment("endpoints") || isInEnvironment("discovery-srv");
   const endpointsFlag = mustOverride ? `--${overrideEndpointsFlag.name}` : "--endpoints";
 

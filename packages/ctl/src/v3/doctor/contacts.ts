@@ -20,7 +20,7 @@ export interface Reached {
   ): Promise<Response>;
 }
 
-/** An endpoint's response to Status, or the error in its place. */
+/** An endpoint's response to Status, or the error if the login or the Status call failed. */
 export type Contact = Reached | { readonly endpoint: string; readonly error: unknown };
 
 /** Returns whether the endpoint has responded to Status. */
@@ -28,12 +28,12 @@ export function isReached(contact: Contact): contact is Reached {
   return "status" in contact;
 }
 
-/** Returns an error's text or, for a timeout, that of the error behind it. */
+/** Returns an error's text. If the error was caused by another EtcdError, as a timeout can be, returns the message of the cause. */
 export function reasonOf(error: unknown): string {
   return error instanceof EtcdError && error.cause instanceof EtcdError ? error.cause.message : errorText(error);
 }
 
-/** Contacts each endpoint once, so that one that is down costs only one timeout. */
+/** Logs in and calls Status at each endpoint, and caches the result, so that an endpoint that is down costs only one timeout. */
 export class Contacts {
   readonly #session: Session;
   readonly #contacts = new Map<string, Promise<Contact>>();
@@ -82,7 +82,7 @@ export class Contacts {
     } catch (error) {
       const code = error instanceof EtcdError ? error.code : undefined;
       if (code === "authNotEnabled") return anonymous;
-      // A learner accepts no login, but does accept a voter's token.
+      // A learner rejects Authenticate, but accepts a token that a voting member has issued.
       if (code === "notSupportedForLearner") return session.client();
       throw error;
     }

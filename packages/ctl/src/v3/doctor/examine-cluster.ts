@@ -1,6 +1,6 @@
 /**
  * Collects the facts for `etcdctl doctor` at every given endpoint. A member that has the Doctor service reports on all others over the
- * peer port, so one endpoint is enough. The members that it has no report of are probed at their client URLs.
+ * peer port, so one endpoint is enough. Members that are missing from its report are probed at their client URLs.
  */
 import { EtcdError, services } from "@etcd-ts/client";
 import { AlarmAction, doctorpb, grpcCodes } from "@etcd-ts/proto";
@@ -9,10 +9,10 @@ import type { Session } from "../session.ts";
 import { type Contact, Contacts, isReached, type Reached, reasonOf } from "./contacts.ts";
 import { probeMember, timedPage, versionsAt } from "./probe-member.ts";
 
-/** The cluster could not be examined at all. */
+/** Thrown when the cluster cannot be examined at all. */
 export class NoExaminationError extends Error {
   override readonly name = "NoExaminationError";
-  /** `unknown` if the caller is at fault, for example with a wrong password. */
+  /** The status that `doctor` reports: `unknown` if the caller is at fault, as with a wrong password, and otherwise `critical`. */
   readonly status: "critical" | "unknown";
 
   constructor(status: "critical" | "unknown", message: string) {
@@ -35,7 +35,7 @@ const callersFaults: readonly number[] = [
 
 /** Resolves with one result for each given endpoint. Rejects with `NoExaminationError` if members run, but none accepts the login. */
 export async function examineEndpoints(session: Session): Promise<EndpointResult[]> {
-  // Invalid flags end the command here, and are not taken for an endpoint that is down.
+  // Create the client first, so that invalid flags fail here and are not reported as an unreachable endpoint.
   await session.client();
 
   const contacts = new Contacts(session);
@@ -64,7 +64,7 @@ async function checkLogin(session: Session, given: readonly Contact[]): Promise<
   );
 }
 
-/** Returns why a server waits for an operator, if it does. It serves no gRPC then, so the reason is read from `/readyz`. */
+/** Returns why a server waits for an operator, if it does. A waiting server does not serve gRPC, so this reads `/readyz`. */
 async function waitingAt(session: Session, endpoint: string): Promise<doctorpb.Problem | undefined> {
   const page = await timedPage(session, { endpoint, path: "/readyz" });
   if (page?.status !== 503) return undefined;
@@ -72,7 +72,7 @@ async function waitingAt(session: Session, endpoint: string): Promise<doctorpb.P
   try {
     return waitingProblem((JSON.parse(page.text) as { waiting?: unknown }).waiting);
   } catch {
-    // A member that is merely not ready responds with text.
+    // A member that is merely not ready responds with plain text, not JSON.
     return undefined;
   }
 }
@@ -120,7 +120,7 @@ class Examiner {
     }
   }
 
-  /** Resolves with undefined if the member has no Doctor service, or the user may not call it. */
+  /** Calls Doctor.Examine at an endpoint. Resolves with undefined if the call fails, as it does without the service or permission. */
   async #examineAt(contact: Reached): Promise<Timed | undefined> {
     const { shell } = this.#session;
     const timeoutMs = examinationMsMax + this.#session.timeoutMs;
@@ -133,7 +133,7 @@ class Examiner {
     return { examination, ahead };
   }
 
-  /** Commits an entry through the standard API, then uses any member's Doctor service, or else only the member list. */
+  /** The fallback if Doctor.Examine gave no commit probe: tests a commit itself, then uses any Doctor service or else MemberList. */
   async #examineOlder(contact: Reached): Promise<Timed> {
     const commit = await probeCommit(contact);
     const withCommit = ({ examination, ahead }: Timed) => ({ examination: { ...examination, commit }, ahead });
@@ -153,12 +153,12 @@ class Examiner {
     return { examination: { members, commit, startedMs: nowMs, finishedMs: nowMs }, ahead: { minMs: 0, maxMs: 0 } };
   }
 
-  /** Probes a member through the standard API, if the examination has no report of it. */
+  /** Returns the member with its report. If the examination has no report for the member, probes it through the standard API. */
   async #complete(
     member: doctorpb.ExaminedMember,
     { contact, timed }: { readonly contact: Reached; readonly timed: Timed },
   ): Promise<doctorpb.ExaminedMember> {
-    // The report of release 1.1 has no versions.
+    // A member that runs etcd-ts 1.1 omits the versions from its report, so fetch them separately.
     if (member.report?.version === "" && member.id === contact.status.header?.memberId)
       return { ...member, report: { ...member.report, ...(await versionsAt(this.#session, contact)) } };
     if (member.report !== undefined) return member;

@@ -7,7 +7,7 @@ import { type Sample, samplesOf } from "../member-figures.ts";
 import type { Session } from "../session.ts";
 import type { Reached } from "./contacts.ts";
 
-/** A member that has responded to Status. */
+/** The input of `probeMember`: a member, and the endpoint at which it has responded to Status. */
 export interface ProbeTarget {
   readonly member: doctorpb.ExaminedMember;
   readonly contact: Reached;
@@ -112,7 +112,7 @@ function isCode(error: unknown, code: number): boolean {
   return error instanceof EtcdError && error.grpc === code;
 }
 
-/** Gets a page, and the clock's offset from its Date header, which has a resolution of one second. */
+/** Fetches an HTTP page, and estimates the server's clock offset from the Date header. Resolves with undefined if the fetch fails. */
 export async function timedPage(
   session: Session,
   { endpoint, path }: { readonly endpoint: string; readonly path: string },
@@ -150,7 +150,7 @@ function linksOf(samples: readonly Sample[]): doctorpb.PeerLink[] {
   });
 }
 
-/** Parses an alarm as Status lists it: `memberID:123 alarm:NOSPACE`. The Alarm call would need a quorum, and write to the log. */
+/** Parses an alarm as Status lists it: `memberID:123 alarm:NOSPACE`. Unlike Status, the Alarm RPC needs a quorum and writes to the log. */
 function alarmOf(text: string): doctorpb.ActiveAlarm[] {
   const name = /\balarm:\s*([A-Z]+)/.exec(text)?.[1];
   return name === undefined ? [] : [{ name, memberId: BigInt(/memberID:\s*(\d+)/.exec(text)?.[1] ?? 0) }];

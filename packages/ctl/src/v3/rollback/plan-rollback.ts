@@ -4,9 +4,9 @@ import { compareBytes, type KeyChange, type KeyRecord, pairKeys, type SortedReco
 /** The changes to make, and those that are left out. All are in key order. */
 export interface RollbackPlan {
   readonly changes: KeyChange[];
-  /** Left out because the key's lease no longer exists. */
+  /** The changes that are skipped because the key's lease no longer exists. */
   readonly expired: KeyChange[];
-  /** Left out because the key is or was attached to a live lease. Its owner relies on it, as the holder of a lock does. */
+  /** The changes that are skipped because the key is or was attached to a live lease. A client, such as a lock holder, relies on it. */
   readonly leased: KeyChange[];
   /** A key that differs although it has not changed since the target revision, which proves that the histories differ. */
   contradiction: Uint8Array | undefined;
@@ -49,7 +49,7 @@ export async function planRollback(sides: RollbackSides): Promise<RollbackPlan> 
   return plan;
 }
 
-/** Returns the lease that a change would take a key from, or attach it to; 0 if there is none. */
+/** Returns the ID of the key's current lease, or else of the lease that the change would attach it to; 0 if there is neither. */
 export function liveLeaseOf({ current, target }: KeyChange): bigint {
   return current?.lease || (target?.lease ?? 0n);
 }
@@ -59,7 +59,7 @@ function isSame(left: KeyRecord | undefined, right: KeyRecord | undefined): bool
   return left.lease === right.lease && compareBytes(left.value, right.value) === 0;
 }
 
-/** Copies the bytes, because a decoded key-value keeps its whole page in memory. */
+/** Returns a record with copies of the key and value, because the decoded ones keep their whole Range response in memory. */
 function copyOf(kv: KeyRecord): KeyRecord {
   return { ...kv, key: Uint8Array.from(kv.key), value: Uint8Array.from(kv.value) };
 }

@@ -75,7 +75,7 @@ function readArguments(session: Session): Comparison & { isDryRun: boolean } {
   if (prefix === "" && !isDryRun && !flags.isOn("all"))
     throw refuse("the empty prefix covers every key; add --all to confirm that, or --dry-run to see the difference");
   if (flags.isSet("allow-unrelated") && !flags.isSet("from")) throw refuse("--allow-unrelated needs --from");
-  // Checked here, so that the command does not fail after it has written.
+  // Check the output format now, so that an unsupported one does not fail the command after it has written keys.
   if (format !== "simple" && format !== "json")
     throw new ExitError(exitCodes.badFeature, `${format} not supported as output format`);
   return { prefix: bytesOf(prefix), past, isDryRun };
@@ -88,7 +88,7 @@ interface Comparison {
 
 type DatedPlan = RollbackPlan & { readonly fromRevision: number; readonly toRevision: number };
 
-/** Resolves with undefined if the server lacks an extension, as Go's etcd does, or serves it only to `root`. */
+/** Resolves with the response of an etcd-ts-only RPC, or with undefined if the server does not implement it or denies permission. */
 function ifServed<Response>(session: Session, call: Promise<Response>): Promise<Response | undefined> {
   return call.catch((error: unknown) => {
     if (error instanceof EtcdError && (error.code === "unimplemented" || error.code === "permissionDenied"))
@@ -111,7 +111,7 @@ async function readPlan(session: Session, { prefix, past }: Comparison): Promise
   const cluster = { id: clusterId, timeline: backup?.timeline || undefined };
   const plan = await withSource(session, { ...choice, cluster }, compare);
 
-  // Also compare the keys: a file names no cluster, and clusters with the same peer URLs and token share an ID.
+  // Also compare the keys: a file has no cluster ID, and clusters with the same peer URLs and token share an ID.
   const { fromRevision, toRevision, contradiction } = plan;
   if (fromRevision < toRevision) {
     throw unrelated(`this cluster has never had revision ${toRevision}: it is at ${fromRevision}`);
@@ -150,7 +150,7 @@ async function compareWithCluster(
   return { ...plan, fromRevision: current.revision, toRevision: target.revision };
 }
 
-/** Ends the program if the result would exceed a quota. It knows only the quotas that the user may list. */
+/** Throws an ExitError if the rollback would exceed a prefix quota. Only the quotas that the user may list are checked. */
 async function requireRoom(session: Session, { changes }: RollbackPlan): Promise<void> {
   const { timeoutMs } = session;
   const listed = await ifServed(session, (await session.client()).call(services.Quota.QuotaList, {}, { timeoutMs }));

@@ -1,4 +1,4 @@
-/** A live cluster as a source. It needs only etcd's Range and LeaseTimeToLive, and read permission for the keys that it reads. */
+/** Implements `Source` for a live cluster. It needs only etcd's Range and LeaseTimeToLive, and read permission for the requested keys. */
 import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
 import type { RangeRequest } from "@etcd-ts/proto";
 import { ExitError, exitCodes } from "../../ports/index.ts";
@@ -10,27 +10,27 @@ import type { Source } from "./source.ts";
 
 /** Selects a cluster and the revision to read. */
 export interface ClusterChoice {
-  /** A key that the user may read, whether it exists or not. It is requested to learn the revision. */
+  /** A key that the user may read, whether it exists or not. A Range on it yields the cluster's current revision. */
   readonly readableKey: Uint8Array;
-  /** Default: the endpoints of the global flags. */
+  /** The endpoint to connect to. Default: the endpoints of the global flags. */
   readonly endpoint?: string | undefined;
-  /** Default: the cluster's current revision. */
+  /** The revision to read. Default: the cluster's current revision. */
   readonly revision?: number | undefined;
-  /** Whether, without `revision`, each request may read the latest revision, where counting is fastest. */
+  /** Whether each request reads the latest revision, not a fixed one, which makes counting faster. Ignored if `revision` is set. */
   readonly followsLatest?: boolean | undefined;
 }
 
-/** A cluster at one revision, and its identity. */
+/** A `Source` that reads a live cluster, with the ID of that cluster. */
 export interface ClusterSource extends Source {
   readonly clusterId: bigint;
 }
 
-/** Connects to a cluster, and fixes the revision of all reads. */
+/** Connects to a cluster, and returns a source whose reads all use one revision, unless `followsLatest` is set. */
 export async function openCluster(session: Session, choice: ClusterChoice): Promise<ClusterSource> {
   const client = await clientOf(session, choice.endpoint);
   const options = { timeoutMs: session.timeoutMs };
 
-  // Kine on PostgreSQL rejects the zero byte with which the range of all keys begins.
+  // Use "/" in place of an empty key or "\0", because Kine on PostgreSQL rejects a zero byte.
   const { readableKey } = choice;
   const key = readableKey.length <= 1 && !readableKey[0] ? bytesOf("/") : readableKey;
   const { header } = await client.call(services.KV.Range, { key, countOnly: true }, options);
@@ -64,7 +64,7 @@ export async function openCluster(session: Session, choice: ClusterChoice): Prom
   };
 }
 
-/** Returns whether the user's roles do not allow a request. */
+/** Returns whether an error is etcd's "permission denied". */
 export function isDenied(error: unknown): error is EtcdError {
   return error instanceof EtcdError && error.code === "permissionDenied";
 }
@@ -76,7 +76,7 @@ async function clientOf(session: Session, endpoint: string | undefined): Promise
   return session.connect({ ...(await session.cluster()), endpoints: [endpoint] });
 }
 
-/** Adds the next step to an error about a revision that cannot be read. */
+/** Adds advice for the user to an error about a compacted or future revision. Returns other errors unchanged. */
 function explained(
   error: unknown,
   { revision, currentRevision }: { revision: number; currentRevision: number },

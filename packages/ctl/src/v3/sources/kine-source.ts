@@ -9,7 +9,7 @@ import type { ReadPage } from "../../ports/index.ts";
 import { bytesOf, textOf } from "../../text/index.ts";
 import { isInRange, isOpenEnd, type KeyRange, prefixRange, type Source, successorOf } from "./source.ts";
 
-/** The page size of kube-apiserver's clients. */
+/** The number of keys per Range request. It is the page size that kube-apiserver's clients use. */
 const pageKeys = 500;
 const slash = 0x2f;
 
@@ -27,7 +27,7 @@ export function kineSource(readPage: ReadPage, revision: number): Source {
   };
 }
 
-/** Returns ranges that every release can list, and that together cover `range`. */
+/** Returns ranges that every kine release can list, and that together cover `range`. */
 function listableRanges({ key, rangeEnd }: KeyRange): KeyRange[] {
   const folder = key.subarray(0, key.lastIndexOf(slash) + 1);
   const enclosing = prefixRange(folder);

@@ -5,10 +5,10 @@ import { groupsOf } from "./record-groups.ts";
 import { prefixRange, type Source, successorOf } from "./source.ts";
 
 const groupKeysMax = 1_024;
-/** A key range is read whole if it has at most this many keys for each wanted key in it. */
+/** Maximum ratio of existing keys to wanted keys at which a range is read in full. Above it, the range is bisected. */
 const readRatioMax = 4;
 
-/** Yields each of the sorted `targets`, with the key that the source has in its place as `current`. */
+/** Yields a `KeyChange` for each of the sorted `targets`. Its `current` is the source's record for the same key, if there is one. */
 export async function* lookUpKeys(source: Source, targets: AsyncIterable<KeyRecord>): AsyncGenerator<KeyChange> {
   if (source.count === undefined) {
     for await (const pair of pairKeys(source.read(prefixRange(new Uint8Array())), targets)) if (pair.target) yield pair;

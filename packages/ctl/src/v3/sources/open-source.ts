@@ -13,7 +13,7 @@ import { parseSourceName, type SourceName, sourceFlags } from "./source-name.ts"
 
 /** A source's name, and the options that only one kind of source uses. */
 export interface SourceChoice extends SourceName, Pick<ClusterChoice, "readableKey" | "followsLatest"> {
-  /** If set, a backup must hold this cluster's history. */
+  /** If set, the cluster whose history a backup archive must contain. Other kinds of source ignore it. */
   readonly cluster?: ArchiveReading["cluster"];
 }
 
@@ -116,7 +116,7 @@ async function withFile<Result>(session: Session, name: SourceName, use: Use<Res
   }
 }
 
-/** Returns the end of the error message for a path that was probably meant as another kind of source. */
+/** Returns a hint to append to the error message, if the path looks like a revision or a cluster address. Otherwise returns "". */
 function namingAdvice(path: string): string {
   if (/^(\d+|now)$/.test(path)) return `; for this cluster, pass @${path}`;
   if (/^[\w.-]+:\d+(@\d+)?$/.test(path)) return "; for another cluster, begin with http:// or https://";

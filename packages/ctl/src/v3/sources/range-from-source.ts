@@ -1,4 +1,4 @@
-/** Serves the request of `get --from` as a server would. */
+/** Evaluates the Range request of `get --from` against a source, with the filters, sorting and limit that a server would apply. */
 import { compareBytes, type KeyRecord } from "@etcd-ts/data";
 import { KeyValue, RangeRequest, RangeResponse, ResponseHeader, SortOrder, SortTarget } from "@etcd-ts/proto";
 import type { Session } from "../session.ts";
@@ -14,7 +14,7 @@ const orders: Readonly<Record<number, (left: KeyRecord, right: KeyRecord) => num
   [SortTarget.MOD]: (left, right) => left.modRevision - right.modRevision,
 };
 
-/** Returns the response of the source that the flags name, or undefined if they name none. */
+/** Returns the Range response from the source in `--from`, or undefined if none of the `fromFlags` is set. */
 export async function rangeFromSource(
   session: Session,
   fields: Partial<RangeRequest>,

@@ -5,13 +5,13 @@ import type { ReadPage } from "../../ports/index.ts";
 import { prefixEnd } from "../../text/index.ts";
 import { isAfter, isOpenEnd, type KeyRange, successorOf } from "./source.ts";
 
-/** The size of the first page, when nothing is known about the values. */
+/** The number of keys in the first page. It is small, because the size of the values is not known yet. */
 export const firstPageKeys = 16;
 const pageKeysMax = 4_096;
 const pageBytesTarget = 4 * 1024 * 1024;
 const windowPagesMax = 8;
 
-/** A part of the range that ends where a prefix of this length ends. */
+/** A subrange to which requests are limited. It ends with the last key that shares the first `prefixLength` bytes of a key just read. */
 interface Window {
   readonly rangeEnd: Uint8Array;
   readonly prefixLength: number;
@@ -72,7 +72,7 @@ function narrowed(outer: Window, key: Uint8Array): Window | undefined {
 /** Returns whether a request or its response exceeded a size limit of the server, a proxy or the client. */
 export function isTooLarge(error: unknown): boolean {
   if (!(error instanceof EtcdError)) return false;
-  // gRPC libraries put the sizes into their text, so the error table has no code for it.
+  // gRPC's message-size errors contain the sizes, so they match no fixed etcd error text and may get only a generic code.
   const isGrpcLimit = error.code === "resourceExhausted" || error.code === "answerTooLarge";
   return isGrpcLimit || error.code === "requestTooLarge" || error.code === "tooManyOps";
 }

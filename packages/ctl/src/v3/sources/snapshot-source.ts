@@ -10,7 +10,7 @@ import { bytesOf } from "../../text/index.ts";
 import { isInRange, type KeyRange, type Source } from "./source.ts";
 
 const checksumBytes = 32;
-/** The size of a database is a multiple of this. */
+/** A block size that divides the size of every database. A file whose size has a remainder should end in a checksum. */
 const blockBytes = 512;
 /** The size of a revision key in the backend. A tombstone has one more byte. */
 const revisionBytes = 17;
@@ -22,7 +22,7 @@ interface Extent {
   readonly length: number;
 }
 
-/** Returns whether a file begins like etcd's database. */
+/** Returns whether a file has bbolt's magic number, as an etcd snapshot does. */
 export async function isSnapshot(file: DataFile): Promise<boolean> {
   const found = new Uint8Array(boltMagic.bytes.length);
   await file.read(found, boltMagic.position);
@@ -96,7 +96,7 @@ async function revisionsOf(database: BoltFile, records: BoltBucket): Promise<{ f
   return { first, last };
 }
 
-/** Finds the record of each key that exists at a revision. The map's keys sort like the keys' bytes. */
+/** Returns a map from each key of `range` that exists at `revision` to its record's file position. The map's keys sort in byte order. */
 async function locateKeys(
   records: BoltBucket,
   { range, revision }: { range: KeyRange; revision: number },

@@ -27,7 +27,7 @@ export const fromFlags: readonly Flag[] = [
   ...sourceFlags,
 ];
 
-/** A source as it was named, before it is opened. */
+/** A parsed source argument: the kind of source, its location, and an optional revision or time. */
 export interface SourceName {
   readonly kind: "cluster" | "backup" | "file";
   /** A path or URL; empty for the cluster of the global flags. */

@@ -2,7 +2,7 @@
 import { compareBytes, type KeyFile, type KeyRecord } from "@etcd-ts/data";
 import { prefixEnd } from "../../text/index.ts";
 
-/** A range as etcd's requests have it: an empty end means the key alone, and a zero byte means no upper bound. */
+/** A key range as in etcd's requests: an empty `rangeEnd` selects only `key`, and a single zero byte means no upper bound. */
 export interface KeyRange {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
@@ -10,15 +10,15 @@ export interface KeyRange {
 
 /** An open source, which can be read any number of times. */
 export interface Source {
-  /** 0 if the source has no revisions. */
+  /** The revision at which the source is read; 0 if the source has no revisions. */
   readonly revision: number;
-  /** Set for a text file, which may hold only some of a cluster's keys. */
+  /** The parsed file, if the source is a text file. Such a file may hold only some of a cluster's keys. */
   readonly file?: KeyFile;
   /** Yields the keys of a range in key order. With `keysOnly`, it may omit the values. */
   read(range: KeyRange, options?: { readonly keysOnly: boolean }): AsyncIterable<KeyRecord>;
   /** Counts the keys of a range. Present only on a source with an index, which can start a read at any key cheaply. */
   count?(range: KeyRange): Promise<number>;
-  /** Returns the `ttl` of a record with this lease. A source without it sets `ttl` in its records. */
+  /** Returns the granted TTL of a lease. A source that lacks this method sets `ttl` in its records instead. */
   ttlOf?(lease: bigint): Promise<number | undefined>;
 }
 

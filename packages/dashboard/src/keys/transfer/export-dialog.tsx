@@ -1,4 +1,4 @@
-/** Saves the keys of a prefix in the format of `etcdctl export`, after showing which they are. */
+/** Saves the keys of a prefix in the format of `etcdctl export`, after showing a preview of their names. */
 import { type KeyRecord, writeExport } from "@etcd-ts/data";
 import { saveFile } from "../../adapters/index.ts";
 import { explain, Leases } from "../../api/index.ts";

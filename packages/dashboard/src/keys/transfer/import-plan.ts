@@ -53,7 +53,7 @@ export async function planFile(connection: Connection, options: ImportOptions): 
   return { changes, skipped, unchangedCount, warnings, isAtomic: firstBatch.done === true || firstBatch.value.isOnly };
 }
 
-/** Writes the changes, and stops before a batch with a key that has changed since the plan. The error says how far it got. */
+/** Writes the changes, and stops before a batch with a key that has changed since the plan. The error has the number written. */
 export async function writePlan(
   connection: Connection,
   { changes, signal }: { readonly changes: readonly KeyChange[]; readonly signal: AbortSignal },

@@ -1,16 +1,16 @@
-/** Reads a range of keys at one revision, page by page, in the form of `@etcd-ts/data`. */
+/** Reads a range of keys at one revision, page by page, as the `KeyRecord`s of `@etcd-ts/data`. */
 import type { KeyRecord } from "@etcd-ts/data";
 import { type Connection, type KeyValue, KeyValues } from "../../api/index.ts";
 import { type ByteString, toArray } from "../../lib/byte-string.ts";
 import { formatBytes } from "../../lib/format.ts";
 
-/** The most that an export or import holds in the browser's memory. `etcdctl` streams, and has no such limit. */
+/** Maximum number of bytes that an export or import holds in the browser's memory. `etcdctl` streams, and has no such limit. */
 const transferBytesMax = 64 * 1024 * 1024;
 
 const pageKeys = 128;
 const recordOverheadBytes = 256;
 
-/** An export or import that cannot go on. The message is a sentence for the user. */
+/** The error that stops an export or import. The message is a sentence for the user. */
 export class TransferError extends Error {
   override readonly name = "TransferError";
 
@@ -20,7 +20,7 @@ export class TransferError extends Error {
   }
 }
 
-/** Throws if this many bytes are too many for the browser. */
+/** Throws a `TransferError` if `bytes` exceeds `transferBytesMax`. */
 export function checkSize(bytes: number): void {
   if (bytes <= transferBytesMax) return;
   const limit = formatBytes(transferBytesMax);
