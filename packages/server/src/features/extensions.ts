@@ -19,7 +19,7 @@ export const extensions: readonly Extension[] = Object.values(byName);
 /** The kinds of entry that this release can apply. */
 export const extensionKinds: readonly string[] = kindsOf(extensions);
 
-/** The key prefixes of the records of extensions that snapshot files carry. */
+/** The key prefixes of those extension records that are included in snapshot files. */
 export const snapshotPrefixes: readonly string[] = snapshotPrefixesOf(extensions);
 
 /** The opened state of every extension, by name. */

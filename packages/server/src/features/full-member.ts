@@ -31,7 +31,7 @@ export interface FeaturePorts {
   readonly backup?: BackupOptions | undefined;
   /** The access to witness stores. If absent, the member cannot use a witness. */
   readonly witness?: WitnessOptions | undefined;
-  /** Authenticates requests to leave on the peer port. If absent, there are none. */
+  /** Authenticates requests on the peer port to leave the cluster. If absent, such requests are not supported. */
   readonly peerAuth?: PeerAuth | undefined;
   /** The root user of a new cluster. If absent, the member neither sets it up nor waits for peers that do. */
   readonly initialAuth?: InitialAuthOptions | undefined;
@@ -62,10 +62,10 @@ export interface Features {
 /** The member as the APIs use it: the core with its features. */
 export type FullMember = Member & Features;
 
-/** A journal server has no client for peer ports. */
+/** The ports that `createFeatures` needs. `peerClient` is optional, because a journal server has none. */
 type CreatingPorts = FeaturePorts & Partial<Pick<MemberPorts, "peerClient">>;
 
-/** Creates the features of a finished member, and adds their services to it. */
+/** Creates the features of a fully constructed member, and adds their services to it. */
 function createFeatures(member: Member, ports: CreatingPorts): Features {
   const { local, requests, cluster } = member;
   const extensions = statesOf(local.state.extensions);

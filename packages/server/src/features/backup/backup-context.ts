@@ -1,4 +1,4 @@
-/** The settings of a member's continuous backup, and what its components share. */
+/** The settings of a member's continuous backup, and the state that the backup's components share. */
 
 import type { Request } from "@etcd-ts/proto";
 import { ended } from "../../lib/ended.ts";
@@ -13,9 +13,9 @@ export interface BackupOptions {
   readonly store: ObjectStore;
   readonly intervalMs: number;
   readonly snapshotIntervalMs: number;
-  /** Infinity if nothing is ever deleted. */
+  /** How long a point in time stays restorable. Infinity if nothing is ever deleted. */
   readonly retentionMs: number;
-  /** Lets a member without a key turn encryption off. */
+  /** Whether a member without a key may continue an encrypted backup without encryption. */
   readonly allowsPlaintext?: boolean | undefined;
   readonly recentLimits?: RecentLimits | undefined;
 }

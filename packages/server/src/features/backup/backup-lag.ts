@@ -2,13 +2,13 @@
 import type { Clock } from "../../ports/index.ts";
 
 const resolutionMs = 50;
-/** The most marks that are kept. In a longer outage, later changes get the time of the last mark, which overstates the lag. */
+/** The maximum length of `#marks`. Once it is reached, later changes get the time of the last mark, which overstates the lag. */
 const marksMax = 4_096;
 
 /** The times at which the entries that are not yet restorable were applied. */
 export class BackupLag {
   readonly #clock: Clock;
-  /** Each mark covers the entries from its index up to the next mark. */
+  /** Apply times, oldest first. Each mark gives the time for the entries from its index up to the next mark. */
   readonly #marks: { readonly index: number; readonly atMs: number }[] = [];
   #lastIndex = 0;
 
@@ -31,7 +31,7 @@ export class BackupLag {
       this.#marks.push({ index: firstIndex, atMs });
   }
 
-  /** Records the newest restorable entry. If that has moved back, the lost entries count from now on. */
+  /** Records the index of the newest restorable entry. If the index has moved back, the lag of the lost entries is measured from now. */
   restorable(index: number): void {
     const marks = this.#marks;
     if (index >= this.#lastIndex) marks.length = 0;

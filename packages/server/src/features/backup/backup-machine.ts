@@ -28,18 +28,18 @@ import { SegmentWriter } from "./segment-writer.ts";
 import { readTimelineRecord, recordTimeline, type TimelineRecord } from "./timeline-record.ts";
 import { DisplacedError, missingKeyProblem, type Target, Uploader } from "./uploader.ts";
 
-/** Looks for a timeline. `branch` replaces the one that this member must leave; it is kept, so a retried proposal has the same ID. */
+/** The state of a member without a timeline. `branch` holds the timeline to leave and its successor, so that a retry reuses the ID. */
 interface Choosing {
   readonly name: "choosing";
   readonly branch: { readonly from: string | undefined; readonly to: TimelineRecord } | undefined;
   readonly sinceMs: number;
 }
 
-/** Watches the archive while another member uploads. */
+/** The state of a member that watches the archive while another member uploads. */
 interface Standby {
   readonly name: "standby";
   readonly target: Target;
-  /** Since when the archive has needed an uploader and has not advanced. */
+  /** The time since which the archive has needed an uploader and has not advanced. */
   stalledSinceMs: number | undefined;
   /** The earliest time of the next listing of segments. */
   listAtMs: number;
@@ -68,7 +68,7 @@ const standbyListIntervals = 15;
 /** The number of intervals that a member without the timeline's key waits, before it starts a timeline with its own key. */
 const keyChangeIntervals = 45;
 
-/** The status before the first round, which reads the keys. */
+/** The problem that the backup status reports until the first round has read the keys. */
 const notStartedProblem = "the backup has not started, because this member has not caught up with a leader";
 
 /** Decides in each round what this member does for the backup, and does it. Rounds must not overlap. */
@@ -77,10 +77,10 @@ export class BackupMachine {
   readonly #context: BackupContext;
   readonly #mount: MountGuard;
   readonly #takeOverMs: number;
-  /** When the store was seen empty, if this member has applied the whole log since. */
+  /** The wall-clock time at which the backup started, if the store was empty then; otherwise undefined. */
   readonly #emptyAtMs: number | undefined;
   #state: State;
-  /** The IDs of this member's keys, and the error if the key files have become unreadable since, or were not read yet. */
+  /** The IDs of this member's keys. `error` is set if the last reload of the key files failed, or if they have not been read yet. */
   #keys: { readonly ids: readonly string[]; readonly error?: string } = { ids: [], error: notStartedProblem };
   /** Whether a round has failed since the archive was last complete. */
   #hadOutage = false;
@@ -104,7 +104,7 @@ export class BackupMachine {
     return this.#state.name === "uploading";
   }
 
-  /** The listed state of the current timeline; undefined while it has none. */
+  /** The progress of the current timeline, as known from listings; undefined while this member has no timeline. */
   get progress(): ArchiveProgress | undefined {
     return this.#state.name === "choosing" ? undefined : this.#state.target.progress;
   }
@@ -114,7 +114,7 @@ export class BackupMachine {
     return this.#keys.ids[0];
   }
 
-  /** Why a default restore may not give the cluster's state as of the reported lag; undefined if it would. */
+  /** The reason why a default restore may lose more changes than the reported lag implies; undefined if there is none. */
   get problem(): string | undefined {
     const state = this.#state;
     if (this.#keys.error !== undefined) return this.#keys.error;
@@ -158,7 +158,7 @@ export class BackupMachine {
       if (this.#state.name !== "choosing") await this.#watch(this.#state, isLast);
       if (this.#state.name === "standby") await this.#standBy(this.#state, isLast);
 
-      // Taking over may have created the folder, which is protected before the backup reports success.
+      // Taking over may have created the backup folder. The mount guard must see it before the backup reports success.
       if (this.#mount.isNew) await this.#checkMount();
       if (this.#state.name === "uploading") await this.#upload(this.#state, isLast);
     } catch (error) {
@@ -259,14 +259,14 @@ export class BackupMachine {
     return to;
   }
 
-  /** A forced start may have ended before it recorded its new timeline. The members that it removed may still write to the old one. */
+  /** Leaves the timeline if a quorum recovery ended before it recorded a new one, because removed members may still write to it. */
   #leaveEarlierGeneration(): void {
     const { membership, store, v2 } = this.#context.member.state;
     const generation = membership.generations.at(-1);
     const { timeline, generationIndex = 0 } = readTimelineRecord(v2);
     if (timeline === undefined || generation === undefined || generationIndex >= generation.index) return;
 
-    // The revision at the branch point is not stored. An entry adds at most one, so this one is certainly shared.
+    // The revision at the branch point is not stored. An entry adds at most one revision, so this is a lower bound.
     const revision = Math.max(1, store.currentRevision - (store.appliedIndex - generation.commit));
     this.#leave("forced", { index: generation.commit, revision });
   }
@@ -354,7 +354,7 @@ export class BackupMachine {
     }
   }
 
-  /** Lists what the uploader has added, as rarely as the status allows, and notes whether the archive is stalled. */
+  /** Lists the objects that the uploader has added, if a listing is due, and records whether the archive is stalled. */
   async #list(state: Standby, isUrgent: boolean): Promise<void> {
     const { member, options } = this.#context;
     const { ports } = member;
@@ -405,7 +405,7 @@ export class BackupMachine {
     const leaderId = member.leader.id;
 
     const uploader = new Uploader(this.#context, { target, keyId: this.#keys.ids[0] ?? "" });
-    // If this member has applied every entry from 1 on, the timeline can start from the empty store: the log has what memory dropped.
+    // If this member has applied every entry from index 1, the timeline can start from the empty store. Older entries come from the log.
     const obstacle = await uploader.begin(recent.hasSeenAll ? this.#emptyAtMs : undefined);
     if (!target.isCurrent()) this.#choose(undefined);
     else if (obstacle?.reason === "divergence") this.#leaveDiverged(target, obstacle.detail);

@@ -16,9 +16,9 @@ export interface BackupStatus {
   readonly lastSnapshot: ArchivePoint | undefined;
   /** The age of the oldest change that is not restorable yet; 0 if there is none. */
   readonly lagMs: number;
-  /** Why a default restore may not give the cluster's state as of the lag; undefined if it would. */
+  /** The reason why a default restore may lose more changes than `lagMs` implies; undefined if there is none. */
   readonly error: string | undefined;
-  /** The ID of the key that encrypts, which every object carries in clear; undefined without a key, or until it is read. */
+  /** The ID of the encryption key, which objects carry in plaintext. Undefined without a key, or until the key file is read. */
   readonly keyId: string | undefined;
 }
 

@@ -10,7 +10,7 @@ import { type BackupStatus, declareBackupMetrics } from "./backup-status.ts";
 import { FailureLog } from "./failure-log.ts";
 import { RecentEntries } from "./recent-entries.ts";
 
-/** `waiting` and `inRound` alternate while the member runs. */
+/** The lifecycle state of the backup. `waiting` and `inRound` alternate while the member runs. */
 type Phase =
   | { readonly name: "catchingUp" }
   | { readonly name: "waiting"; readonly timer: Timer }
@@ -18,9 +18,9 @@ type Phase =
   | { readonly name: "stopping" };
 
 const recentLimits = { bytesMax: 16 * 1024 * 1024, stampsMax: 100_000 };
-/** How long the startup of a member waits for the destination. */
+/** The maximum time that a starting member waits for the first backup round. */
 const startMsMax = 1_000;
-/** How long the shutdown of a member waits for the destination. */
+/** The maximum time that a stopping member waits for the last backup round. */
 const stopMsMax = 3_000;
 
 /** Runs a member's continuous backup, which keeps the archive up to date. */
@@ -70,7 +70,7 @@ export class Backup implements Service {
     await this.#within(startMsMax, this.#runRound(Promise.resolve()));
   }
 
-  /** Uploads the remaining entries unless that takes too long, and closes the destination. Call it after the last entry. */
+  /** Uploads the remaining entries unless that takes too long, and closes the destination. Call it after the last entry is applied. */
   async close(): Promise<void> {
     const phase = this.#phase;
     this.#phase = { name: "stopping" };
@@ -103,7 +103,7 @@ export class Backup implements Service {
     };
   }
 
-  /** Runs a round once `ready` resolves, and schedules the next. The result never rejects. */
+  /** Runs a round once `ready` resolves, and schedules the next. The returned promise never rejects. */
   #runRound(ready: Promise<void>): Promise<void> {
     assert(this.#phase.name === "catchingUp" || this.#phase.name === "waiting", "backup rounds never overlap");
 

@@ -9,7 +9,7 @@ import type { ArchiveProgress } from "./archive-progress.ts";
 import type { BackupContext } from "./backup-context.ts";
 import type { Obstacle } from "./segment-writer.ts";
 
-/** The pause after each LIST request, in upload intervals. A check makes three, and one more per thousand segments. */
+/** The pause after each LIST request, in upload intervals. A check makes three such requests, plus one per thousand segments. */
 const intervalsPerList = 30;
 const namesPerList = 1_000;
 const downloadBytesPerInterval = 16 * 1024;
@@ -74,7 +74,7 @@ export class ChainCheck {
     return undefined;
   }
 
-  /** Returns the number of parts of the newest checkpoint. The oldest shows whether an earlier key has been dropped. */
+  /** Checks the newest checkpoint and returns its number of parts. Also reads the oldest manifest, to detect a removed old key. */
   async #checkManifests(checkpoint: CheckpointInfo): Promise<number> {
     const { timeline, checkpoints } = this.#progress;
     await timeline.manifest(checkpoints[0]!).catch((error: unknown) => {

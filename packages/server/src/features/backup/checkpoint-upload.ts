@@ -16,7 +16,7 @@ import {
 import type { ArchiveProgress } from "./archive-progress.ts";
 
 const growthCheckMs = 200;
-/** How much a small store may grow during an upload. A larger store may double. */
+/** The number of bytes by which the store may grow during an upload. A store that is larger than this may double in size. */
 const growthBytesMin = 256 * 1024 * 1024;
 
 /** One checkpoint upload, of the store as it is when `open` resolves. */
@@ -65,7 +65,7 @@ export class CheckpointUpload {
     }
   }
 
-  /** Closes the store view now. Unless it has been read completely, `run` rejects with `reason`. */
+  /** Closes the store view now. Unless the view has been read completely, `run` rejects with `reason`. */
   abort(reason: Error): void {
     if (this.#isViewOpen) this.#abortReason = reason;
     this.#closeView();

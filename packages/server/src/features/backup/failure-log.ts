@@ -10,7 +10,7 @@ export interface FailureLogParts {
 
 const repeatMs = 60_000;
 
-/** Logs the first failure, then one a minute, and the recovery. */
+/** Logs the first failure of a task, then at most one failure per minute, and finally that the task has resumed. */
 export class FailureLog {
   /** The message of the latest failure; undefined after a success. */
   error: string | undefined;

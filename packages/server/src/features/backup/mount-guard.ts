@@ -13,10 +13,10 @@ import { type BackupContext, proposeRecord } from "./backup-context.ts";
 /** The path of the record in the v2 tree. Its value is a JSON array of `<URL>/<cluster ID>`, newest last. */
 export const backupFoldersPath: string = `${namespaces.members}/backup-folders`;
 
-/** The most URLs in the record. There can be several, because members may mount one share at different paths. */
+/** The maximum number of URLs in the record. There can be several, because members may mount one share at different paths. */
 const foldersMax = 32;
 
-/** One member's check that its archive is still the one that the cluster has written to. */
+/** Checks, on one member, that the cluster's folder has not disappeared from the backup destination. */
 export class MountGuard {
   readonly #context: BackupContext;
   /** The path of the cluster's folder, once that is known to have existed. */
@@ -33,7 +33,7 @@ export class MountGuard {
     return this.#context.options.store.pinFolder !== undefined && this.#pinnedPath === undefined;
   }
 
-  /** Rejects with an `ObjectStoreError` while the cluster's folder is missing after it has existed. Resolves with `returned` when that ends. */
+  /** Rejects with an `ObjectStoreError` if the cluster's folder has disappeared. Resolves with `returned` when the folder is back. */
   async check(): Promise<"returned" | "unchanged"> {
     const { member, options } = this.#context;
     const { store } = options;
@@ -63,7 +63,7 @@ export class MountGuard {
     return JSON.parse(this.#context.member.state.v2.peek(backupFoldersPath)?.value ?? "[]") as string[];
   }
 
-  /** Proposes a record of the URL without waiting, because uploads need no quorum. A later check repeats a failed or overwritten one. */
+  /** Proposes to add `url` to the record, without waiting, because uploads need no quorum. A later check repeats a lost update. */
   #record(url: string): void {
     const recorded = this.#recorded();
     if (this.#isProposing || recorded.includes(url)) return;

@@ -2,7 +2,7 @@
  * The applied entries that are not known to be archived, and when they were applied. Every member keeps them, so that any member can
  * continue the archive. The oldest entries are dropped at a size limit; their timestamps stay, in case they are reread from the log.
  *
- * Entries are copied into blocks of bytes. As objects they would take twice the memory, and outlive the young generation.
+ * Entries are copied into blocks of bytes. As objects they would take twice the memory, and outlive V8's young generation.
  */
 
 import type { Entry } from "@etcd-ts/raft";
@@ -21,7 +21,7 @@ interface Block extends EntryBuffer {
   usedBytes: number;
 }
 
-/** The size limit is divided into this many blocks. A large entry gets a block of its own size. */
+/** The number of blocks into which `bytesMax` is divided. A large entry gets a block of exactly its own size. */
 const blocksMax = 64;
 
 /** A bounded queue of consecutive entries. */
@@ -60,7 +60,7 @@ export class RecentEntries {
     return this.#isComplete && this.#stampedFrom === 0;
   }
 
-  /** Appends a batch whose last entry has the index of `stamp`. If it does not follow the previous batch, that one is dropped. */
+  /** Appends a batch whose last entry has the index of `stamp`. If there is a gap before the batch, all earlier entries are dropped. */
   add(entries: readonly Entry[], stamp: Stamp): void {
     if (entries[0]!.index !== this.#lastIndex + 1) {
       while (this.#blocks.length > 0) this.#dropBlock();

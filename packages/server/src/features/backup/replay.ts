@@ -28,21 +28,21 @@ export interface ReplayParts {
   readonly backend: Backend;
   readonly timeline: Timeline;
   /**
-   * If set, old revisions may be dropped once there are more than this, which bounds the memory. The caller must
-   * then bump the revision and mark it compacted. Default: the history is kept.
+   * The number of old revisions above which history may be dropped, to bound memory use. If it is set, the caller must
+   * bump the revision and mark it compacted. Default: the history is kept.
    */
   readonly historyMax?: number | undefined;
   onProgress(progress: ReplayProgress): void;
   warn(message: string): void;
 }
 
-/** Where a replay stops: at the first limit that it reaches. */
+/** The limits of a replay, which stops at the first limit that it reaches. */
 export interface ReplayLimits {
   readonly toIndex?: number | undefined;
-  /** Stops before the entry that increases the revision beyond this one. */
+  /** The last revision to replay. The replay stops before the entry that would create the next revision. */
   readonly toRevision?: number | undefined;
   readonly toTimeMs?: number | undefined;
-  /** `toTimeMs` does not stop the replay before this index. */
+  /** The index up to which entries are replayed even if their timestamps are after `toTimeMs`. */
   readonly throughIndex?: number | undefined;
 }
 
@@ -54,7 +54,7 @@ interface LoadedCheckpoint {
 
 /** The requests that can increase the revision. */
 const revisionFields: ReadonlySet<string | undefined> = new Set(["put", "deleteRange", "txn", "leaseRevoke"]);
-/** Small commits, and no record cache, let most objects die in the young generation. */
+/** The staged size that triggers a commit. With small commits and no record cache, most objects die in V8's young generation. */
 const commitBytes = 8 * 1024 * 1024;
 const storeOptions = { cacheBytesMax: 0, defersCompaction: true };
 /** Member options for an offline replay. They do not affect the stored state. */
@@ -73,7 +73,7 @@ export class Replay {
   readonly #dropper: HistoryDropper;
   #point: ArchivePoint;
   #committing: Promise<void> = Promise.resolve();
-  /** The last compaction that was carried out, and the size of the store after it. */
+  /** The revision of the last compaction that was carried out, and the size of the store after it. */
   #compacted: { readonly revision: number; readonly bytesInUse: number };
 
   /**
@@ -140,7 +140,7 @@ export class Replay {
       await this.#compactIfGrown();
       if (this.#dropper.trimIndex()) await this.#dropper.deleteRecords(backend);
 
-      // Lets the commit in progress proceed.
+      // Yield to the event loop, so that the commit in progress can proceed.
       await endOfTurn(ports.clock);
     }
 
@@ -175,7 +175,7 @@ export class Replay {
   async #startCommit(): Promise<void> {
     await this.#committing;
     this.#committing = this.#parts.backend.commit();
-    // The next call reports the failure.
+    // A failure is reported when `#committing` is next awaited.
     this.#committing.catch(() => {});
   }
 
@@ -273,7 +273,7 @@ async function* indexed(slices: AsyncIterable<PairSlice>, index: BoundedIndexBui
   }
 }
 
-/** Returns a clock whose timers without a delay run in the next turn. A real one takes a millisecond for each slice of a compaction. */
+/** Returns a clock that runs zero-delay timers at the end of the turn. A real timer would add a millisecond to each compaction batch. */
 function withoutPauses(clock: Clock): Clock {
   return {
     nowMs: () => clock.nowMs(),

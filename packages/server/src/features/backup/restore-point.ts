@@ -58,7 +58,7 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
     replay.close();
     if (!isArchiveDamage(error)) throw error;
 
-    // Another attempt replaces the store's content, which needs the commits to have ended.
+    // Another attempt replaces the store's content, so wait until all commits have finished.
     await replay.commit();
     const problems = [...new Set([damage ?? error, error])].map(({ message }) => message).join(", and ");
     const { point } = replay;
@@ -68,7 +68,7 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
   }
 }
 
-/** Replays up to the target. Returns a warning if later changes may belong to the target, but the archive does not have them. */
+/** Replays up to the target. Returns a warning if the archive may lack some changes that precede the target. */
 async function advance(replay: Replay, plan: RestorePlan, target: ArchiveTarget): Promise<string | undefined> {
   const { timeline, end, throughIndex, completeAtMs } = plan;
   const { toRevision = 0, toIndex = 0, toTimeMs = 0 } = target;

@@ -38,7 +38,7 @@ export class SegmentWriter {
     return this.#link?.name === this.#progress.tail?.name;
   }
 
-  /** Identifies this member's last entry, for a heartbeat. */
+  /** Returns the index and fingerprint of this member's last applied entry, for a heartbeat. */
   lastApplied(): Heartbeat["applied"] {
     const { recent } = this.#context;
     const [entry] = recent.from(recent.lastIndex, 1);
@@ -59,7 +59,7 @@ export class SegmentWriter {
     return index <= state.store.appliedIndex;
   }
 
-  /** Compares the end of the timeline with this member's log. Unless it must branch, `upload` may be called afterwards. */
+  /** Compares the end of the timeline with this member's log. Unless the result is an `Obstacle`, `upload` may be called afterwards. */
   async check(): Promise<Continuity> {
     const progress = this.#progress;
     await this.#removeDamagedTail();
@@ -95,7 +95,7 @@ export class SegmentWriter {
     return continuity;
   }
 
-  /** Uploads the entries that are applied now and not archived yet. Skips those that neither memory nor the log has any more. */
+  /** Uploads the applied entries that are not archived yet. Skips entries that are no longer in memory or in the log. */
   async upload(): Promise<void> {
     const { member, recent, counters } = this.#context;
     const { ports } = member;

@@ -14,11 +14,11 @@ export interface TimelineRecord {
   /** `<cluster ID>/<timeline ID>`; undefined until a member with a backup URL has chosen one. */
   readonly timeline?: string | undefined;
   readonly parent?: TimelineParent | undefined;
-  /** Undefined if a release before 1.0 chose the timeline. */
+  /** Why the timeline was started. Undefined if a release before 1.0 chose the timeline. */
   readonly reason?: TimelineReason | undefined;
-  /** The index at which the last quorum recovery before this timeline branched. Undefined if there was none, and up to release 1.1. */
+  /** The log index of the last quorum recovery before this timeline began. Undefined if there was none, and up to release 1.1. */
   readonly generationIndex?: number | undefined;
-  /** Set once a member with a key has chosen or written the timeline. Members without a key then upload nothing. */
+  /** Whether a member with a key has chosen or written the timeline. If so, members without a key upload nothing. */
   readonly isEncrypted?: boolean | undefined;
 }
 

@@ -34,7 +34,7 @@ export class Upkeep {
   readonly #target: Maintained;
   readonly #snapshotFailures: FailureLog;
   readonly #pruneFailures: FailureLog;
-  /** For each checkpoint: when it was first listed, and its age by the wall clock then. Later steps of that clock have no effect. */
+  /** Map from a checkpoint's name to the monotonic time at which it was first listed, and its wall-clock age at that time. */
   #observations = new Map<string, { readonly atMs: number; readonly ageMs: number }>();
   #upload: { readonly task: CheckpointUpload; readonly done: Promise<void> } | undefined;
   #isPruning = false;
@@ -58,7 +58,7 @@ export class Upkeep {
     return this.#snapshotFailures.error ?? this.#pruneFailures.error;
   }
 
-  /** Whether a checkpoint is being uploaded, or has been and is not listed yet. */
+  /** Whether a checkpoint is being uploaded, or the checkpoints have changed and have not been listed again yet. */
   get isUploading(): boolean {
     return this.#upload !== undefined || this.#hasChanged;
   }
@@ -81,7 +81,7 @@ export class Upkeep {
     if (this.#pruneFailures.error !== undefined) this.#pruneAtMs = 0;
   }
 
-  /** Starts the tasks that are due. Resolves once a checkpoint that it starts has its view of the store. */
+  /** Starts the tasks that are due. If a checkpoint upload is among them, resolves once that upload has opened its view of the store. */
   async startDue(): Promise<void> {
     const { member, options } = this.#context;
     const { ports } = member;

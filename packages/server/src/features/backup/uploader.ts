@@ -32,7 +32,7 @@ export interface Target {
   readonly heartbeats: HeartbeatWatcher;
   /** Returns whether the timeline record still names this timeline. */
   isCurrent(): boolean;
-  /** The last incarnation that was found to have this cluster's history, and the newest restorable point under it. */
+  /** The last uploader incarnation known to have this cluster's history. `ownPoint` is the newest restorable point seen while it wrote. */
   ownIncarnation: string | undefined;
   ownPoint: ArchivePoint | undefined;
 }
@@ -40,13 +40,13 @@ export interface Target {
 /** The result of comparing a timeline with the others, and the pause in intervals until the next comparison. */
 interface Comparison {
   readonly problem: string | undefined;
-  /** The outlived timelines that are no longer in the archive. */
+  /** The timelines in the heartbeat's `outlived` list that are no longer in the archive. */
   readonly deleted?: readonly string[];
   readonly pause: number;
   readonly dueMs: number;
 }
 
-/** The status of a member that would upload plain text to an encrypted archive. */
+/** The error that a member reports if it has no key, but the archive is encrypted. */
 export const missingKeyProblem =
   "the backup is encrypted, but this member has no --backup-key-file. To turn encryption off, start every member with --backup-allow-plaintext";
 
@@ -54,17 +54,17 @@ export const missingKeyProblem =
 const lineageIntervals = 1_800;
 /** Backup intervals between comparisons of the timelines, while another timeline is the default one. */
 const doubtIntervals = 120;
-/** The most outlived timelines that a heartbeat names. Further side branches become undecided, until they are pruned. */
+/** The maximum length of a heartbeat's `outlived` list. Further side branches become undecided, until they are pruned. */
 const outlivedMax = 1_000;
 
-/** Ends a round in which another member's heartbeat appeared. The next round checks that member's history. */
+/** Thrown to end a round in which another member's heartbeat appeared. The next round checks that member's history. */
 export class DisplacedError extends Error {
   override readonly name = "DisplacedError";
 }
 
 /** Uploads to a timeline for as long as this member is the cluster's uploader. */
 export class Uploader {
-  /** The key that this uploader encrypts with; empty if it does not. */
+  /** The ID of the key that this uploader encrypts with; empty without encryption. */
   readonly keyId: string;
   readonly #context: BackupContext;
   readonly #target: Target;
@@ -72,7 +72,7 @@ export class Uploader {
   readonly #upkeep: Upkeep;
   readonly #chain: ChainCheck;
   #lineage: Comparison = { problem: "the timeline has not been compared with the others yet", pause: 1, dueMs: 0 };
-  /** The timelines that a new one has sent a notice to, and when. */
+  /** The paths of the timelines to which this uploader has announced its new timeline, and the time of the announcement. */
   #notified: { readonly paths: readonly string[]; readonly atMs: number } | undefined;
   #provenMs = Number.NEGATIVE_INFINITY;
   #wroteMs = Number.NEGATIVE_INFINITY;
@@ -273,7 +273,7 @@ export class Uploader {
     if (standingOf(own, all) !== "undecided") return;
 
     const rivals = currentTimelines(all).filter((one) => one !== own);
-    // A superseded cluster that resumes writing ends its successor's status as the default timeline. The successor would not notice that by itself.
+    // If a superseded cluster resumes writing, its successor is no longer the default. Alert the successor, which would not notice.
     await alertTimelines(rivals.filter(({ heartbeat }) => heartbeat?.problem === "" && heartbeat.notice === undefined));
   }
 

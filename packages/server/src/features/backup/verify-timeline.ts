@@ -59,7 +59,7 @@ interface Checked {
   reached: Reached | undefined;
 }
 
-/** Maximum number of listings, if retention keeps deleting all listed checkpoints. */
+/** Maximum number of times that the checkpoints are listed. They are listed again if retention has deleted all of them meanwhile. */
 const listingsMax = 10;
 
 /**
@@ -85,7 +85,7 @@ export async function verifyTimeline(parts: VerifyParts, overview: TimelineOverv
   return { timeline: timeline.path, oldest: checkpoints[0]!, newest: reached.point, ...counts, hash, compactRevision };
 }
 
-/** Returns the results of the checkpoints after the last one that was found to be pruned. */
+/** Checks each checkpoint, oldest first. If retention has deleted a checkpoint meanwhile, returns only the results of later ones. */
 async function checkAll(parts: VerifyParts, { timeline, checkpoints, end }: TimelineOverview): Promise<Checked[]> {
   const results: Checked[] = [];
   for (const [at, checkpoint] of checkpoints.entries()) {

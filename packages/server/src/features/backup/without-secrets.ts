@@ -13,7 +13,7 @@ import { type Entry, EntryType } from "@etcd-ts/raft";
 import type { Passwords } from "../../ports/index.ts";
 import { readLogRequest } from "../../state/apply/index.ts";
 
-/** Nearly every entry starts with a protobuf tag from `put` to `lease_checkpoint`, and needs no decoding. */
+/** The protobuf tags of `put` and `lease_checkpoint`. An entry that starts with a tag in this range has no secrets and is not decoded. */
 const putTag = 0x22;
 const leaseCheckpointTag = 0x5a;
 

@@ -8,7 +8,7 @@ import type { Clock, Logger } from "../../ports/index.ts";
 const doublingsMax = 8;
 const retriesMax = 2 ** 32 - 1;
 
-/** The service is temporarily unavailable. */
+/** Thrown when the discovery service is temporarily unavailable, so that a retry may succeed. */
 export class ServiceUnavailableError extends Error {
   override readonly name = "ServiceUnavailableError";
 }

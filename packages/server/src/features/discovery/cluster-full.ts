@@ -1,4 +1,4 @@
 /** The error for a member that registers after the cluster has reached its configured size. */
 
-/** Error text, as etcd words it. */
+/** The text of the "cluster is full" error, identical to etcd's. */
 export const clusterFullText = "discovery: cluster is full";

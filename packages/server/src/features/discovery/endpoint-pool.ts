@@ -8,9 +8,9 @@ import type { Random } from "../../ports/index.ts";
 export interface ClientEndpoint {
   readonly host: string;
   readonly port: number;
-  /** 0 to 65535; lower ones are tried first. */
+  /** The SRV priority, from 0 to 65535. Endpoints with a lower value are tried first. */
   readonly priority: number;
-  /** Its share of the connections within its priority. With 0, it is used only occasionally if others have a weight. */
+  /** The endpoint's relative share of connections within its priority. Weight 0 is rarely chosen if other endpoints have a weight. */
   readonly weight: number;
 }
 
@@ -34,7 +34,7 @@ export class EndpointPool {
     return [...this.#silent];
   }
 
-  /** Chooses the endpoint for the next connection; undefined when none responds. */
+  /** Chooses the endpoint for the next connection; undefined if all endpoints are marked as unreachable. */
   next(): ClientEndpoint | undefined {
     const active = this.#endpoints.filter((one) => !this.#silent.has(one));
     const best = Math.min(...active.map(({ priority }) => priority));

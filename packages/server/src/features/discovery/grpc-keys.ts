@@ -1,6 +1,6 @@
 /**
  * A gRPC client for the v3 key space of a cluster. It uses one connection at a time, and tries the next endpoint after
- * a failure. With a user, every connection starts with a login, whose token is sent with each call.
+ * a failure. If a user is configured, every connection starts with a login, whose token is sent with each call.
  */
 import { etcdserverpb, services } from "@etcd-ts/proto";
 import { type ByteStream, GrpcClient, GrpcCode, Metadata } from "@etcd-ts/wire";
@@ -37,7 +37,7 @@ const passing: ReadonlySet<number> = new Set([
   GrpcCode.unavailable,
 ]);
 
-/** Servers close connections that ping more often than this. */
+/** The minimum interval between keepalive pings. gRPC servers may close connections that ping more often. */
 const keepAliveMsMin = 10_000;
 
 interface Session {
@@ -126,7 +126,7 @@ export class GrpcKeys implements V3Keys {
     });
   }
 
-  /** After any failure, the next attempt uses a new connection, which may reach a healthier member. */
+  /** Returns the error for a gRPC status, and closes the connection so that the next attempt may reach a healthier member. */
   #failure(code: number, message: string): Error {
     this.close();
     return passing.has(code) ? new ServiceUnavailableError(message) : new Error(message);

@@ -23,7 +23,7 @@ export interface JoiningMachine {
 /** The cluster already has its maximum number of active machines. */
 export class ClusterFullError extends Error {
   override readonly name = "ClusterFullError";
-  /** The peer URLs of its machines. */
+  /** The peer URLs of the cluster's active machines. */
   readonly peerUrls: readonly string[];
 
   constructor(message: string, peerUrls: readonly string[]) {
@@ -34,7 +34,7 @@ export class ClusterFullError extends Error {
 
 const attemptsMax = 60;
 const pauseMs = 500;
-/** Allows for the delay between the leader accepting a join and the contacted machine applying it. */
+/** The pause before polling again after the leader has accepted the join, while the contacted machine has not applied it yet. */
 const takenInPauseMs = 50;
 const noMorePeers = 103;
 
@@ -59,7 +59,7 @@ export async function joinByPeers(ports: JoinPorts, peers: readonly string[], se
 
 const takenIn = "added to the cluster, but the peer does not list this member yet";
 
-/** Tries one peer; throws an error that every other peer would return too. */
+/** Tries to join through one peer, and returns the initial cluster or a reason to retry. Throws if the failure is permanent. */
 async function joinThrough(
   ports: JoinPorts,
   peer: string,

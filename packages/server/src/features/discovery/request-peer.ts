@@ -8,7 +8,7 @@ export interface PeerQuery {
   readonly body?: string;
 }
 
-/** The response; status 0 when there was none, with the reason as text. */
+/** A peer's response. If the request failed without a response, `status` is 0 and `text` is the reason. */
 export interface PeerReply {
   readonly status: number;
   readonly text: string;

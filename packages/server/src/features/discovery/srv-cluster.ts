@@ -10,7 +10,7 @@ import { compareText, joinHostPort, type MemberUrl, parseUrls } from "../../stat
 /** The DNS names to look up, and the member that is bootstrapping. */
 export interface SrvQuestion {
   readonly domain: string;
-  /** Suffix from `--discovery-srv-name`; empty: no suffix. */
+  /** The suffix of the SRV service name, from `--discovery-srv-name`; empty if there is none. */
   readonly serviceName: string;
   /** This member's name and peer addresses. */
   readonly name: string;
@@ -78,7 +78,7 @@ async function entriesOf(dns: DnsResolver, request: ServiceQuestion): Promise<st
   return entries;
 }
 
-/** This member's addresses, keyed by the socket addresses that they resolve to. */
+/** Returns this member's peer URLs, keyed by the `address:port` that each resolves to. */
 async function ownAddresses(dns: DnsResolver, texts: readonly string[]): Promise<Map<string, MemberUrl>> {
   const urls = parseUrls(texts);
   if (!urls.ok) throw new Error(urls.error);

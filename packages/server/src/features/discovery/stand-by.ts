@@ -31,7 +31,7 @@ export interface StandByParts {
   readonly info: StandbyInfo;
   /** Peer URLs to poll in addition to those of the known machines. */
   readonly peerUrls: readonly string[];
-  /** Called with each update; awaited before the next. */
+  /** Persists the state after each successful poll. The next poll waits for the returned promise. */
   keep(info: StandbyInfo): Promise<void>;
   /** Called once when the cluster at these peer URLs has a vacancy. Polling then stops. */
   onPlace(peerUrls: readonly string[]): void;

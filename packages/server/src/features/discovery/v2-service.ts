@@ -81,7 +81,7 @@ export class V2Service {
     if ("errorCode" in response) throw new Error(response.reason);
   }
 
-  /** Resolves when a key has changed after an index, or when the service ends the long poll. */
+  /** Resolves when a key below the discovery URL has changed after `index`, or when the service ends the long poll. */
   async waitForChange(index: number): Promise<void> {
     const url = `${this.#base}?wait=true&recursive=true&waitIndex=${index + 1}`;
     const response = await this.#web.ask({ method: "GET", url }).catch(unavailable);

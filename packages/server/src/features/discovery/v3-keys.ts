@@ -11,9 +11,9 @@ export interface V3Entry {
 }
 
 export interface V3Keys {
-  /** The value of a key; undefined when there is none. */
+  /** Returns the value of a key, or undefined if the key does not exist. */
   get(key: string): Promise<string | undefined>;
-  /** All keys with a prefix, and the revision they were read at. */
+  /** Returns all keys with a prefix, and the revision they were read at. */
   list(prefix: string): Promise<{ readonly entries: readonly V3Entry[]; readonly revision: number }>;
   put(key: string, value: string): Promise<void>;
   /** Resolves when a key with the prefix has changed after a revision. */

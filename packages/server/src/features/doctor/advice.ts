@@ -7,9 +7,9 @@
 export type Action =
   /** An `etcdctl` command that changes nothing. */
   | { readonly kind: "inspect"; readonly words: readonly string[] }
-  /** Another program, which changes no data of the cluster. */
+  /** A command of a program other than `etcdctl`, which changes no data of the cluster. */
   | { readonly kind: "shell"; readonly words: readonly string[] }
-  /** A command line that a member has sent with a problem. */
+  /** A command line that a member has reported as the remedy for one of its problems. */
   | { readonly kind: "reported"; readonly line: string; readonly loses: string }
   | { readonly kind: "removeMember" | "promoteMember" | "moveLeader"; readonly memberId: string }
   | { readonly kind: "compact"; readonly revision: number }
@@ -51,11 +51,11 @@ export interface Access {
   readonly flags: readonly string[];
   /** Whether the operator logs in with a password. Without a quorum, such a login gives no access to data. */
   readonly usesPassword: boolean;
-  /** Whether the environment sets the command timeout, so that no flag may. */
+  /** Whether an environment variable sets the command timeout, in which case `--command-timeout` must not be passed too. */
   readonly hasTimeout: boolean;
 }
 
-/** The access to a cluster without TLS and authentication. */
+/** The connection settings for a cluster without TLS and authentication. */
 export const plainAccess: Access = { endpointsFlag: "--endpoints", flags: [], usesPassword: false, hasTimeout: false };
 
 /** The cluster that commands are addressed to. */
@@ -74,7 +74,7 @@ export function runOn(host: string, words: readonly string[]): Step {
   return { action: { kind: "shell", words }, host };
 }
 
-/** Adds its command and its possible loss to a step. */
+/** Returns a step together with its shell command and a description of the data that the command can lose. */
 export function renderStep(step: Step, destination: Destination): Advice {
   const { action, host, condition } = step;
   const endpoints = step.endpoints?.length ? step.endpoints : destination.endpoints;
@@ -86,7 +86,7 @@ export function renderStep(step: Step, destination: Destination): Advice {
   return { ...step, command, loses: lossOf(action) };
 }
 
-/** Returns a word as a shell must see it. Members choose their own URLs and paths, and operators paste the commands. */
+/** Quotes a word for the shell if necessary. URLs and paths come from members, and must be safe in a command that is pasted. */
 export function shellWord(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }
@@ -131,7 +131,7 @@ function commandOf(action: Action, { access, endpoints }: Destination): string {
 }
 
 /**
- * Returns a shell word for a file name with an extension, which gains a timestamp if the file exists. The shell decides, because the
+ * Returns a shell expression for `file` that inserts a timestamp before the extension if the file exists. The shell checks, because the
  * command may run later, twice, or on another machine.
  */
 function unusedName(file: string): string {

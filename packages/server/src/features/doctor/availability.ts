@@ -1,4 +1,4 @@
-/** Decides which voters count, and how many more may fail. A voter in an unknown state does not count. */
+/** Determines which voters are available, and how many more may fail. A voter in an unknown state counts as unavailable. */
 import type { doctorpb } from "@etcd-ts/proto";
 import { assessWitness } from "../witness/index.ts";
 import type { ClusterView } from "./cluster-view.ts";
@@ -15,12 +15,12 @@ export interface Availability {
   readonly usesJournal: boolean;
   /** Whether a quorum has confirmed a leader, which needs no disk write. */
   readonly hasLeader: boolean;
-  /** Whether that quorum also commits entries. */
+  /** Whether the cluster has a leader and, as far as it could be probed, commits entries. */
   readonly hasQuorum: boolean;
   readonly failuresTolerated: number;
 }
 
-/** Counts the voters that the cluster can rely on. */
+/** Returns the available voters, whether they form a quorum, and the number of further failures that the cluster tolerates. */
 export function availabilityOf(view: ClusterView): Availability {
   const { members } = view;
   const voters = members.filter(({ isLearner }) => !isLearner);

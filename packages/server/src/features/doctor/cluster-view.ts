@@ -13,7 +13,7 @@ export interface EndpointResult {
   readonly endpoint: string;
   /** Why the endpoint did not respond; absent if it did. */
   readonly error?: string | undefined;
-  /** Set if it did not respond because its server waits for an operator. */
+  /** The problem that keeps the endpoint's server waiting for an operator, if that is why the endpoint did not respond. */
   readonly waiting?: doctorpb.Problem | undefined;
   readonly clusterId?: bigint | undefined;
   readonly memberId?: bigint | undefined;
@@ -25,7 +25,7 @@ export interface EndpointResult {
 export interface ClusterView {
   readonly members: readonly Member[];
   readonly results: readonly EndpointResult[];
-  /** Whether a log entry committed through any endpoint; undefined if none could try. */
+  /** Whether a log entry committed through any endpoint; undefined if no endpoint could run that probe. */
   readonly commits: boolean | undefined;
   readonly nowMs: number;
 }
@@ -42,12 +42,12 @@ export function viewOf(results: readonly EndpointResult[]): ClusterView {
   return { members, results, commits, nowMs: best.finishedMs };
 }
 
-/** Returns the given endpoint that leads to a member, if there is one. */
+/** Returns the operator-supplied endpoint at which a member responded, if there is one. */
 export function givenEndpointOf({ results }: ClusterView, { id }: Member): string | undefined {
   return results.find(({ memberId, error }) => memberId === id && error === undefined)?.endpoint;
 }
 
-/** Returns the endpoints for a command to one member: a given one, which is known to work, or else the advertised one. */
+/** Returns the endpoints for a command to one member: the operator-supplied one that worked, or else its first client URL. */
 export function endpointsOf(view: ClusterView, member: Member): string[] {
   const given = givenEndpointOf(view, member);
   return given === undefined ? member.clientUrls.slice(0, 1) : [given];
@@ -59,12 +59,12 @@ function byKnowledge(left: Examined, right: Examined): number {
   return commits(right) - commits(left) || reporting(right.members).length - reporting(left.members).length;
 }
 
-/** Adds a member's report from its own endpoint: that it is running, and which peers did not respond to it. */
+/** Returns `member` updated with what its own endpoint reported: that the member is running, and which peers did not respond to it. */
 function withOwnWord(member: Member, results: readonly EndpointResult[]): Member {
   const seen = results.find(({ memberId }) => memberId === member.id)?.examination?.members ?? [];
   const own = seen.find(({ id }) => id === member.id)?.report;
 
-  // A member of release 1.1 passes a report on without its newer fields.
+  // A member of release 1.1 drops the newer fields of a report that it forwards, so prefer the member's own report in that case.
   const report = member.report?.version ? member.report : (own ?? member.report);
   if (report === undefined) return member;
 

@@ -8,7 +8,7 @@ const dayMs = 86_400_000;
 /** The clock difference between members at which etcd logs a warning. */
 const skewMsMax = 1_000;
 
-/** Members cannot know where the operator keeps the CA keys, so this is the one command with a placeholder. */
+/** The step that renews certificates. It has a placeholder, because members cannot know where the operator keeps the CA keys. */
 const renewal: Step = {
   action: { kind: "shell", words: ["etcdutl", "cert", "renew", "DIR"] },
   condition: "etcdutl init made the certificates. Replace DIR with the folder that it wrote",
@@ -55,7 +55,7 @@ export function* checkCertificates({ members, nowMs }: ClusterView, warningMs: n
     }
 }
 
-/** Finds the two clocks that are furthest apart, if the difference exceeds the limit whatever the network latency was. */
+/** Reports the two members whose clocks are furthest apart, if the skew exceeds `skewMsMax` even after allowing for network latency. */
 export function* checkClocks({ members }: ClusterView): Iterable<Fault> {
   const clocks = members.flatMap((member) => (member.clock === undefined ? [] : [{ ...member.clock, member }]));
   const [ahead] = clocks.toSorted((a, b) => b.minMs - a.minMs);

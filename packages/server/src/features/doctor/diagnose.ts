@@ -1,7 +1,7 @@
 /**
  * Turns the facts about a cluster into a diagnosis, with pure functions that `etcdctl doctor`, the dashboard and the simulation share.
  *
- * Invariant: `ok` means that an entry committed through every endpoint, and that one still commits after any `failuresTolerated`
+ * Invariant: `ok` means that an entry committed through every endpoint, and that entries still commit after any `failuresTolerated`
  * members have failed.
  */
 import { formatId } from "../../state/membership/index.ts";
@@ -38,13 +38,13 @@ export interface DiagnosisOptions {
   readonly skipped?: readonly string[];
   /** How long before its expiry a certificate is reported. */
   readonly certificateWarningMs?: number;
-  /** Whether the `security` check counts like any other. By default, its findings are only notes. */
+  /** Whether the `security` check affects the status, as the other checks do. By default, its findings are only notes. */
   readonly requiresSecurity?: boolean;
   /** The connection flags for the recommended commands. */
   readonly access?: Access;
 }
 
-/** 28 days: cert-manager and ACME clients renew with 30 days left. */
+/** The default of `certificateWarningMs`. It is 28 days, because cert-manager and ACME clients renew with 30 days left. */
 export const certificateWarningMsDefault = 28 * 86_400_000;
 
 /** The checks that need no report from a member, because its peers report on it or it lacks the feature. */
@@ -115,7 +115,7 @@ function diagnoseView(view: ClusterView, options: DiagnosisOptions): Diagnosis {
   const { skipped = [], access = plainAccess } = options;
   const destination = destinationOf(view, access);
 
-  // Any other advice could remove or compact the side that the operator wants to keep.
+  // For a split cluster, report only the split: other advice could remove or compact the side that the operator wants to keep.
   const split = findSplit(view.results);
   if (split !== undefined) {
     const summary = "The endpoints belong to different clusters, or to the sides of a split one.";
@@ -179,7 +179,7 @@ function findingOf({ steps, ...fault }: Fault, destination: Destination): Findin
   return { ...fault, advice, commands: advice.map(({ command }) => command) };
 }
 
-/** Prefers the given endpoints that work. If there are none, as when only a learner was given, it uses the voters' advertised URLs. */
+/** Returns the endpoints for the recommended commands: the operator's working endpoints, or else the voters' advertised client URLs. */
 function destinationOf(view: ClusterView, access: Access): Destination {
   const working = workingResults(view);
   if (working.length > 0) return { access, endpoints: working.map(({ endpoint }) => endpoint) };
@@ -190,7 +190,7 @@ function destinationOf(view: ClusterView, access: Access): Destination {
   return { access, endpoints: advertised.length > 0 ? advertised : responding };
 }
 
-/** Leaves out unreachable members, which have a finding of their own. */
+/** Returns each check for which some members supplied no data. Unreachable members are left out, because they have their own finding. */
 function uncheckedOf({ members }: ClusterView): Unchecked[] {
   return checkNames.flatMap((check) => {
     const lacking = members.filter(({ error, report, clock }) => {

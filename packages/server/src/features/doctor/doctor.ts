@@ -14,14 +14,14 @@ import { waitingProblem } from "./waiting-problem.ts";
 
 const doctorSection = { name: "doctor", olderPath: "/raft/doctor", codec: doctorpb.MemberReport };
 const pollMs = 20;
-/** The timeout of a check. It leaves a second to send the report. */
+/** The timeout of a check. It is one second less than the timeout of the report, to leave time for sending the report. */
 const checkMsMax = reportMsMax - 1_000;
 const waitingMsMax = 1_000;
 
-/** Listing the alarms goes through the log of every etcd release, changes nothing, and is allowed whichever alarm is active. */
+/** The request that probes whether entries commit. Alarm GET goes through the log in every etcd release, and no alarm blocks it. */
 const probeRequest = AlarmRequest.encode(AlarmRequest.create({ action: AlarmAction.GET }));
 
-/** The metadata key by which a login accepts a token for the diagnosis alone, if no ordinary token commits within `waitMs`. */
+/** The gRPC metadata key with which a login asks for a diagnosis-only token, if the normal login does not commit within `waitMs`. */
 export const diagnosticLogin = { key: "etcd-ts-diagnostic-login", waitMs: 2_000 } as const;
 
 type Facts = Partial<doctorpb.MemberReport>;
@@ -40,12 +40,12 @@ export class Doctor {
     member.report.provide(doctorSection, () => this.#report());
   }
 
-  /** Adds a source of the report's fields that come from the configuration or from an optional feature. Problems add up. */
+  /** Adds a source of report fields, such as the configuration or an optional feature. The `problems` of all sources are concatenated. */
   addFacts(facts: () => Facts): void {
     this.#facts.push(facts);
   }
 
-  /** Adds a source of fields that must do I/O for each report. If it fails or is late, the report lists the check as unchecked. */
+  /** Adds an asynchronous source of report fields. If it fails or times out, the report lists the check as unchecked. */
   addCheck(name: CheckName, check: () => Promise<Facts>): void {
     this.#checks.set(name, check);
   }
@@ -119,7 +119,7 @@ export class Doctor {
     return Promise.all(results);
   }
 
-  /** Resolves with undefined if the member runs, but has no report. */
+  /** Requests a member's report over the peer port. Resolves with undefined if the member runs, but provides no report. */
   async #requestReport(id: bigint): Promise<doctorpb.MemberReport | undefined> {
     const member = this.#member;
     const result = await within(member.ports.clock, reportMsMax, member.reportOf(id, doctorSection));
@@ -188,7 +188,7 @@ export class Doctor {
     });
   }
 
-  /** On the leader, waits for the connected members to acknowledge what it has stored now. Under load, they are always a little behind. */
+  /** Returns the state of each peer link. A leader first waits for connected peers to store its last entry, as they lag under load. */
   async #links(): Promise<doctorpb.PeerLink[]> {
     const member = this.#member;
     const { clock } = member.ports;

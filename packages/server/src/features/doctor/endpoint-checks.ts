@@ -42,7 +42,7 @@ export function* checkEndpoints(view: ClusterView): Iterable<Fault> {
   }
 }
 
-/** Returns the endpoints of voters at which no write has failed. */
+/** Returns the results of the endpoints that belong to a voter, have responded, and did not fail the commit probe. */
 export function workingResults({ results, members }: ClusterView): EndpointResult[] {
   return results.filter(({ error, memberId, examination }) => {
     const isVoter = members.some(({ id, isLearner }) => id === memberId && !isLearner);
@@ -92,7 +92,7 @@ function copiedMember(members: readonly Reporting[]): string | undefined {
   return copied && `Two processes run as the member ${nameOf(copied)}, so its data directory was copied`;
 }
 
-/** Counts only leaders that a quorum has confirmed: a deposed one confirms no read. */
+/** Returns a message if voters follow different leaders. To ignore deposed leaders, only voters with a linearizable read count. */
 function differentLeaders(members: readonly Reporting[]): string | undefined {
   const confirmed = members.filter(({ isLearner, report }) => !isLearner && report.isCurrent && report.leaderId !== 0n);
   const leaderIds = [...new Set(confirmed.map(({ report }) => report.leaderId))];

@@ -23,11 +23,11 @@ export const checkNames = [
 /** The name of one check. */
 export type CheckName = (typeof checkNames)[number];
 
-/** A member that needs longer than this to catch up is lagging. */
+/** The maximum time that a member may take to catch up before it is reported as lagging. */
 export const catchUpMsMax = 3_000;
-/** A member that needs longer than this to send its report is unreachable. */
+/** The maximum time that a member may take to send its report before it is reported as unreachable. */
 export const reportMsMax = catchUpMsMax + 1_500;
-/** The longest duration of an examination: a commit, then the reports. */
+/** The maximum duration of an examination, which first commits a probe entry and then collects the reports. */
 export const examinationMsMax = catchUpMsMax + reportMsMax;
 
 /** A problem, and what to do about it. */
@@ -52,9 +52,9 @@ export interface MemberSummary {
   readonly id: string;
   readonly name: string;
   readonly role: "leader" | "voter" | "learner";
-  /** The etcd version that it reports. */
+  /** The etcd version that the member reports. */
   readonly version: string;
-  /** The etcd-ts version that it runs. */
+  /** The etcd-ts version that the member runs. */
   readonly ownVersion: string;
   readonly generation: string;
 }
@@ -72,7 +72,7 @@ export interface Diagnosis {
   /** The number of further members that can fail, whichever they are, without making the cluster unavailable. */
   readonly failuresTolerated: number;
   readonly members: readonly MemberSummary[];
-  /** The critical findings come first. */
+  /** The problems that were found, with the critical ones first. */
   readonly findings: readonly Finding[];
   readonly unchecked: readonly Unchecked[];
   /** Risks that the operator has chosen, such as running without a backup. They do not affect the status. */

@@ -44,7 +44,7 @@ export function* checkConnections({ members }: ClusterView): Iterable<Fault> {
   }
 }
 
-/** Passes on the problems that members report about themselves. */
+/** Yields a finding for each problem that a member reports about itself. */
 export function* checkProblems({ members }: ClusterView): Iterable<Fault> {
   for (const member of reporting(members))
     for (const problem of member.report.problems) yield faultOf(problem, nameOf(member));
@@ -77,13 +77,13 @@ function faultOf({ message, command, loses, isCritical }: doctorpb.Problem, name
   return { check: "members", severity, message: `${name}: ${message}`, steps: [step] };
 }
 
-/** Finds learners: one that cannot be promoted is stuck, and one that can adds no fault tolerance until it is. */
+/** Finds learners that are unreachable or lagging, and learners that have caught up but have not been promoted. */
 export function* checkLearners(view: ClusterView): Iterable<Fault> {
   // Without a quorum no learner is current, and none can be promoted or removed.
   const { hasQuorum, voters } = availabilityOf(view);
   if (!hasQuorum) return;
 
-  // At the target size, a learner that has caught up is a standby.
+  // Once the cluster has its target number of voters, a learner that has caught up is a spare, and is not reported.
   const isAtTarget = reporting(voters).some(
     ({ report }) => report.targetVoters > 0 && voters.length >= report.targetVoters,
   );

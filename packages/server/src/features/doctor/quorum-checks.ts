@@ -8,7 +8,7 @@ import { type Fault, nameOf, namesOf, reporting } from "./finding.ts";
 
 const critical = { check: "quorum", severity: "critical" } as const;
 
-/** Finds a cluster that commits nothing, and one of two voters that the next failure would stop. */
+/** Reports a cluster that cannot commit entries, and warns about a two-voter cluster without a witness. */
 export function* checkQuorum(view: ClusterView, access: Access): Iterable<Fault> {
   const { voters, usesJournal, hasLeader, hasQuorum } = availabilityOf(view);
 
@@ -101,7 +101,7 @@ function recoverySteps(view: ClusterView, lost: string): Step[] {
   const host = nameOf(survivor);
   const plan: Step = { action: { kind: "planRecovery", ...files }, host, condition: "it is stopped" };
 
-  // The member that holds the witness has committed writes on its own. Advise only the plan, which shows whether it is still alive.
+  // The member that holds the witness has committed writes on its own. Advise only the dry run, which shows whether that member is alive.
   if (isWitnessHeld(view)) return [plan];
 
   const condition = `it is stopped, and ${lost} will never return`;

@@ -1,5 +1,5 @@
 /**
- * Rehearses the part of a join that depends on the configuration: whether `--join` leads to another member, and whether each voter
+ * Checks, without joining, whether the configuration would allow a join: whether `--join` leads to another member, and whether each voter
  * would accept this member's cluster name and token.
  *
  * The token itself is presented, as in a join, because a fingerprint in a report could be cracked offline.
@@ -39,7 +39,7 @@ export class RejoinCheck implements Service {
     this.#auth = peerAuth && new PeerAuth(member.ports.disk, peerAuth);
   }
 
-  /** Resolves with the obstacles, each as a clause. There are none without `--join`, and none for the only member. */
+  /** Resolves with the reasons why this member could not rejoin. The list is empty without `--join`, or if there is no other voter. */
   async obstacles(): Promise<string[]> {
     const { membership, memberId } = this.#member;
     const others = membership.voters.filter(({ id }) => id !== memberId);

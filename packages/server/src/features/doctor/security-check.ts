@@ -1,4 +1,4 @@
-/** The check of how well the listeners beyond loopback are protected. */
+/** Checks the TLS and authentication settings of the listeners on non-loopback addresses. */
 import type { doctorpb } from "@etcd-ts/proto";
 import { inspect } from "./advice.ts";
 import type { ClusterView } from "./cluster-view.ts";

@@ -7,9 +7,9 @@ import { type Fault, nameOf, namesOf, type Reporting, reporting } from "./findin
 
 const mebibyte = 1024 * 1024;
 const quotaShareMax = 0.8;
-/** Room for two WAL segments, which a member preallocates with 64 MB each. */
+/** The minimum free disk space for the WAL: room for two segments, which a member preallocates with 64 MB each. */
 const freeDiskBytesMin = 128 * mebibyte;
-/** Half the default heartbeat interval. The latency includes waiting for a CPU, which reaches 30 ms on a busy machine. */
+/** The maximum median WAL fsync latency: half the default heartbeat interval. It allows for up to 30 ms of CPU wait on a busy machine. */
 const fsyncMsMax = 50;
 const backupLagMsMax = 60_000;
 
@@ -22,7 +22,7 @@ export function* checkAlarms(view: ClusterView): Iterable<Fault> {
   const alarms = (current.length > 0 ? current : reports).flatMap((report) => report.alarms);
   const names = new Set(alarms.map((alarm) => alarm.name));
 
-  // The command disarms all alarms, whichever finding it belongs to.
+  // `alarm disarm` clears all alarms, so the condition for CORRUPT must appear in the advice for every alarm.
   const disarm: Step = {
     action: { kind: "disarmAlarms" },
     ...(names.has("CORRUPT") && { condition: "the corrupt member has been replaced" }),
@@ -105,7 +105,7 @@ export function* checkBackup({ members }: ClusterView): Iterable<Fault> {
     yield { check: "backup", severity: isWorking ? "warning" : "critical", message, steps: backupSteps(member, url) };
   }
 
-  // Members on standby learn of uploads late.
+  // Prefer the uploader's lag, because members on standby learn of uploads late.
   const best = backups.find(({ uploading }) => uploading) ?? backups.toSorted((a, b) => b.lagMs - a.lagMs)[0];
   if (best === undefined || failing.length > 0) return;
   const warning = { check: "backup", severity: "warning", steps: backupSteps(best.member, best.url) } as const;

@@ -1,4 +1,4 @@
-/** Rates the report of a server that waits for an operator. */
+/** Converts the report of a server that waits for an operator into a problem for the diagnosis. */
 import type { doctorpb } from "@etcd-ts/proto";
 import { decodeWaitingReport } from "../joining/index.ts";
 

@@ -11,9 +11,9 @@ export interface InitialRoot {
   readonly hashPassword?: (() => Promise<string>) | undefined;
 }
 
-/** A member's part in the setup of a new cluster. */
+/** The options that decide whether this member sets up the root user of a new cluster. */
 export interface InitialAuthOptions {
-  /** If undefined, this member only waits for peers that set up the root user. */
+  /** The root user to create. If undefined, this member only waits for peers that set up the root user. */
   readonly root: InitialRoot | undefined;
 }
 
@@ -22,14 +22,14 @@ const section: ReportSection<{ readonly setsUpRoot: boolean }> = {
   codec: jsonSection(({ setsUpRoot }) => ({ setsUpRoot: setsUpRoot === true })),
 };
 
-/** How often a member asks its peers, each time with a quorum, before it starts without a response from a majority. */
+/** The maximum number of times that a member asks its peers before it starts without responses from a majority. */
 const surveysMax = 5;
 
-/** Holds back a member's publication until a new cluster has authentication, if a member is configured for that. */
+/** Delays publishing a member's client URLs until authentication is enabled in a new cluster, if any member is configured to enable it. */
 export class InitialAuth {
   readonly #member: Member;
   readonly #root: InitialRoot | undefined;
-  /** Whether each peer sets up the root user, by its last response. A peer that has crashed since is still waited for. */
+  /** Map from peer ID to whether that peer last said it sets up the root user. A peer that has crashed since is still waited for. */
   readonly #responses = new Map<bigint, boolean>();
 
   constructor(member: Member, { root }: InitialAuthOptions) {
@@ -96,7 +96,7 @@ export class InitialAuth {
     }
   }
 
-  /** Asks all peers, and waits for their responses for at most one election timeout. */
+  /** Asks all peers whether they set up the root user, and waits for their responses for at most one election timeout. */
   async #surveyPeers(): Promise<void> {
     const member = this.#member;
     const peers = member.membership.members.filter(({ id }) => id !== member.memberId);
@@ -114,7 +114,7 @@ export class InitialAuth {
     });
   }
 
-  /** Resolves with whether the cluster is new. A cluster never becomes new again, so only a yes needs a quorum. */
+  /** Resolves with whether the cluster is new. A cluster never becomes new again, so only `true` is confirmed with a quorum. */
   async #isNew(): Promise<boolean> {
     const member = this.#member;
     if (isNewCluster(member)) await this.#catchUp();

@@ -8,9 +8,9 @@ import { type StatusResponse, surveyPeers } from "./protocol.ts";
 import type { Quarantine } from "./quarantine.ts";
 import { removalQuarantine } from "./quarantine-causes.ts";
 
-/** The next step of the server, and the quarantine to store before it. */
+/** Whether a removed member restarts, and the quarantine to store before it restarts or exits. */
 export interface AfterRemoval {
-  /** Whether to start again in this process, and not to exit with 0. */
+  /** True if the member starts again in this process; false if the process exits with status 0. */
   readonly restarts: boolean;
   readonly quarantine?: Quarantine | undefined;
 }
@@ -23,7 +23,7 @@ interface RemovalParts {
   readonly hasFollowed: boolean;
 }
 
-/** Returns the next step. Asks the peers for the cause, because a member often does not receive the entry that removes it. */
+/** Decides whether a removed member restarts. Asks the peers for the cause, as a member often misses the entry that removes it. */
 export async function decideAfterRemoval(member: Member, parts: RemovalParts): Promise<AfterRemoval> {
   const { membership, memberId } = member;
   const { client, join, generation, hasFollowed } = parts;

@@ -1,4 +1,4 @@
-/** Lets a server try several times to start its member, although a series can have only one function that reads it. */
+/** Lets a server try several times to start its member, although a metric's read callback can be registered only once. */
 import type { MetricOptions, Metrics } from "../../ports/index.ts";
 
 /** Runs an attempt with metrics that defer its `gaugeOf` and `counterOf` declarations until the attempt has succeeded. */

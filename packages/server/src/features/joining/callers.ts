@@ -11,7 +11,7 @@ export interface Caller {
 
 /** The time to wait for callers. A member redials after at most 1 s, and TCP may take another second to repeat a lost SYN. */
 const listenMs = 2_500;
-/** A caller counts for this long after its last call, so that it is not forgotten while it reboots. */
+/** How long a caller is remembered after its last call. It is long enough for the caller to reboot. */
 const rememberMs = 60_000;
 const callersMax = 16;
 
@@ -19,7 +19,7 @@ const callersMax = 16;
 export class Callers {
   readonly #clock: Clock;
   readonly #openedMs: number;
-  /** By peer URLs, with the oldest call first. */
+  /** Map from a caller's comma-separated peer URLs to its last call, with the oldest call first. */
   readonly #calls = new Map<string, Caller & { readonly atMs: number }>();
 
   constructor(clock: Clock) {

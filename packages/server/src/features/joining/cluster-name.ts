@@ -1,7 +1,8 @@
 /**
  * The cluster's name, which keeps a new member out of a cluster that it was not meant for. An empty name is unknown, and matches any.
  *
- * It is not replicated state, which would lock Go members out. Each member records it in `join.json` when it bootstraps or joins.
+ * The name is not replicated, because Go etcd members could not apply such an entry. Each member records it in `join.json` when it
+ * bootstraps or joins.
  */
 import type { Member, MemberOptions } from "../../member/index.ts";
 import type { PeerClient } from "../../ports/index.ts";

@@ -1,5 +1,5 @@
 /**
- * Decides what a member without data does next, from one round of status requests. It is pure.
+ * Decides what a member without data does next, from one round of status requests. The decision is a pure function.
  *
  * Only one member, the one with the lowest name, creates a cluster; the others copy its member list. It does so only after every
  * listed peer has reported that it saw exactly the same IDs, all empty. IDs are random and never survive a lost disk, so no report
@@ -29,7 +29,7 @@ export interface StartView {
   readonly responses: readonly StatusResponse[];
   /** The cluster name in this member's flags, or an empty one. */
   readonly clusterName: string;
-  /** The members that dial this one; undefined until all have had time to. */
+  /** The members that have recently connected to this member; undefined until every running member has had time to connect. */
   readonly callers: readonly Caller[] | undefined;
 }
 
@@ -81,7 +81,7 @@ function decideBootstrap(view: StartView): StartDecision {
   const byId = new Map([self, ...peers.map((status) => status.self!)].map((one) => [one.id, one]));
   const members = [...byId.values()].sort((left, right) => compareText(left.id, right.id));
 
-  // Until this member reports `emptyIds`, no other one can bootstrap with it. A caller that is empty by now has lost its disk too.
+  // Until this member reports `emptyIds`, no other one can bootstrap with it. Callers that are now empty themselves are ignored.
   if (callers === undefined) return wait("listening for calls from an existing cluster");
   const emptyUrls = members.flatMap(({ peerUrls }) => peerUrls);
   const caller = callers.find(({ peerUrls }) => !peerUrls.some((url) => emptyUrls.includes(url)));

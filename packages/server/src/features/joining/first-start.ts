@@ -30,7 +30,7 @@ export interface JoinConfig {
   readonly urls: readonly string[];
   /** 0 if this member never bootstraps a cluster. */
   readonly bootstrapExpect: number;
-  /** The size of the StatefulSet, for one of its pods. Such a member left only because of a scale-down, and so may join again. */
+  /** The number of replicas of the StatefulSet, if this member is one of its pods. A pod that left in a scale-down may join again. */
   readonly replicas?: number;
 }
 
@@ -70,7 +70,7 @@ export class FirstStart {
     this.#waiting = settings.waiting;
   }
 
-  /** Waits without a limit, and returns a durable intent that has a placement. Rejects if the cluster refuses this member. */
+  /** Polls until this member can bootstrap or join a cluster, and returns the stored `JoinIntent`. Rejects if the cluster refuses it. */
   async run(): Promise<JoinIntent> {
     const { disk, clock } = this.#ports;
     const { name, advertisePeerUrls, dataDir } = this.#options;

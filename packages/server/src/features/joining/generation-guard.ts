@@ -1,5 +1,6 @@
 /**
- * Keeps the generations of a cluster apart (ADR 0033): sends this member's lineage to peers, and checks their reports by their lineage.
+ * Keeps the generations of a cluster apart (ADR 0033). Each member sends its lineage (its list of generations) to its peers, and
+ * compares a peer's lineage with its own before it accepts the peer's traffic or its report of a removal.
  *
  * A recovery removes all other members, so whoever is in the member list afterwards has joined the new generation. Such a member may
  * still report an earlier one: it is catching up, or it applied the entry under a release that ignores it.
@@ -31,7 +32,7 @@ interface OpenedLog {
 /** The part of a member's history that is in its store. */
 export type StoredHistory = Omit<OwnHistory, "raftLog">;
 
-/** The generation of one server. */
+/** The peer guard that compares this member's generations with those of its peers. */
 export class GenerationGuard implements PeerGuard {
   /** The member's log; set once its WAL is open. */
   #storage: OpenedLog | undefined;
@@ -39,7 +40,7 @@ export class GenerationGuard implements PeerGuard {
   #member: Member | undefined;
   readonly #quarantine: (quarantine: Quarantine) => void;
 
-  /** `quarantine` stops the running member and makes it wait. */
+  /** `quarantine` is a callback that stops the running member and makes it wait for an operator. */
   constructor(quarantine: (quarantine: Quarantine) => void) {
     this.#quarantine = quarantine;
   }
@@ -92,7 +93,7 @@ export class GenerationGuard implements PeerGuard {
     return !this.acceptsRemoval(headers[generationHeader]);
   }
 
-  /** Returns whether the member must leave on the report of a peer with this lineage. Quarantines it if an operator must decide. */
+  /** Returns whether to believe a peer with this lineage that reports this member as removed. In case of doubt, quarantines the member. */
   acceptsRemoval(lineage: string | undefined): boolean {
     const history = this.#history();
     // A member that is still rebuilding its store only fails its start, and keeps its data.
@@ -104,7 +105,7 @@ export class GenerationGuard implements PeerGuard {
   }
 
   /**
-   * Returns the peer on whose report a member that does not run yet must leave, if there is one. Throws `QuarantineError` if an
+   * Returns a response that credibly reports the starting member as removed, if there is one. Throws `QuarantineError` if an
    * operator must decide. If the store is open already, `stored` must be its state.
    */
   async findRemover(
@@ -125,7 +126,7 @@ export class GenerationGuard implements PeerGuard {
     return removers.find((_, at) => verdicts[at]!.action === "leave");
   }
 
-  /** Responds to a survivor that is about to recover: see `recovery-peers.ts`. */
+  /** Responds to a peer that is about to run a quorum recovery: see `recovery-peers.ts`. */
   respond(body: Uint8Array): PeerResponse {
     return respondToSurvivor(
       body,

@@ -22,7 +22,7 @@ export interface IdentityCheckParts {
   readonly options: MemberOptions;
   /** The peer URLs that `--join` lists; empty without that flag. */
   readonly listed: readonly string[];
-  /** Must have a short timeout, so that peers that are down do not delay a start. */
+  /** The client for status requests. It must have a short timeout, so that peers that are down do not delay a start. */
   readonly client: PeerClient;
   readonly callers: Callers;
   readonly waiting: Waiting;
@@ -32,7 +32,7 @@ export interface IdentityCheckParts {
 /** A member whose data is open, and which does not run yet. */
 export interface OpenedMember extends Identity {
   readonly membership: Membership;
-  /** Absent unless the member was created by `--join`. */
+  /** The cluster and member list that the member got at its first start. Absent unless the member was created by `--join`. */
   readonly placement: Placement | undefined;
   /** Whether this start forces a new cluster, which an operator may do on any copy. */
   readonly isForced: boolean;
@@ -40,7 +40,7 @@ export interface OpenedMember extends Identity {
 
 const tickMs = 1_000;
 
-/** The checks of one server. Use it as a peer guard, and call `beforeRun` and then `watch`. */
+/** Checks the identity of one server's data directory. Use it as a peer guard, and call `beforeRun` and then `watch`. */
 export class IdentityCheck implements PeerGuard {
   /** The token of this incarnation; empty until it is durable. */
   token = "";
@@ -48,7 +48,7 @@ export class IdentityCheck implements PeerGuard {
   #ignoredIds: readonly string[] = [];
   #guard: IncarnationGuard | undefined;
   #member: Member | undefined;
-  /** The newest record that waits for the write in progress. */
+  /** The newest record that has not been written yet. It is written after the write in progress ends. */
   #unsaved: IncarnationRecord | undefined;
   #saving: Promise<unknown> = Promise.resolve();
 
@@ -139,7 +139,7 @@ export class IdentityCheck implements PeerGuard {
     return checkMove({ ...this.#parts, clock: ports.clock }, { self, clusterId: formatId(clusterId), members, listed });
   }
 
-  /** Looks for a rival cluster before a directory restored as a cluster of one starts: it would serve before `watch` could stop it. */
+  /** Looks for a rival cluster before a restored single-member cluster starts, which would serve clients before `watch` could stop it. */
   async #checkRestored({ membership }: OpenedMember): Promise<void> {
     const { options, listed, client, callers } = this.#parts;
     // Without `--join`, this is the first start of any restored single server, which must not be delayed.

@@ -1,7 +1,8 @@
 /**
  * Admits one incarnation of each peer to Raft traffic, and names the refused ones in a header, so that they quarantine themselves.
  *
- * A refusal needs proof: a lineage that lacks a known run, or a response from another process with the same ID. A new address is not.
+ * A refusal needs proof: a lineage that lacks a known run, or a response from another process with the same ID. A new address is
+ * not proof.
  * An incarnation becomes the known one only after it has taken part at the URLs in the member list. Until then the original can
  * return, after a clone has won a race or the wrong volume was mounted.
  */
@@ -13,7 +14,7 @@ import { decodeUrls, hasSameItems, requestStatus } from "./protocol.ts";
 
 const verdicts = ["copy", "reverted"] as const;
 
-/** The reason for refusing an incarnation: another one runs, or a later one has run. */
+/** The reason for refusing an incarnation: another process runs the same member (`copy`), or a later one has run (`reverted`). */
 export type Verdict = (typeof verdicts)[number];
 
 /** An incarnation, and the URLs that it advertises. */
@@ -21,12 +22,12 @@ interface Process extends Incarnation {
   readonly peerUrls: readonly string[];
 }
 
-/** This process, its knowledge of its peers, and the events of the guard. */
+/** This process's incarnation, the known incarnations of its peers, and the callbacks of the guard. */
 export interface IncarnationGuardParts {
   readonly own: Process;
   readonly known: ReadonlyMap<string, Incarnation>;
   readonly membership: Pick<Membership, "member" | "members">;
-  /** Must have a short timeout: a peer that has moved waits for it. */
+  /** The client for status requests. It must have a short timeout, because a peer that has moved is refused until the requests end. */
   readonly client: PeerClient;
   isConnected(id: bigint): boolean;
   /** Called when the known incarnations have changed, to store them. */
@@ -48,7 +49,7 @@ const refusalTexts = {
 } as const;
 
 const refusedMax = 16;
-/** Ticks until a connected incarnation becomes the known one. By then, the leader's heartbeats have stopped one whose log is too short. */
+/** The number of ticks for which an incarnation must stay connected before it is recorded. One whose log is too short stops sooner. */
 const probationTicks = 3;
 
 /** The peer guard of one running member. */
@@ -57,7 +58,7 @@ export class IncarnationGuard implements PeerGuard {
   readonly #admitted = new Map<bigint, Process & { connectedTicks: number }>();
   /** The members for which a new incarnation is being checked. */
   readonly #checking = new Set<bigint>();
-  /** The verdicts by token, oldest first. */
+  /** Map from the token of a refused incarnation to the reason, oldest first. */
   readonly #refused = new Map<string, Verdict>();
   #known: ReadonlyMap<string, Incarnation>;
 
@@ -120,7 +121,7 @@ export class IncarnationGuard implements PeerGuard {
     this.#parts.onKnown(known);
   }
 
-  /** Decides about a new incarnation: at once after a plain restart, and otherwise after looking for the previous process. */
+  /** Admits or refuses a peer's new incarnation. Unless it is a plain restart, first checks whether the previous process still runs. */
   #examine(id: bigint, candidate: Process): void {
     if (this.#checking.has(id)) return;
 

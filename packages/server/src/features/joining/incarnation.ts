@@ -12,7 +12,7 @@ import { decodeId, fieldsOf, objectOf, textsOf } from "./protocol.ts";
 
 /** One run of a data directory, and its lineage. */
 export interface Incarnation {
-  /** Grows by one with each start. */
+  /** The sequence number of the run, which grows by one with each start. */
   readonly count: number;
   readonly token: string;
   /** The tokens of the previous runs, newest first. */
@@ -30,7 +30,7 @@ export interface IncarnationRecord {
 
 const ancestorsMax = 15;
 
-/** Returns the incarnation of the next start. With `supersedes`, or without a previous one, it wins over every earlier lineage. */
+/** Returns the incarnation of the next start. With `supersedes`, or without `previous`, it makes all earlier incarnations outdated. */
 export function nextIncarnation(
   { clock, random }: Pick<MemberPorts, "clock" | "random">,
   { previous, supersedes }: { readonly previous: Incarnation | undefined; readonly supersedes: boolean },
@@ -38,7 +38,7 @@ export function nextIncarnation(
   const token = formatId(random.uint64() || 1n);
   const count = (previous?.count ?? 0) + 1;
 
-  // No directory starts once per millisecond, so the time is ahead of every count.
+  // Use the time in milliseconds as the count. It exceeds every earlier count, because no member starts once per millisecond.
   if (previous === undefined || supersedes)
     return { count: Math.max(count, Math.floor(clock.wallMs())), token, ancestors: [] };
 
@@ -48,7 +48,7 @@ export function nextIncarnation(
 }
 
 /**
- * Returns whether a directory is certain to have missed a known run. One that is too far ahead to compare is not
+ * Returns whether `candidate` has certainly missed the run `known`. A candidate that is too many runs ahead to compare is not
  * outdated.
  */
 export function isOutdated(candidate: Incarnation, known: Incarnation): boolean {
@@ -73,7 +73,7 @@ export function parseIncarnation(text: unknown): Incarnation | undefined {
   return Number.isSafeInteger(count) && token !== undefined ? { count, token, ancestors } : undefined;
 }
 
-/** Returns the stored record. Whatever is missing or malformed is unknown. */
+/** Returns the stored record. Fields that are missing or malformed are returned as undefined or empty. */
 export async function readIncarnations(disk: Disk, options: MemberOptions): Promise<IncarnationRecord> {
   const fields = fieldsOf((await readTextFile(disk, pathOf(options))) ?? "");
 

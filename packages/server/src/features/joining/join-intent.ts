@@ -12,7 +12,7 @@ import { decodeParticipant, decodePlacement, fieldsOf, type Participant, type Pl
 export interface JoinIntent {
   readonly self: Participant;
   readonly placement?: Placement | undefined;
-  /** Set before the member first uses its WAL. */
+  /** Whether this ID has been used with a WAL. It is set just before the member first uses its WAL. */
   readonly hasWal?: boolean;
 }
 

@@ -83,7 +83,7 @@ type StartMember<Ports, Started> = (
 /** Timeout of the status requests before a restart, which must not depend on the peers being up. */
 const restartCheckMs = 2_000;
 
-/** Ends a start on data that belongs to no current member. */
+/** Thrown to abort a start if the data directory belongs to no current member. */
 class ObsoleteDataError extends Error {
   readonly memberId: string;
 
@@ -93,7 +93,7 @@ class ObsoleteDataError extends Error {
   }
 }
 
-/** The joining of one server. Route peer requests to `respond`, then call `start` and `run` once each. */
+/** Starts one server's member, and serves join requests. Route peer requests to `respond`, then call `start` and `run` once each. */
 export class Joining<Ports extends MemberPorts, Started extends Member> {
   readonly waiting: Waiting;
   /** Whether the server must start again, with a new `Joining`, after `onRemoved` has stopped it. Otherwise it exits with 0. */
@@ -154,12 +154,12 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     });
   }
 
-  /** Notes the sender of a stream request. Call it for each one, also before the member runs. */
+  /** Records the sender of a Raft stream request. Call it for every such request, even before the member runs. */
   heard(headers: LinkHeaders): void {
     this.#callers.heard(headers);
   }
 
-  /** Handles a POST request of a peer. Returns undefined if its path is not one of joining. */
+  /** Handles a POST request of a peer. Returns undefined unless the path is the status, join or recovery route. */
   respond({ path, body }: PeerRequest): Promise<PeerResponse> | undefined {
     const starting = () => jsonResponse(joinStatuses.retry, { error: "the member is starting" });
     if (path === joinPaths.status)
@@ -235,7 +235,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     member.cluster.filterMessages(guard);
   }
 
-  /** Stores the quarantine, and then has the server stopped. Only the first call counts. */
+  /** Stores the quarantine, if any, and then calls `onRemoved` to stop the server. Later calls do nothing. */
   #end({ restarts, quarantine }: AfterRemoval): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
@@ -274,7 +274,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const { disk } = this.#ports;
     const { dataDir } = this.#options;
 
-    // Forcing a new cluster is an operator's decision too.
+    // Forcing a new cluster counts as the operator's decision, so it does not wait in quarantine.
     if (!this.#recovery.startOptions.forceNewCluster) await this.#leaveQuarantine();
 
     for (;;) {
@@ -320,7 +320,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     this.#earlyActions.push({ action: "set-data-aside", reason: `${reason}; its data is in ${path}` });
   }
 
-  /** Cancels a recovery that can never succeed, because its request would fail every later start. */
+  /** Starts the member. If it was removed, cancels its scheduled quorum recovery, which would otherwise fail every later start. */
   async #startOrCancelRecovery(callbacks: MemberCallbacks): Promise<Started> {
     try {
       return await this.#startMember(callbacks);

@@ -30,9 +30,9 @@ import { divergedQuarantine } from "./quarantine-causes.ts";
 
 const header = "x-etcd-log";
 
-/** The election timeouts for which a starting member waits for voters that have neither connected nor refused a connection. */
+/** How many election timeouts a starting member waits for voters that have neither connected nor refused a connection. */
 const listeningTimeouts = 0.5;
-/** The election timeouts within which a connected voter with the latest log wins, if it can. */
+/** How many election timeouts a member waits for a connected voter with a later log to win, before it supports other candidates. */
 const deferenceTimeouts = 3;
 
 /** The member that a guard protects, and a callback that stops it. */
@@ -46,12 +46,12 @@ export interface LogGuardParts {
 
 /** The part of a peer's log that matters for elections. */
 interface PeerLog {
-  /** The end of the peer's log when it first connected. It covers all that this member may have acknowledged to it before starting. */
+  /** The end of the peer's log when it first connected. It includes every entry that this member acknowledged to it before starting. */
   readonly firstEnd: Position;
   readonly commit: Position;
 }
 
-/** The guard of one running member. Create it before the member receives any peer traffic. */
+/** Checks the peers' logs and filters election messages for one running member. Create it before the member receives any peer traffic. */
 export class LogGuard implements PeerGuard, MessageFilter {
   readonly #parts: LogGuardParts;
   readonly #peers = new Map<bigint, PeerLog>();
@@ -59,7 +59,7 @@ export class LogGuard implements PeerGuard, MessageFilter {
   readonly #gone = new Set<bigint>();
   readonly #listensUntilMs: number;
   #defersUntilMs: number | undefined;
-  /** After a forced start, the log's generation differs from the one reported to peers until this index is applied. */
+  /** The last log index at a forced start, or else 0. Until it is applied, peers get no log summary, as the generation is stale. */
   readonly #forcedIndex: number;
   #commit: Position;
   #termStarts: readonly Position[];
@@ -146,7 +146,7 @@ export class LogGuard implements PeerGuard, MessageFilter {
     return nowMs >= this.#defersUntilMs;
   }
 
-  /** Of two members that have committed different entries, the one whose last commit has the earlier term stops. */
+  /** Quarantines this member and returns a refusal if the peer has committed conflicting entries, and its last commit has a later term. */
   #checkHistory(peerId: bigint, summary: LogSummary): string | undefined {
     const own = this.#commit;
     const conflict = summary.commit.term > own.term ? findConflict(summary, own) : undefined;

@@ -20,7 +20,7 @@ export interface LogSummary {
   readonly termStarts: readonly Position[];
 }
 
-/** The number of terms that a summary covers. */
+/** The maximum number of terms that a summary covers. */
 export const termStartsMax = 16;
 
 /** Returns whether a log that ends at `left` is less up to date than one that ends at `right`, as in an election. */
@@ -28,7 +28,7 @@ export function isBehind(left: Position, right: Position): boolean {
   return left.term === right.term ? left.index < right.index : left.term < right.term;
 }
 
-/** Returns a committed entry of `summary` that cannot be in one log with `position`, because terms never fall along a log. */
+/** Returns a committed entry of `summary` that cannot be in one log with `position`, because terms never decrease along a log. */
 export function findConflict(summary: LogSummary, position: Position): Position | undefined {
   return [...summary.termStarts, summary.commit].findLast(({ index, term }) =>
     term > position.term ? index <= position.index : term < position.term && index >= position.index,

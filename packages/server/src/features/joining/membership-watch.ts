@@ -1,6 +1,6 @@
 /**
  * Keeps a running member with `--join` attached to its cluster. It replaces the member's peer URLs in the member list when they have
- * changed, and asks the listed peers for help while it is a learner or has no leader. Once settled, it sends nothing.
+ * changed, and asks the listed peers for help while it is a learner or has no leader. Otherwise it sends no requests.
  */
 import { waitMs } from "../../lib/wait.ts";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
@@ -19,7 +19,7 @@ export interface WatchOptions {
   readonly network: PeerNetwork;
   readonly generation: Pick<GenerationGuard, "acceptsRemoval">;
   onRemoved(): void;
-  /** Called if this member has new URLs, and its original still runs at the old ones. */
+  /** Called if this member has new peer URLs, and another process with the same member ID is still running. */
   onCopy(evidence: string): void;
 }
 
@@ -49,7 +49,7 @@ export async function watchMembership(member: Member, options: WatchOptions): Pr
 }
 
 /**
- * Returns whether a leader is known to include this member. False for a learner, which never times out on its leader.
+ * Returns whether this member is a voter with a leader. A learner never times out on its leader, so its `leaderId` may be stale.
  */
 function isFollowing({ leaderId, membership, memberId }: Member): boolean {
   return leaderId !== 0n && membership.member(memberId)?.isLearner === false;
@@ -69,7 +69,7 @@ async function consultPeers(member: Member, { urls, client }: WatchOptions): Pro
 
 /**
  * Dials peers also at advertised URLs that the member list lacks, and returns those peers. If a majority has moved, no update can
- * commit without that.
+ * commit unless those URLs are dialled.
  */
 function dialMoved({ membership }: Member, network: PeerNetwork, peers: readonly ReadonlyMember[]): ReadonlyMember[] {
   const recordedOf = (id: bigint) => membership.member(id)?.peerUrls ?? [];
@@ -80,13 +80,13 @@ function dialMoved({ membership }: Member, network: PeerNetwork, peers: readonly
   return moved;
 }
 
-/** Brings the member list in line with this member's advertised peer URLs. */
+/** Updates this member's entry in the member list to its advertised peer URLs. */
 class UrlUpdate {
-  /** Whether the cluster is known to have these URLs. */
+  /** Whether the member list is known to have this member's advertised peer URLs. */
   isSettled = false;
   readonly #member: Member;
   readonly #options: WatchOptions;
-  /** The reason of an update that was proposed. It may commit although the proposal times out here. */
+  /** The audit log reason for a proposed update. It is kept across attempts, because a proposal that times out may still commit. */
   #reason: string | undefined;
   #loggedProblem: string | undefined;
 
@@ -95,7 +95,7 @@ class UrlUpdate {
     this.#options = options;
   }
 
-  /** Makes one attempt, and logs a new problem. `leader` is the leader's status, if it sent one. */
+  /** Tries once to update the URLs, and logs a failure unless it repeats the last. `leader` is the leader's status, if it sent one. */
   async attempt(leader: PeerStatus | undefined): Promise<void> {
     const member = this.#member;
     const recorded = await this.#recordedUrls(leader);
@@ -112,7 +112,7 @@ class UrlUpdate {
     this.#reason = undefined;
   }
 
-  /** Prefers the leader's view: a member that needs a snapshot cannot catch up until the leader has its URLs. */
+  /** Returns this member's URLs in the member list. Prefers the leader's list, because a member with stale URLs may not catch up. */
   async #recordedUrls(leader: PeerStatus | undefined): Promise<readonly string[] | undefined> {
     const member = this.#member;
     if (leader !== undefined) return leader.requesterUrls;

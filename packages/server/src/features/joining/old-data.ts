@@ -1,6 +1,6 @@
 /**
- * Sets the data of a removed member aside, so that it can join as a new one. Nothing is deleted. `member` becomes `removed-…` by way
- * of `removing-…`, which shows that a separate WAL directory may still have to follow.
+ * Sets the data of a removed member aside, so that it can join as a new one. Nothing is deleted. The `member` directory is renamed
+ * to `removing-…`, and then to `removed-…` once the files in a separate WAL directory have been renamed too.
  */
 import { type MemberOptions, memberPaths } from "../../member/index.ts";
 import type { Disk } from "../../ports/index.ts";

@@ -23,7 +23,7 @@ export class PeerAuth {
     this.#config = config;
   }
 
-  /** Returns the token to send, which is empty without a token file. Rejects if the file has none. */
+  /** Returns the token to send, which is empty without a token file. Rejects if the file is missing or empty. */
   async token(): Promise<string> {
     return (await this.#tokens())[0] ?? "";
   }

@@ -28,7 +28,7 @@ export interface Participant {
 /** The cluster that a new member bootstraps or joins. */
 export interface Placement {
   readonly clusterId: string;
-  /** Absent if the cluster has no name. */
+  /** The name from `--initial-cluster-token`. Absent if the cluster has no name. */
   readonly clusterName?: string;
   readonly members: readonly Participant[];
   /** Whether `members` are the initial members, which all write the same first log entries. */
@@ -39,31 +39,31 @@ const states = ["empty", "removed", "recovering", "waiting", "member"] as const;
 
 /** The response to a status request. Fields that do not apply to the state are empty. */
 export interface PeerStatus {
-  /** `removed`: waits like `empty`, but has old data. `recovering`: is about to force a new cluster, or has just done so. */
+  /** The responder's state. `removed` is like `empty`, but with old data set aside. `recovering` means a quorum recovery. */
   readonly state: (typeof states)[number];
   readonly self: Participant | undefined;
-  /** Set while it waits for an operator. If it has data, its state is then `waiting`. */
+  /** Why the responder waits for an operator, if it does. If it also has data, `state` is `waiting`. */
   readonly waiting: WaitingReport | undefined;
   readonly bootstrapExpect: number;
-  /** The sorted IDs of its listed peers and itself, if all of them were empty when it last asked. */
+  /** The sorted IDs of the responder and the peers in its `--join` list, if all of them had no data when it last asked. */
   readonly emptyIds: readonly string[];
   readonly clusterId: string;
-  /** The name that it has recorded for its cluster, or else the one in its flags. */
+  /** The cluster name that the responder has recorded, or else the name in its `--initial-cluster-token`. */
   readonly clusterName: string;
-  /** The token of its incarnation; empty if it has none. */
+  /** The token of the responder's incarnation; empty if it has none. */
   readonly incarnation: string;
-  /** The members that it bootstrapped the cluster with, if it did. */
+  /** The initial members of the cluster, if the responder took part in its bootstrap. */
   readonly initialMembers: readonly Participant[];
-  /** Its generations (`formatLineage`); undefined if its release has none. */
+  /** The responder's generations, as `formatLineage` encodes them; undefined if its release does not track generations. */
   readonly generation?: string | undefined;
-  /** Whether it is the leader, as a quorum has confirmed for this request. */
+  /** Whether the responder is the leader, as a quorum has confirmed for this request. */
   readonly isLeader: boolean;
   readonly leaderUrls: readonly string[];
   /** The requester's peer URLs in the member list. */
   readonly requesterUrls: readonly string[];
   /** Whether the requester's ID has served clients. */
   readonly hasRequesterServed: boolean;
-  /** Whether the requester's ID is certain to be no member now or later. */
+  /** Whether the requester's ID has been removed from the cluster, or a quorum recovery has discarded the entry that added it. */
   readonly isRequesterRemoved: boolean;
   readonly removalCause: RemovalCause | undefined;
 }
@@ -73,11 +73,11 @@ export interface StatusResponse {
   readonly url: string;
   readonly status?: PeerStatus;
   readonly error?: string;
-  /** Whether any HTTP response arrived, so that a process runs there. */
+  /** Whether any HTTP response arrived, which shows that a process listens at `url`. */
   readonly hasResponded: boolean;
 }
 
-/** The HTTP statuses of a join request. After `refused`, `duplicate` and `otherCluster`, only the operator can help. */
+/** The HTTP statuses of a join request. After `refused`, `duplicate` and `otherCluster`, a retry is useless until an operator acts. */
 export const joinStatuses = {
   ok: 200,
   malformed: 400,
@@ -130,7 +130,7 @@ export interface Requester {
   readonly clusterId?: string;
 }
 
-/** Requests the status of all URLs, and also of the leader if they name one that is not among them. */
+/** Requests the status of all URLs, and also of the leader if the responses name a leader at another URL. */
 export async function surveyPeers(
   client: PeerClient,
   { urls, requester }: { readonly urls: readonly string[]; readonly requester: Requester },
@@ -160,7 +160,7 @@ async function requestAtAllAddresses(
   const reached = responses.filter(({ hasResponded }) => hasResponded);
   if (reached.length === 0) return responses.slice(0, 1);
 
-  // An unresponsive address is a down member, unless the name is a single member's or its address family is unused.
+  // Report a silent address as a member that is down, unless the host name is one member's own, or its IP family is unused.
   if (reached.some(({ status }) => status?.self?.peerUrls.includes(request.url))) return reached;
   return responses.filter(({ isV6 }) => reached.some((other) => other.isV6 === isV6));
 }
@@ -265,7 +265,7 @@ export function jsonResponse(status: number, value: object): PeerResponse {
   return { status, headers: { "Content-Type": "application/json" }, body: json(value) };
 }
 
-/** Converts an entry of the member list. */
+/** Converts an entry of the member list to a `Participant`. */
 export function participantOf({ id, name, peerUrls }: ReadonlyMember): Participant {
   return { id: formatId(id), name, peerUrls };
 }

@@ -48,7 +48,7 @@ export function rivalQuarantine({ clusterId, url }: { readonly clusterId: string
   };
 }
 
-/** Returns the quarantine of a removed member. It needs a decision only if an operator removed the member. */
+/** Returns the quarantine of a removed member. After an automatic removal or a StatefulSet scale-down, `decision` is `rejoin`. */
 export function removalQuarantine(cause: RemovalCause, { replicas }: JoinConfig): Quarantine {
   const how = { operator: "by an operator", leave: "by etcd leave", automatic: "automatically" }[cause];
   const mayReturn = cause === "automatic" || (cause === "leave" && replicas !== undefined);

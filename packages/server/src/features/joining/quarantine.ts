@@ -14,14 +14,14 @@ const decisions = ["rejoin", "keepData"] as const;
 
 /** The reason why a data directory must not be used. */
 export interface Quarantine extends Omit<WaitingReport, "command"> {
-  /** Whether `etcdutl rejoin --keep-data` may overrule it. */
+  /** Whether `etcdutl rejoin --keep-data` may overrule the quarantine. */
   readonly mayKeepData?: boolean;
-  /** The ID of the other cluster that caused it, if there is one. */
+  /** The ID of the other cluster that caused the quarantine, if there is one. */
   readonly rivalId?: string | undefined;
   readonly decision?: (typeof decisions)[number] | undefined;
 }
 
-/** Ends a start. `Joining` then stores the quarantine and waits. */
+/** Thrown to abort the start of a member. `Joining` then stores the quarantine and waits. */
 export class QuarantineError extends Error {
   override readonly name = "QuarantineError";
   readonly quarantine: Quarantine;
@@ -34,7 +34,7 @@ export class QuarantineError extends Error {
 
 const pollMs = 1_000;
 
-/** Returns the quarantine of a data directory, if it has one. A malformed file still counts. */
+/** Returns the quarantine of a data directory, if it has one. A malformed file also counts as a quarantine. */
 export async function readQuarantine(disk: Disk, dataDir: string): Promise<Quarantine | undefined> {
   const text = await readTextFile(disk, pathOf(dataDir));
   if (text === undefined) return undefined;

@@ -41,19 +41,19 @@ const peerSearchMs = 3_000;
 export interface RecoveryParts {
   readonly ports: MemberPorts & ForcedStartPorts;
   readonly options: MemberOptions;
-  /** Requests the status of the listed peers, and of these URLs. */
+  /** Requests the status of the peers in `--join`, and of the peers at `urls`. */
   survey(urls: readonly string[]): Promise<StatusResponse[]>;
   record(action: Pick<AutomaticAction, "action" | "reason">): void;
 }
 
-/** The recovery in one start of a server. Call `decide` before the member starts, and `finish` after. */
+/** Handles a quorum recovery during one start of a server. Call `decide` before the member starts, and `finish` after. */
 export class QuorumRecovery {
   /** Whether a recovery is in progress. This is reported to peers until the member has a leader. */
   isRecovering = false;
   readonly #parts: RecoveryParts;
   #obeysFlag: boolean;
   #terms: RecoveryTerms | undefined;
-  /** The survivor, if its witness could not be fenced. */
+  /** The state of the surviving member, kept for a later retry if its witness could not be fenced. */
   #unfenced: Survivor | undefined;
 
   constructor(parts: RecoveryParts) {
@@ -145,7 +145,7 @@ export class QuorumRecovery {
     return (await this.#checkPeers(recovery)) ?? (await this.#begin(recovery, id));
   }
 
-  /** Returns why the flag must be ignored. Data that this release has not run on yet has no witness, and is not checked. */
+  /** Returns why `--force-new-cluster` must be ignored, or undefined. Data on which this release has not run yet is not checked. */
   async #checkFlag(): Promise<string | undefined> {
     const { ports, options } = this.#parts;
     const survivor = this.#obeysFlag ? await readSurvivor(ports, options) : undefined;
@@ -161,8 +161,8 @@ export class QuorumRecovery {
   }
 
   /**
-   * Returns whether to ignore a flag that the last start had too. It has done its work then, and would only remove the members that were
-   * added since. It applies again only if none of them has ever served, which is how supervisors undo a failed `member add`.
+   * Returns whether to ignore a `--force-new-cluster` that the last start had too. Applying it again would only remove the members
+   * added since. The flag is obeyed again only if none of them has ever served, which is how supervisors undo a failed `member add`.
    */
   async #isLeftOver(survivor: Survivor): Promise<boolean> {
     const { ports, options } = this.#parts;
@@ -217,7 +217,7 @@ function isInterrupted({ membership, commit }: Survivor, id: bigint): boolean {
   return current?.id === id && (commit <= current.index || membership.members.length === 1);
 }
 
-/** Returns the path of the file that shows that the last start had the flag. It holds the data directory's path, which a copy lacks. */
+/** Returns the path of the marker file of a start with `--force-new-cluster`. It holds the data directory's path, to detect copies. */
 function flagMarkPath(options: MemberOptions): string {
   return `${memberPaths(options).member}/FORCED`;
 }

@@ -1,6 +1,6 @@
 /**
  * `POST /cluster/recovery`: a survivor sends its last log position, and a peer reports whether it has a client write beyond
- * it. The request changes nothing. A member responds as soon as its WAL is open, so also while it waits for the survivor.
+ * it. The request changes nothing. A member responds as soon as its WAL is open, even while its own start waits for the survivor.
  */
 import { assert } from "../../lib/assert.ts";
 import { waitMs, within } from "../../lib/wait.ts";

@@ -25,9 +25,9 @@ import {
   textOf,
 } from "./protocol.ts";
 
-/** How long a member must be unreachable before a joiner at another address may take its name, or any joiner its learner slot. */
+/** How long a member must be unreachable before a joiner at another address may take its name, or before a dead learner is removed. */
 export const goneAfterMs = 30_000;
-/** Checks that are further apart than this do not show that a member was unreachable in between. */
+/** The maximum time between two checks of an unreachable member. After a longer gap, its unreachable time starts again from 0. */
 const checkGapMsMax = 15_000;
 
 const failure = (status: number, error: string) => jsonResponse(status, { error });
@@ -37,7 +37,7 @@ const requestOf = ({ name, peerUrls }: Participant) => `${name} at ${peerUrls.jo
 interface RegistrarParts {
   readonly client: PeerClient;
   readonly auth: PeerAuth;
-  /** The name that this member recorded when it bootstrapped or joined. */
+  /** The cluster name that this member recorded when it bootstrapped or joined. */
   readonly clusterName: string | undefined;
 }
 
@@ -47,7 +47,7 @@ export class Registrar {
   readonly #client: PeerClient;
   readonly #auth: PeerAuth;
   readonly #clusterName: string | undefined;
-  /** The members to be replaced and the learners that were unreachable in every check, with the times of the first and last check. */
+  /** Map from the ID of a removal candidate to the times of the first and last consecutive checks that found it unreachable. */
   readonly #unreachable = new Map<bigint, { readonly sinceMs: number; readonly lastMs: number }>();
   #isBusy = false;
 
@@ -151,7 +151,7 @@ export class Registrar {
     return this.#formerSelf(joiner) && retry("another member has the same name or peer URL");
   }
 
-  /** Frees a learner's slot, if one has been unreachable for long enough. With `--join`, it joins again when it returns. */
+  /** Removes one learner that has been unreachable for `goneAfterMs`, to free its slot. With `--join`, it rejoins when it returns. */
   async #removeDeadLearner(learners: readonly ReadonlyMember[], joiner: Participant): Promise<void> {
     const { cluster } = this.#member;
 

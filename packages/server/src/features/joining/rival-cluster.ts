@@ -15,7 +15,7 @@ export interface RivalSearch {
   readonly voters: readonly Omit<Participant, "id">[];
   /** The ID of this server's cluster, and those that an operator has overruled. */
   readonly ignoredIds: readonly string[];
-  /** Set if this server bootstrapped alone from an empty disk. The other cluster then counts even without a quorum. */
+  /** Whether this server bootstrapped alone from an empty disk. If so, another cluster is a rival even if it has no quorum. */
   readonly isLoneBootstrap: boolean;
 }
 

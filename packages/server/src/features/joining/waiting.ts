@@ -49,7 +49,7 @@ export class Waiting {
   }
 }
 
-/** Returns a waiting server's response on its client and metrics URLs. It passes `/livez`, because a restart would not help. */
+/** Returns a waiting server's response on its client and metrics URLs. `/livez` succeeds, because a restart would not help. */
 export function waitingPage(waiting: WaitingReport | undefined, path: string): HttpResponse {
   if (path === "/livez") return { status: 200, headers: { "Content-Type": "text/plain" }, body: "ok\n" };
 

@@ -3,9 +3,10 @@
  * commit per server and round trip, not one per request.
  *
  * A batch with an unknown outcome is sent again under the same ID, which the database stores at most once, without the proposals
- * whose clients have given up. After `giveUpMs` it is abandoned: its requests have timed out by then, and it is applied if the tail finds it.
+ * whose clients have given up. After `giveUpMs` it is abandoned: its requests have timed out by then, but it is
+ * still applied if it turns up in the journal.
  *
- * Bound: records are refused while `batchBytesMax` are queued.
+ * The queue is bounded: records are refused while it holds `batchBytesMax` bytes or more.
  */
 import { waitMs } from "../../lib/wait.ts";
 import type { Submission } from "../../member/index.ts";
@@ -22,7 +23,7 @@ import {
 } from "./database.ts";
 
 const batchBytesMax = 4 * 1024 * 1024;
-/** Counted for every record, so that empty ones are bounded too. */
+/** The bytes that each record adds to the queue's size beyond its data, so that the number of empty records is bounded too. */
 const recordOverheadBytes = 64;
 const firstRetryMs = 10;
 const retryMsMax = 250;
@@ -38,7 +39,7 @@ export interface AppenderParts {
   readonly giveUpMs: number;
   /** Returns the last index that this server has read. */
   readIndex(): number;
-  /** Returns the database in which this server last verified its history. */
+  /** Returns the identity of the database instance in which this server last verified its history. */
   origin(): JournalOrigin | undefined;
   /** Returns whether the next batch must send a hint to the other servers. */
   sendsHint(): boolean;
@@ -50,16 +51,16 @@ export interface AppenderParts {
   onFatal(error: Error): void;
 }
 
-/** Records that were added together. With a `submission` they are its proposals, and share one kind and term. */
+/** Records that were added together. If `submission` is set, the records are its proposals, and share one kind and term. */
 interface Group {
   readonly records: readonly JournalRecord[];
   readonly submission?: Submission | undefined;
 }
 
-/** A batch that is being appended, with its source. */
+/** A batch that is being appended, with the groups of records from which it was built. */
 interface Batch {
   readonly groups: readonly Group[];
-  /** The version that was sent last. */
+  /** The request as it was last sent. A retry may leave out abandoned proposals. */
   request: AppendRequest;
 }
 
@@ -185,7 +186,7 @@ export class Appender {
     for (let retries = 0; ; retries++) {
       try {
         const result = await database.append({ ...batch.request, origin: origin() });
-        // The refusal of a retry proves nothing about the attempts before it.
+        // Propose again only if the first attempt was refused. If a retry is refused, an earlier attempt may still have been stored.
         if (result === "refused" && retries === 0)
           for (const group of batch.groups.toReversed()) group.submission?.repeat();
         return result;

@@ -15,9 +15,9 @@ import type { JournalLog } from "./journal-log.ts";
 import type { LiveServers } from "./live-servers.ts";
 import { readPosition } from "./position-record.ts";
 
-/** The number of appended bytes that counts like `snapshotCount` entries toward the next checkpoint. */
+/** The number of appended bytes that allows a checkpoint even if fewer than `snapshotCount` entries were appended. */
 const worthwhileBytes = 64 * 1024 * 1024;
-/** The database's space for a row and its index entries, counted for each entry in case it is a batch of its own. */
+/** The estimated overhead in bytes of a database row and its indexes. It is counted per entry, as each entry may be a batch of its own. */
 const rowBytes = 200;
 const retryMs = 5_000;
 const sweepEveryMs = 60_000;

@@ -32,12 +32,12 @@ export interface Checkpoint {
 export interface JournalHead extends JournalPosition, JournalTerm {
   readonly format: number;
   readonly clusterId: bigint;
-  /** Batches that end at or before this index may have been deleted. Never greater than the checkpoint's index. */
+  /** The index up to which batches may have been deleted. It is never greater than the checkpoint's index. */
   readonly trimmedIndex: number;
   readonly checkpoint: Checkpoint | undefined;
   /** The size of the batches that were appended since the last checkpoint was published. */
   readonly appendedBytes: number;
-  /** If set, no server may use the journal, and nothing can be appended. */
+  /** Why the journal was stopped. If it is set, no server may use the journal, and nothing can be appended. */
   readonly stopReason: string | undefined;
 }
 
@@ -50,7 +50,7 @@ export interface StoredBatch extends JournalPosition, JournalTerm {
 export interface JournalOrigin {
   /** Identifies the tables. Physical copies and standbys share it; a database that was loaded from a dump does not. */
   readonly tables: string;
-  /** Increases when a standby is promoted. */
+  /** The PostgreSQL timeline ID, which increases when a standby is promoted. */
   readonly timeline: number;
   /** When the database server started, in Unix milliseconds on its own clock. */
   readonly startedMs: number;
@@ -65,7 +65,7 @@ export interface AppendRequest {
   readonly sequence: number;
   readonly entryCount: number;
   readonly data: Uint8Array;
-  /** The SHA-256 of `data`. The new chain hash is the SHA-256 of the previous one followed by this. */
+  /** The SHA-256 of `data`. The new chain hash is the SHA-256 of the previous chain hash followed by this digest. */
   readonly digest: Uint8Array;
   /**
    * An index that the writer had read before its first attempt. The append is refused if the journal ends before it, or is trimmed
@@ -73,11 +73,11 @@ export interface AppendRequest {
    */
   readonly afterIndex: number;
   /**
-   * The database in which the writer has verified its history. If the append reaches another, it stores nothing and rejects with
-   * `JournalUnavailableError`. Undefined accepts any.
+   * The database in which the writer has verified its history. If the append reaches another database, it stores nothing and rejects with
+   * `JournalUnavailableError`. If undefined, any database is accepted.
    */
   readonly origin?: JournalOrigin | undefined;
-  /** Begins this term. The append is refused unless the current term is the one before it. */
+  /** The new term that this batch begins, if any. The append is refused unless the current term is the one before it. */
   readonly claim: JournalTerm | undefined;
   /** Whether to send a hint to the other servers. */
   readonly notifies: boolean;
@@ -89,9 +89,9 @@ export type AppendResult = Omit<StoredBatch, "data"> | "duplicate" | "refused";
 /** The head and the batches after an index, both as of one moment on the primary. */
 export interface JournalReading {
   readonly head: JournalHead;
-  /** Consecutive batches. They may end before the head, to bound the size of a reading. */
+  /** Consecutive batches. They may end before the head, to bound the size of the response. */
   readonly batches: readonly StoredBatch[];
-  /** Undefined if the database cannot identify itself. */
+  /** The database instance that served the read. Undefined if the database cannot identify itself. */
   readonly origin: JournalOrigin | undefined;
 }
 
@@ -104,7 +104,7 @@ export interface ServerRecord {
   readonly info: string;
 }
 
-/** Keeps a server's row alive for `ttlMs` on the database's clock. */
+/** A request that keeps a server's row alive for `ttlMs` on the database's clock. */
 export interface Heartbeat extends ServerRecord {
   readonly ttlMs: number;
   /** Whether to replace a row of another session. */
@@ -118,12 +118,12 @@ export interface CheckpointDraft {
   readonly id: number;
 }
 
-/** Makes a draft the journal's checkpoint. */
+/** The parameters of `publishCheckpoint`, which makes a draft the journal's checkpoint. */
 export interface CheckpointPublication {
   readonly checkpoint: Checkpoint;
   /** The new `trimmedIndex`, unless the current one is greater. */
   readonly trimmedIndex: number;
-  /** For a restore: the journal begins at the checkpoint with this chain hash, and its stop reason is cleared. */
+  /** The chain hash with which a restored journal begins at the checkpoint. Setting it also clears the journal's stop reason. */
   readonly initialHash?: Uint8Array;
 }
 
@@ -153,9 +153,9 @@ export interface JournalDatabase {
   beginCheckpoint(leader: Omit<CheckpointDraft, "id">): Promise<CheckpointDraft | undefined>;
   /** Stores a chunk. Returns false if the draft is no longer valid. */
   writeChunk(draft: CheckpointDraft, chunk: { readonly number: number; readonly data: Uint8Array }): Promise<boolean>;
-  /** Returns false, and changes nothing, if the draft is no longer valid. */
+  /** Makes a draft the journal's checkpoint. Returns false, and changes nothing, if the draft is no longer valid. */
   publishCheckpoint(draft: CheckpointDraft, publication: CheckpointPublication): Promise<boolean>;
-  /** Returns undefined if the chunk has been deleted, because there is a newer checkpoint. */
+  /** Returns one chunk of a checkpoint, or undefined if the chunk has been deleted because there is a newer checkpoint. */
   readChunk(checkpointId: number, number: number): Promise<Uint8Array | undefined>;
   /** Deletes the batches up to `trimmedIndex` and the chunks of older checkpoints, and lets their space be reused. */
   trim(): Promise<void>;

@@ -52,7 +52,7 @@ export function releaseIn(info: ServerInfo | undefined): PeerRelease | undefined
   return info && { version: info.version, isOurs: true, extensions: info.extensions };
 }
 
-/** Implements the cluster operations on a journal. `ClusterOperations` documents the members that it declares. */
+/** Implements the cluster operations on a journal. See `ClusterOperations` for the documentation of its methods and fields. */
 export class JournalCluster implements ClusterOperations {
   readonly changes = {
     add: noMembershipChange,
@@ -176,7 +176,7 @@ export class JournalCluster implements ClusterOperations {
     );
   }
 
-  /** Gets a lease's TTL from the leader. Its keys stay out of the journal: they are read locally, once all earlier entries are applied. */
+  /** Gets a lease's TTL from the leader. Its keys are read locally after earlier entries are applied, to keep them out of the journal. */
   async #timeToLive(id: bigint, { keys }: { readonly keys: boolean }) {
     const { core } = this.#parts;
     const { lessor } = core.state;

@@ -13,7 +13,7 @@ import type { JournalTerm } from "./database.ts";
 export class JournalLeader implements LeaderView {
   readonly #local: LocalState;
   #latest: JournalTerm;
-  /** This server must not lead in this term or an earlier one. */
+  /** The highest term that this server has given up. It may lead only in later terms. */
   #spentTerm: number;
   #isCurrent = false;
   #id = 0n;
@@ -50,13 +50,13 @@ export class JournalLeader implements LeaderView {
   /** Records a term from the journal. An earlier term than the latest is ignored. */
   observe({ term, holder }: JournalTerm): void {
     if (term <= this.#latest.term) return;
-    // Every term restarts its tasks, even under the same holder.
+    // Step down first if this server also holds the new term, so that the leader's tasks restart.
     if (this.isSelf && holder === this.#id) this.#set(0n);
     this.#latest = { term, holder };
     this.#update();
   }
 
-  /** Call it when this server has applied everything up to a journal head that it has just read. */
+  /** Marks this server as caught up. Call it when the server has applied everything up to a journal head that it has just read. */
   caughtUp(): void {
     this.#isCurrent = true;
     this.#update();

@@ -4,7 +4,7 @@
  *
  * While a large entry is applied in slices, later entries queue up, and messages and terms overtake them, as they do under Raft.
  *
- * The journal is polled on every tick. `PollSchedule` decides what makes that faster: hints or further polls.
+ * The journal is polled on every tick. Between ticks, `PollSchedule` chooses between hints and extra polls.
  */
 
 import { type Entry, EntryType, emptyConfState, noBytes, noNode, type ProposeResult } from "@etcd-ts/raft";
@@ -29,12 +29,12 @@ import { Tail, type VerifiedBatch } from "./tail.ts";
 import { WriteMonitor } from "./write-monitor.ts";
 
 const warningPauseMs = 5_000;
-/** The limit on bytes read while the store is busy. Reads continue up to it, because lease renewals and liveness depend on them. */
+/** The maximum number of bytes read while the store is busy. Reads do not stop sooner, because lease renewals and liveness need them. */
 const busyBytesMax = 16 * 1024 * 1024;
-/** The memory of an entry apart from its data. */
+/** The estimated memory use of an entry in bytes, apart from its data. */
 const entryOverheadBytes = 128;
 
-/** Entries that were read and are not all applied. */
+/** A group of entries that was read from the journal and is not fully applied yet. */
 interface Delivery {
   readonly entries: readonly Entry[];
   /** The journal position after the last entry. */
@@ -57,11 +57,11 @@ export interface JournalLogParts {
   readonly head: JournalHead;
   /** Returns the number of live servers, including this one. */
   serverCount(): number;
-  /** Receives a message from a server. The entries before it are applied, unless they wait for a large one. */
+  /** Receives a message from a server. Earlier entries have been applied, unless a large entry is holding them up. */
   onMessage(data: Uint8Array): void;
 }
 
-/** One server's view of the journal. `ReplicatedLog` documents the methods that it declares. */
+/** One server's view of the journal. See `ReplicatedLog` for the documentation of the methods that implement it. */
 export class JournalLog implements ReplicatedLog {
   readonly leader: JournalLeader;
   /** Resolves once a read has shown that the journal contains this server's history. */
@@ -71,7 +71,7 @@ export class JournalLog implements ReplicatedLog {
   readonly #tail: Tail;
   readonly #polls: PollSchedule;
   readonly #writes: WriteMonitor;
-  /** The first one is being applied. Empty between turns, unless the consumer is paused. */
+  /** The queue of deliveries to apply; the first is being applied. It is empty between event loop turns, unless the consumer is paused. */
   readonly #deliveries: Delivery[] = [];
   /** The stored position before the first delivery. */
   #positionBefore: JournalPosition;
@@ -80,9 +80,9 @@ export class JournalLog implements ReplicatedLog {
   #onVerified = (): void => {};
   #attached: LogConsumer | undefined;
   #head: JournalHead;
-  /** The server has caught up once it has applied this index: the head of its first read after it lost contact. */
+  /** The index that this server must apply to count as caught up: the head's index in the first read after startup or lost contact. */
   #catchUpIndex: number | undefined;
-  /** Every entry that has not been applied was committed after this time. */
+  /** A lower bound for the commit time of every entry that has not been applied yet. */
   #completeMs = Number.NEGATIVE_INFINITY;
   /** A head that has not been reached yet: every entry after `index` was committed after `timeMs`. */
   #milestone: { readonly index: number; readonly timeMs: number } | undefined;
@@ -371,7 +371,7 @@ export class JournalLog implements ReplicatedLog {
       // A login carries no time, so its token's TTL counts from the earliest moment at which it can have been committed.
       this.#parts.local.state.auth.tokens.backdate(committedAfterMs, apply);
     } finally {
-      // An entry could not be applied. The next start must read its batch again.
+      // If an entry could not be applied, reset the stored position, so that the next start reads its batch again.
       if (this.#consumer.appliedIndex() !== last.index && this.#consumer.paused?.() === undefined)
         this.#storePosition(this.#positionBefore);
     }

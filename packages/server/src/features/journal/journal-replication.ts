@@ -54,7 +54,7 @@ interface JournalParts extends JournalResources {
   readonly journal: JournalLog;
 }
 
-/** Returns the replication of a journal server. */
+/** Returns the function that creates the replication components of a journal server. */
 export function journalReplication(resources: JournalResources): CreateReplication {
   return (local) => {
     const inputs = { ...resources, local, metrics: declareJournalMetrics(local.ports.metrics) };
@@ -242,12 +242,12 @@ async function loadCheckpoint(parts: JournalParts): Promise<void> {
   core.requests.reads.release(index);
 }
 
-/** The size of the cache of token digests. Every request with a token needs that token's digest. */
+/** The maximum number of cached token digests. Every request with a token needs that token's digest. */
 const cachedDigestsMax = 10_000;
 
 /**
  * Returns the digests that keep simple tokens out of the journal's tables: a login's entry carries only the SHA-256 of the token's random
- * part. They are in use while every live server can check a token against one.
+ * part. Digests are used only while every live server supports them.
  */
 function createTokenDigests(openDigest: OpenDigest, servers: LiveServers): TokenDigests {
   const cache = new Map<string, string>();

@@ -20,14 +20,14 @@ const heartbeatsPerTtl = 8;
 /** The description that a server publishes in its database row, as JSON. A newer release may add fields. */
 export interface ServerInfo {
   readonly name: string;
-  /** The client URLs; undefined until the server has caught up. Until then it is not listed as a member. */
+  /** The client URLs; undefined until the server has caught up. Until then the server is not listed as a member. */
   readonly clientUrls?: readonly string[] | undefined;
-  /** Set while the server cannot lead: it is catching up, or its heartbeats work but its reads or its store do not. */
+  /** True while the server cannot lead: it is catching up, or its heartbeats work but its reads or its store do not. */
   readonly isBehind?: boolean;
   readonly version: string;
   /** The kinds of extension entries that the server can apply. */
   readonly extensions: readonly string[];
-  /** Set by releases that accept a token whose login was recorded as a digest. */
+  /** True in releases that accept a token whose login was recorded as a digest. */
   readonly knowsTokenDigests?: boolean;
   readonly appliedIndex: number;
   readonly revision: number;
@@ -52,7 +52,7 @@ export class LiveServers {
   #others = new Map<bigint, ServerInfo>();
   #clientUrls: readonly string[] | undefined;
   #announcementCount = 0;
-  /** When this process last replaced the row of another; undefined if the next heartbeat must do so. */
+  /** The time of this process's last heartbeat with `takesOver`; undefined if the next heartbeat must take over the row. */
   #tookOverMs: number | undefined;
   #isStopped = false;
   #timer: Timer | undefined;
@@ -88,7 +88,7 @@ export class LiveServers {
     this.#timer?.cancel();
   }
 
-  /** Stops the heartbeats, deletes this server's row and announces that. */
+  /** Stops the heartbeats, deletes this server's row, and announces that this server is leaving. */
   async leave(): Promise<void> {
     const { core, database, session, announce } = this.#parts;
     const { memberId } = core.local;
@@ -99,7 +99,7 @@ export class LiveServers {
     announce(new Uint8Array(0));
   }
 
-  /** Handles the announcement of a server: its description, or nothing if it is leaving. */
+  /** Handles an announcement from a server. `body` is its `ServerInfo` as JSON, or empty if the server is leaving. */
   onAnnouncement(from: bigint, body: Uint8Array): void {
     if (from === this.#parts.core.local.memberId) return;
     this.#announcementCount++;

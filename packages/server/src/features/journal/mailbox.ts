@@ -1,6 +1,6 @@
 /**
  * Requests from one server to another, sent as messages in the journal, because servers need not be able to reach each other. A
- * request and its response cost one commit each, shared with everything else in their batches. With big-endian integers:
+ * request and its response cost one commit each, shared with everything else in their batches. The format, with big-endian integers:
  *
  *   | 8 bytes to | 8 bytes from | 8 bytes request ID | 2 bytes status, 0 for a request | 1 byte length | method and path | body |
  *
@@ -75,7 +75,7 @@ export class Mailbox {
     for (const id of [...this.#pending.keys()]) this.#settle(id, new Error(reason));
   }
 
-  /** Handles a message from the journal. One that is addressed to another server is ignored. */
+  /** Handles a message from the journal. A message that is addressed to another server is ignored. */
   receive(data: Uint8Array): void {
     const { memberId, onRequest, onAnnouncement } = this.#parts;
     const view = new DataView(data.buffer, data.byteOffset, data.length);

@@ -1,15 +1,15 @@
 /**
  * Decides how a server learns of other servers' batches between its ticks, each of which reads the journal anyway.
  *
- * Among a few servers, every commit sends a hint. That costs the database one wake-up and one read per commit and server, so more
- * servers poll while the journal changes, at a rate that is the same in total for any number of them. A hint then only ends a quiet
- * period. Servers that receive no hints poll in the same way.
+ * With up to `hintedServersMax` servers, every commit sends a hint (a notification through the database). That costs the database
+ * one wake-up and one read per commit and server. So in a larger cluster, the servers poll while the journal changes, at a bounded
+ * total rate, and a hint is sent only after a quiet period. Servers that receive no hints poll in the same way.
  */
 import type { Clock, Timer } from "../../ports/index.ts";
 
 const hintedServersMax = 4;
 const pollMsMin = 5;
-/** The polls per second of all servers together. */
+/** The maximum number of polls per second by all servers together. */
 const pollsPerSecondMax = 2_000;
 /** How long after the last batch a server keeps polling. */
 const activeMs = 1_000;
@@ -35,7 +35,7 @@ export class PollSchedule {
     this.#parts = parts;
   }
 
-  /** Whether the next append must send a hint. The margin lets it commit before the other servers stop polling. */
+  /** Whether the next append must send a hint. Hints resume after half of `activeMs`, before the other servers stop polling. */
   get sendsHint(): boolean {
     const count = this.#parts.serverCount();
     return count > 1 && (count <= hintedServersMax || this.#quietMs > activeMs / 2);
@@ -45,13 +45,13 @@ export class PollSchedule {
     return this.#parts.clock.nowMs() - this.#changedMs;
   }
 
-  /** Call it when batches have been delivered. */
+  /** Records that the journal has changed. Call it when batches have been delivered. */
   onChanged(): void {
     this.#changedMs = this.#parts.clock.nowMs();
     this.onRead();
   }
 
-  /** Call it after each read. Schedules the next one, unless hints or ticks are enough. */
+  /** Schedules the next poll, unless hints or ticks are enough. Call it after each read. */
   onRead(): void {
     const { clock, hasHints, serverCount, poll } = this.#parts;
     const count = serverCount();

@@ -34,14 +34,14 @@ export function readPosition(backend: Pick<Backend, "get">): JournalPosition | u
   return { index, hash: new Uint8Array(value.subarray(8)) };
 }
 
-/** Stages a write of the origin of the batches being applied, unless it is stored already. */
+/** Stages a write of the database instance that the batches being applied came from, unless it is stored already. */
 export function writeOrigin(backend: Pick<Backend, "get" | "put">, origin: JournalOrigin | undefined): void {
   const value = new TextEncoder().encode(origin === undefined ? "" : JSON.stringify(origin));
   const stored = backend.get(buckets.meta, originKey);
   if (stored === undefined || !equalBytes(stored, value)) backend.put(buckets.meta, originKey.slice(), value);
 }
 
-/** Returns the origin of the last applied batch, or undefined if it is unknown. */
+/** Returns the database instance that the last applied batch came from, or undefined if it is unknown. */
 export function readOrigin(backend: Pick<Backend, "get">): JournalOrigin | undefined {
   const text = new TextDecoder().decode(backend.get(buckets.meta, originKey));
   return text.startsWith("{") ? (JSON.parse(text) as JournalOrigin) : undefined;

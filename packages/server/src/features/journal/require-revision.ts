@@ -1,6 +1,6 @@
 /**
- * Keeps a checkpoint from replacing a store with a higher revision. The hash chain cannot be verified across trimmed entries, but a lower
- * revision at a later index proves that the journal lacks writes that this server has applied.
+ * Keeps a checkpoint from replacing a store that has a higher revision. The hash chain cannot be verified across trimmed entries,
+ * but if the checkpoint has a lower revision at a later index, the journal lacks writes that this server has applied.
  */
 import { equalBytes } from "../../lib/bytes.ts";
 import { type BackendPair, buckets } from "../../ports/index.ts";

@@ -40,7 +40,7 @@ export async function restoreJournal(
   const { clusterId } = (await checkRestorable(database))!;
   const position = { index: readAppliedIndex(backend), hash: initialHash(openDigest, clusterId) };
 
-  // The members of a journal are its live servers.
+  // Delete the stored members, because the members of a journal are its live servers.
   for (const { key } of backend.slice(buckets.members, { start: new Uint8Array(0), limit: 1_000 }))
     backend.delete(buckets.members, key);
   writePosition(backend, position);

@@ -84,7 +84,7 @@ export async function startJournalServer<Created extends Member>(
       "last-index": head.index,
     });
 
-    // etcd's request IDs have only 16 bits of the member ID, too few for many servers. These start at 56 random bits.
+    // etcd's request IDs have only 16 bits of the member ID, too few for many servers, so start from 56 random bits.
     const ids = new RequestIds({ memberId: random.uint64(), wallMs: clock.wallMs() + random.below(2 ** 32) * 128 });
     member = create(
       { ports, options, identity, lock, state, ids, onFatal, onRemoved: () => {} },

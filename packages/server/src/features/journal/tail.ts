@@ -50,7 +50,7 @@ export interface TailParts {
   onFatal(error: Error): void;
 }
 
-/** The journal does not contain the history that this server has applied. */
+/** Thrown if the journal does not contain the history that this server has applied. */
 export class HistoryLostError extends Error {}
 
 /** Delivers the journal's batches after a position. Nothing is read until `poll` or `readHead` is called. */
@@ -59,7 +59,7 @@ export class Tail {
   #position: JournalPosition;
   #knownIndex: number;
   #origin: JournalOrigin | undefined;
-  /** The database of the last reading, verified or not. */
+  /** The database instance that served the last read, whether or not that read passed verification. */
   #readOrigin: JournalOrigin | undefined;
   #waiting: ((index: number) => void)[] = [];
   #isWanted = false;
@@ -102,7 +102,7 @@ export class Tail {
     this.poll();
   }
 
-  /** Delivers a batch that this server has just appended, without reading it back, if it is the next one. Otherwise reads. */
+  /** Delivers a batch that this server has just appended, without reading it back, if it is the next batch. Otherwise calls `poll`. */
   offer(batch: StoredBatch & { readonly digest: Uint8Array }): void {
     if (this.#isStopped) return;
     const hash = sha256(this.#parts.openDigest, this.#position.hash, batch.digest);
@@ -162,7 +162,7 @@ export class Tail {
     for (const done of waiting) done(head.index);
   }
 
-  /** Returns the batches of a reading that was requested at `from`. Throws unless they continue its chain. */
+  /** Decodes the batches that were read after the position `from`. Throws unless they continue the hash chain from that position. */
   #verify(from: JournalPosition, { head, batches }: JournalReading): VerifiedBatch[] {
     const { openDigest } = this.#parts;
     if (head.index < from.index) {
@@ -225,7 +225,7 @@ export class Tail {
     }
 
     const reason = `entries were lost or replaced, probably by a database failover or restore: server ${serverName} ${error.message}`;
-    // If this fails, the reason is set when this server is restarted.
+    // If setting the stop reason fails, this server tries again when it is restarted.
     await database.stopJournal(clusterId, reason).catch(() => {});
     onFatal(stoppedError(database.location, reason));
   }

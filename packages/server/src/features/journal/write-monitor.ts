@@ -13,11 +13,11 @@ const probesPerTimeout = 4;
 export interface WriteMonitorParts {
   readonly database: JournalDatabase;
   readonly clock: Clock;
-  /** Without a commit for this long, the server counts as unable to write. */
+  /** The time without a commit after which the server counts as unable to write. */
   readonly timeoutMs: number;
   isAppending(): boolean;
   appendEmptyEntry(): void;
-  /** Called when a commit is due. The promise resolves at the next one. */
+  /** Called when this server has not committed for a probe interval. `committed` resolves at its next commit. */
   onCommitDue(committed: Promise<void>): void;
   onUnavailable(error: JournalUnavailableError): void;
   onFatal(error: Error): void;

@@ -47,12 +47,12 @@ export class ClientStats {
     }
   };
 
-  /** A `LateBytesObserver`: counts the ranges of a transaction that also writes. */
+  /** A `LateBytesObserver`: counts the bytes that the Range operations of a writing transaction returned. */
   readonly countReadBytes = ({ client }: ClientRequest, responseBytes: number): void => {
     this.#countsOf(client).readBytes += responseBytes;
   };
 
-  /** Returns the busiest clients, with the given open watches, and the time that the counts cover. */
+  /** Returns the activity of the busiest clients, including their open `watches`, and the length of the period that the counts cover. */
   report(watches: Iterable<WatchHolder>): { windowMs: number; clients: Activity[] } {
     const nowMs = this.#clock.nowMs();
     this.#fold(Math.floor(nowMs / 1000));

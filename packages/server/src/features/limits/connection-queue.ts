@@ -3,7 +3,7 @@ import type { Clock } from "../../ports/index.ts";
 
 /** Time constant of the exponential decay of a connection's recorded execution time. */
 const decayMs = 10_000;
-/** A connection is light while its decayed execution time is below this threshold. */
+/** The decayed execution time below which a connection counts as light. */
 const lightMs = 20;
 const forgottenMs = 0.1;
 const sweepSizeMin = 1024;

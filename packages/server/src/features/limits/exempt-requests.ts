@@ -1,4 +1,4 @@
-/** Recognizes the reads and writes that rate limits let through: health probes, and requests that release something. */
+/** Recognizes the reads and writes that rate limits let through: health probes, and releases, such as deletes and unlocks. */
 import {
   DeleteRangeResponse,
   grpcCodes,
@@ -41,7 +41,7 @@ export function releasedNothing({ method }: ClientRequest, { code, response, htt
   return method === KV.Txn.path && !hasDeleted(TxnResponse.decode(response));
 }
 
-/** `etcdctl endpoint health` gets the key `health`, and kube-apiserver `/PREFIX/health` (`Probe` in its `storagebackend/factory/etcd3.go`). */
+/** Returns whether a Range is a health probe: `etcdctl endpoint health` reads the key `health`, and kube-apiserver `/PREFIX/health`. */
 function isProbe({ key, rangeEnd }: RangeRequest): boolean {
   return rangeEnd.length === 0 && /(^|\/)health$/.test(keyString(key.subarray(-"/health".length)));
 }

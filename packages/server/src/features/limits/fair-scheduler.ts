@@ -18,13 +18,13 @@ import { ConnectionQueue, RecentUse } from "./connection-queue.ts";
 
 const turnMs = 1;
 const scanShare = 0.25;
-/** The time that an I/O thread takes to encrypt and send a byte. */
+/** The estimated time in milliseconds that an I/O thread takes to encrypt and send one byte. */
 const threadMsPerByte = 1.5 / 2 ** 20;
 const burstMs = 100;
 const reserveMs = 4;
-/** The maximum debt that slow slices can incur. Slices are slow mainly when the host is short of CPU time. */
+/** The maximum amount by which slow slices can make `#creditMs` negative. Slices are slow mainly when the host is short of CPU time. */
 const debtMsMax = 10;
-/** Long reads stay throttled for this long after the last write. */
+/** How long after the last write long reads stay throttled. */
 const writeMemoryMs = 50;
 const queuedMax = 100_000;
 const queuedPerConnectionMax = 16_384;
@@ -98,7 +98,7 @@ export class FairScheduler {
     return this.#use.isLight(connection);
   }
 
-  /** Runs about a millisecond of work or less, now or in its turn. `work` must not throw. Throws if the queue is full. */
+  /** Runs a short read (about 1 ms or less) now, or queues it if `isSaturated`. `work` must not throw. Throws if the queue is full. */
   runShort(connection: string, work: () => void): void {
     if (this.isSaturated) {
       const queue = this.#shortReads;
@@ -160,7 +160,7 @@ export class FairScheduler {
     this.#creditMs = Math.min(burstMs, this.#creditMs + (startedMs - this.#creditedAtMs) * scanShare);
     this.#creditedAtMs = startedMs;
     if (this.#creditMs < reserveMs && isWriteInFlight?.() === true) return this.#pause(turnMs);
-    // The next call adds the credit earned during this slice.
+    // The next call of `#runSlice` adds the credit earned during this slice.
     const tookMs = this.#runNext(this.#slices);
     this.#creditMs -= tookMs;
     if (writeCount() !== this.#writeCount) this.#wroteAtMs = startedMs;

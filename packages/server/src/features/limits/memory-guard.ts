@@ -4,7 +4,7 @@
  * Budgets give each kind of buffer a fixed share of the limit (`memoryBudgets`). The owner of a buffer enforces its budget,
  * except for connections: the guard resets streams of those that hold the most.
  *
- * Measurement catches the rest. As resident memory grows, the guard releases mapped pages, collects garbage, delays large
+ * Measurement catches all other memory use. As resident memory grows, the guard releases mapped pages, collects garbage, delays large
  * requests (`high`), and finally delays all requests that need more memory (`critical`). If the pressure persists, waiting is of no
  * use, and they are rejected. Requests that free memory or keep the cluster alive are never delayed or rejected.
  */
@@ -24,18 +24,18 @@ const criticalShare = 0.82;
 const releaseShare = 0.85;
 /** Growth, as a fraction of the memory limit, that justifies another garbage collection or release of mapped pages. */
 const growthShare = 0.05;
-/** A full JavaScript heap counts as using this fraction of the memory limit. */
+/** The fraction of the memory limit that a full JavaScript heap is counted as. */
 const fullHeapShare = 0.9;
-/** The allocation rate that memory checks must keep up with. */
+/** The highest allocation rate that is assumed when the next memory check is scheduled. */
 const growthBytesPerMs = 2 * mebibyte;
 const checkMsMin = 10;
 const checkMsMax = 1_000;
-/** While load is shed, garbage collection takes at most 1/`collectRest` of the time. */
+/** The minimum pause between garbage collections under persistent pressure, as a multiple of the last collection's duration. */
 const collectRest = 50;
-/** While requests wait for memory, garbage collections are this many times their duration apart, and at least `urgentCollectMsMin`. */
+/** Like `collectRest`, for the time in which requests still wait for memory. The pause is at least `urgentCollectMsMin`. */
 const urgentCollectRest = 4;
 const urgentCollectMsMin = 100;
-/** After this long, memory pressure counts as persistent, and requests are rejected instead of delayed. */
+/** The time after which memory pressure counts as persistent, and requests are rejected instead of delayed. */
 const persistentMs = 10_000;
 /** The interval at which a waiting request is tried again. */
 const retryMs = 5;
@@ -80,7 +80,7 @@ export class MemoryGuard {
   #mappedFloorBytes = 0;
   #collectedMs = Number.NEGATIVE_INFINITY;
   #collectionTookMs = 0;
-  /** The last time at which there was room for a request of each size. */
+  /** For small and for large requests, the last time at which memory pressure allowed them to start. */
   readonly #roomMs = { small: 0, large: 0 };
   #warnAtMs = 0;
   #isChecking = false;
@@ -162,7 +162,7 @@ export class MemoryGuard {
     if (memory !== undefined && this.#uncheckedBytes > growthShare * memory.limitBytes) this.#check(memory);
   }
 
-  /** Like `allocated`, for work that took this long and may have allocated as fast as it could. */
+  /** Reports `ms` of work to `allocated`, on the assumption that the work allocated at the highest rate, `growthBytesPerMs`. */
   worked(ms: number): void {
     this.allocated(ms * growthBytesPerMs);
   }
@@ -213,7 +213,7 @@ export class MemoryGuard {
   #shedConnections({ bufferBytes }: MemoryUse): void {
     const { connectionBytes } = this.budgets;
     const tightBytes = this.#pressure === memoryPressures.none ? connectionBytes : connectionBytes / 4;
-    // Counting the buffers takes a pass over all streams.
+    // Return early if possible, because `shed` counts the buffers in a pass over all streams.
     if (bufferBytes <= tightBytes) return;
     for (const connections of this.#connections) {
       let count = connections.shed(connectionBytes);
@@ -258,7 +258,7 @@ export class MemoryGuard {
   }
 }
 
-/** Returns the used share of the memory limit or of the heap's limit, whichever is closer. */
+/** Returns the used share of the memory limit or of the heap's limit, whichever is higher. */
 function shareOf({ anonymousBytes, heapShare }: MemoryUse, { limitBytes }: ProcessMemory): number {
   return Math.max(anonymousBytes / limitBytes, heapShare * fullHeapShare);
 }

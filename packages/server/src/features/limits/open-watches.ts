@@ -7,10 +7,10 @@ export interface WatchHolder {
   readonly count: number;
 }
 
-/** Notified of the change in a client's number of watches. */
+/** A callback that receives the change in a client's number of open watches. */
 export type WatchListener = (client: Client, change: number) => void;
 
-/** The open watches of each stream or long poll. */
+/** Tracks the number of open watches of each stream or long poll. */
 export class OpenWatches {
   readonly #holders = new Map<object, WatchHolder>();
   readonly #onChange: WatchListener;

@@ -8,17 +8,17 @@ import { keyString } from "../../lib/key-string.ts";
 import { type Admission, type ClientRequest, type Delay, requestBytesOf, txnCostBytes } from "../../member/index.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
 
-/** Writes up to this size are counted at this size, which includes the overhead of their RPC. */
+/** The maximum size of a small write. Every small write is charged this many bytes, which covers the overhead of its RPC. */
 const smallBytes = 2048;
-/** Under high memory pressure, writes above this size wait. */
+/** The size above which a write counts as large. Large writes wait already under high memory pressure. */
 const largeBytes = 64 * 1024;
-/** The body of an HTTP request is also held as text, and in its decoded form. */
+/** The factor by which the size of an HTTP write is multiplied, because its body is also held as text and in decoded form. */
 const httpWeight = 3;
 /** The number of times a write is copied before it reaches the log and the store. */
 const copyCount = 6;
 const lanes = { small: "small writes", medium: "medium writes", large: "large writes" } as const;
 
-/** Adds the check that delays writes until they fit the memory limit. `proposals` are the member's pending ones. */
+/** Adds the check that delays writes until they fit the memory limit. `proposals` counts the member's pending proposals. */
 export function limitPendingWrites(
   admission: Admission,
   { memory, proposals }: { readonly memory: MemoryGuard; readonly proposals: { readonly count: number } },
@@ -53,7 +53,7 @@ class ProposalBudget {
     return this.#memory.queue.request({ lane, sizeBytes, attempt });
   };
 
-  /** A `RequestObserver`: returns the share of a finished write to the budget. */
+  /** A `RequestObserver`: releases the bytes that a finished write had reserved in the budget. */
   readonly observe = (request: ClientRequest): void => {
     if (this.#pending.size === 0) return;
     this.#pendingBytes -= this.#pending.get(request) ?? 0;

@@ -37,15 +37,15 @@ export interface RateLimiterParts {
 const rates = { writes: "writes", reads: "reads", readBytes: "read bytes", writeBytes: "written bytes" } as const;
 type Rate = keyof typeof rates;
 
-/** The maximum number of cached budgets. Beyond it the older half is dropped, which refills them. */
+/** The maximum number of cached budgets. Beyond it the older half is dropped, and their clients start again with full budgets. */
 const budgetsMax = 50_000;
-/** The response to a write counts as read bytes from this size on: a transaction can also read. */
+/** The minimum size at which the response to a write is charged as read bytes. A transaction that writes can also read. */
 const writeResponseBytesMin = 1024;
 /** The retry delay suggested after a rejected watch. It is fixed, because the time until a watch closes is unknown. */
 const watchRetryMs = 1_000;
-/** The allowance of a budget for probes, and separately for releases that release nothing. */
+/** The number of health probes per second that bypass a rate limit. Releases that release nothing have an equal, separate allowance. */
 const exemptPerSecond = 50;
-/** A response costs one more token of the allowance for each this many bytes. */
+/** The number of response bytes that cost an exempt request one more token of its allowance. */
 const exemptResponseBytes = 1024;
 
 /** Token buckets that refill at the limit's rates and hold one second's worth. */
@@ -114,7 +114,7 @@ export class RateLimiter {
   /** Recently used budgets, by `Match.key`. A budget moves from `#older` to `#recent` when it is used. */
   #recent = new Map<string, Budget>();
   #older = new Map<string, Budget>();
-  /** Derived from the rules as of `#changeCount`: the matches of each client, and the open watches by `Match.key`. */
+  /** A cache of the limits that match each client. Like `#watchCounts`, it is rebuilt when the rules' `changeCount` changes. */
   #matches = new WeakMap<Client, readonly Match[]>();
   readonly #watchCounts = new Map<string, number>();
   #changeCount = -1;
@@ -172,7 +172,7 @@ export class RateLimiter {
     if (isCharged && !request.isNested) this.chargeBytes(request, responseBytes);
   };
 
-  /** A `LateBytesObserver`: takes bytes from the client's budgets for reading. */
+  /** A `LateBytesObserver`: subtracts the size of a response from the client's read-byte budgets. */
   readonly chargeBytes = ({ client }: ClientRequest, responseBytes: number): void => {
     for (const match of this.#limitsOf(client)) {
       if (match.limit.readBytes === 0) continue;
@@ -201,7 +201,7 @@ export class RateLimiter {
     return budgets;
   }
 
-  /** Takes a token from every budget, or from none. */
+  /** Takes a token from every budget. If one budget is exhausted, takes none and returns the `Obstacle`. */
   #take(request: ClientRequest, budgets: readonly Budget[]): Obstacle | undefined {
     for (const budget of budgets) {
       const rate = budget.exhaustedFor(request);
@@ -304,7 +304,7 @@ export class RateLimiter {
   }
 }
 
-/** An HTTP request that asks to wait is a read too: some routes ignore the parameter and respond at once. */
+/** Returns whether a request is limited as a read. An HTTP watch is, because some routes ignore `wait` and respond at once. */
 function isRead({ kind, api }: ClientRequest): boolean {
   return kind === "read" || (kind === "watch" && api === "http");
 }

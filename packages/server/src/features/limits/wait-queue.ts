@@ -10,16 +10,16 @@ import type { Delay, Refusal } from "../../member/index.ts";
 import type { Clock, Timer } from "../../ports/index.ts";
 
 const waitMsMax = 15_000;
-/** A request waits for this share of the time until its deadline, so that the result or the refusal still reaches the client. */
+/** The maximum fraction of the time until its deadline that a request waits, so that the response still reaches the client in time. */
 const deadlineShare = 0.9;
-/** The first request of a lane is tried at least this often, because a limit can be raised or deleted. */
+/** The maximum time between two attempts to admit the first request of a lane, because a limit can be raised or deleted. */
 const retryMsMax = 250;
-/** The memory of a waiting call, without its message. */
+/** The estimated memory use of a waiting request in bytes, without its message. */
 const overheadBytes = 2048;
 
 /** The reason why a request cannot be admitted now. */
 export interface Obstacle {
-  /** The time for which the obstacle will last at least. */
+  /** The minimum time for which the obstacle will last. */
   readonly lastsMs: number;
   /** Counts the request as rejected, and returns the error for its client. */
   refuse(): Refusal;
@@ -80,7 +80,7 @@ export class WaitQueue {
     return this.#lanes.get(lane)?.bytes ?? 0;
   }
 
-  /** Returns undefined if the demand was met at once. Otherwise the caller must start the returned delay in the same turn. */
+  /** Takes the resource and returns undefined if it is free. Otherwise returns a `Delay`, which the caller must start in the same turn. */
   request(demand: Demand): Delay | undefined {
     const obstacle = this.#lanes.get(demand.lane)?.obstacle ?? demand.attempt(false);
     return obstacle && { start: (deadlineMs, done) => this.#add(demand, { obstacle, deadlineMs, done }) };

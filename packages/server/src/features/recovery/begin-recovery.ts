@@ -59,7 +59,7 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   if (fenced === false) return { refusal: "another member is using the witness" };
   if (fenced instanceof Error && (request?.isLossless === true || evidence?.isHolderRunning === true))
     return { refusal: `cannot fence the witness: ${fenced.message}` };
-  // The holder stops when its next check finds the fence.
+  // Wait for the member that holds the witness, which stops when its next check finds the fence.
   if (fenced === true && evidence?.isHolderRunning === true) await waitMs(clock, signOfLifeMs);
 
   const isFenceDue = witness instanceof Error || fenced instanceof Error;
@@ -70,7 +70,7 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   return { loss: "none", isFenceDue };
 }
 
-/** Keeps trying to fence a witness that was unreachable, until that succeeds or the member stops. Never rejects for a store's failure. */
+/** Keeps trying to fence a witness that was unreachable, until that succeeds or the member stops. Retries after store errors. */
 export async function fenceLater(
   ports: RecoveryPorts,
   { survivor, lifetime }: { readonly survivor: Survivor; readonly lifetime: { readonly isOver: boolean } },

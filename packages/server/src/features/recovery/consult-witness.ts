@@ -6,7 +6,7 @@ import { type MemberPorts, memberPaths } from "../../member/index.ts";
 import { type WitnessEvidence, WitnessFence, type WitnessOptions } from "../witness/index.ts";
 import type { Survivor } from "./survivor.ts";
 
-/** The time within which a running member renews its token and reads the record. It does both every 10 s. */
+/** The time within which a running member renews its token and reads the witness record. It does both every 10 s. */
 export const signOfLifeMs = 15_000;
 const pollMs = 1_000;
 
@@ -19,7 +19,8 @@ export interface RecoveryPorts extends Pick<MemberPorts, "disk" | "clock" | "ran
 export type WitnessFinding = (WitnessEvidence & { readonly isHolderRunning: boolean }) | Error;
 
 /**
- * Returns what the witness shows; undefined without one. It watches a holder for up to `signOfLifeMs`, unless `holderToken` gives that
+ * Returns the evidence in the witness, or undefined if there is no witness. If another member holds the witness, waits for up to
+ * `signOfLifeMs` to see whether that member renews its token. It does not wait if `holderToken` gives that
  * member's token from an earlier call.
  */
 export function consultWitness(

@@ -1,5 +1,5 @@
 /**
- * Decides from the evidence what a recovery can lose and whether it may proceed. The tool and the start use this one function.
+ * Decides from the evidence what a recovery can lose and whether it may proceed. Both `etcdutl` and a starting member use it.
  *
  * Invariant: the loss is `none` only with proof that the survivor was part of every commit quorum.
  */
@@ -13,9 +13,9 @@ export interface RecoveryPlan {
   /** The index and term of the last entry that is kept. */
   readonly index: number;
   readonly term: number;
-  /** No write up to this index is lost. A later leader may have replaced the entries after it. */
+  /** The last index known to be committed. No write up to it is lost. A later leader may have replaced later entries. */
   readonly commit: number;
-  /** Whether later writes were acknowledged. `likely`: the witness or the backup shows that the cluster made further progress. */
+  /** Whether acknowledged writes after `commit` are lost. `likely` means that the witness or the backup shows further progress. */
   readonly loss: "none" | "possible" | "likely";
   /** The report for the operator, in sentences. */
   readonly lines: readonly string[];
@@ -65,7 +65,7 @@ function lossOf(survivor: Survivor, { witness, backup }: Findings): RecoveryPlan
   if (witness?.mayLackCommits === true) return "likely";
   if (!survivor.isInEveryMajority || witness?.isCopy === true) return "possible";
 
-  // A leader commits with the earlier voters until it has applied their change. Only the entry that begins an epoch proves that it has.
+  // A leader commits with the earlier voters until it has applied their change. Only the start of a witness epoch proves it was applied.
   const areVotersInForce = survivor.membership.voters.length === 1 || (survivor.witness?.epoch ?? 0) !== 0;
   return areVotersInForce ? "none" : "possible";
 }

@@ -11,7 +11,7 @@ import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 /** An operator's request to recover from one state. IDs are hexadecimal. */
 export interface RecoveryRequest {
   /**
-   * The state for which the loss was reported to the operator. If undefined, the next start binds the request to the
+   * The `stateOf` text for which the loss was reported to the operator. If undefined, the next start binds the request to the
    * state that it finds.
    */
   readonly state?: string | undefined;
@@ -20,7 +20,7 @@ export interface RecoveryRequest {
   /** Whether the recovery was reported to the operator as lossless. */
   readonly isLossless?: boolean;
   readonly acceptsLoss?: boolean;
-  /** The token of the witness's holder, which had stopped renewing it. */
+  /** The last token of the member that holds the witness, if that member had stopped renewing its token. */
   readonly holderToken?: string | undefined;
 }
 
@@ -30,7 +30,7 @@ export interface Locations {
   readonly backupUrl?: string | undefined;
 }
 
-/** Returns the request, if there is one. A malformed one matches no state. Release 1.1 wrote an empty file. */
+/** Returns the stored request, if any. A malformed file gives a request that matches no state; an empty one (release 1.1) matches any. */
 export async function readRequest(disk: Disk, dataDir: string): Promise<RecoveryRequest | undefined> {
   const text = await readTextFile(disk, requestPath(dataDir));
   if (text === undefined) return undefined;

@@ -44,7 +44,7 @@ export class RecoveryTrigger {
     const obstacle = await this.#obstacle();
     if (obstacle !== undefined) return this.#discard(obstacle);
 
-    // Removed first: a request that is lost can be repeated, but one that takes effect twice splits the cluster.
+    // Remove the file first: a request that is lost can be repeated, but one that takes effect twice splits the cluster.
     await this.#remove();
     await writeRequest(disk, this.#directories.dataDir, { acceptsLoss: text.trim() === "accept-data-loss" });
   }

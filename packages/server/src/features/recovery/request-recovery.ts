@@ -47,7 +47,7 @@ export async function requestRecovery(ports: RequestPorts, options: RecoveryOpti
   const { request, ...result } = await prepare(ports, options);
   if (isDryRun) return result;
 
-  // The request comes first: after a crash in between, a repeated command must still have its effect.
+  // Write the request before spending the token, so that a repeated command still works after a crash between the two.
   if (request !== undefined) await writeRequest(disk, dataDir, request);
   // A refusal also uses up the token. Otherwise the command would take effect at some later start.
   if (once !== undefined) await spendToken(disk, { dataDir, once });

@@ -62,7 +62,7 @@ export class ArchiveFollower {
   #checkedMs = Number.NEGATIVE_INFINITY;
   #primary: PrimaryWatch | undefined;
   #refreshCount = 0;
-  /** Since when the entries after the replica's position have been unreadable. */
+  /** The time since which the entries after the replica's position have been unreadable. */
   #stuckSinceMs: number | undefined;
 
   constructor(parts: ArchiveFollowerParts) {
@@ -132,7 +132,7 @@ export class ArchiveFollower {
     return this.#parts.machine.record?.position?.index ?? 0;
   }
 
-  /** Copies what is new, and reports once a second. While the primary is idle, only its heartbeats are polled. */
+  /** Copies new entries, and proposes a status check about once a second. While the primary is idle, only its heartbeats are polled. */
   async #follow(primary: PrimaryWatch): Promise<void> {
     const { clock, propose, machine } = this.#parts;
     if (machine.refreshCount !== this.#refreshCount) primary.refresh();
@@ -162,7 +162,7 @@ export class ArchiveFollower {
     return checkpoints.filter(({ index, revision }) => index >= this.#index && revision >= revisionMin);
   }
 
-  /** Returns whether the replica has the whole timeline. If it stays short of the end, loads a newer checkpoint or throws. */
+  /** Returns whether the replica has the whole timeline. If it stays behind for `gapTimeoutMs`, loads a newer checkpoint or throws. */
   async #checkEnd(primary: PrimaryWatch, found: Error | undefined): Promise<boolean> {
     const { clock } = this.#parts;
     const { timeline } = primary;

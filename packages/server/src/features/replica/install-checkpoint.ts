@@ -21,7 +21,7 @@ import { readExtensionRecords } from "../../storage/bolt/index.ts";
 import { replicaExtension } from "./replica-machine.ts";
 import { clusterBuckets, partKey, primaryKey, stateKey } from "./replica-records.ts";
 
-/** The records in bucket "meta" that belong to a cluster's own log. */
+/** The keys in bucket "meta" that describe a cluster's own log, and so are not copied from the primary. */
 const ownMetaKeys = ["consistent_index", "term", "confState", "refusedChanges"].map((name) =>
   new TextEncoder().encode(name),
 );

@@ -18,15 +18,15 @@ import {
   whyNotDefault,
 } from "../backup/archive/index.ts";
 
-/** A primary's timestamp that is further ahead than this is treated as a wrong clock. */
+/** The maximum time by which a primary's timestamp may be ahead of the local clock. A later timestamp is ignored. */
 export const clockSkewMsMax = 5_000;
 
 /** How often a timeline is listed in full while its heartbeats are absent or overdue. */
 const blindListMs = 30_000;
 const lineageMsMax = 600_000;
-/** The longest pause between comparisons of the timelines while the replica's is not the default. */
+/** The maximum pause between comparisons of the timelines while the replica's timeline is not the default. */
 const doubtMsMax = 60_000;
-/** Upload intervals without a response to a notice, after which the primary counts as having left the timeline. */
+/** The number of upload intervals without a response to a notice, after which the primary counts as having left the timeline. */
 const responseIntervals = 3;
 
 /** The result of comparing the replica's timeline with the others. */
@@ -110,13 +110,13 @@ export class PrimaryWatch {
     return new ArchiveError(`entries ${index + 1} to ${archived} are missing from timeline ${this.timeline.path}`);
   }
 
-  /** Returns the timeline to change to, once it has a checkpoint and the primary has had time to object. */
+  /** Returns the timeline that continues this one after a key change, once it has a checkpoint and this one has certainly ended. */
   successor(): TimelineOverview | undefined {
     const { successor } = this.#verdict;
     return successor !== undefined && successor.checkpoints.length > 0 ? successor : undefined;
   }
 
-  /** Returns the report of a replica that has the entries up to `index`. Throws if the timeline is not the primary's. */
+  /** Returns the `ReplicaCheck` for a replica that has the entries up to `index`. Throws if the timeline is not the primary's. */
   check(index: number): replicapb.ReplicaCheck {
     if (this.#verdict.problem !== undefined) throw new ArchiveError(this.#verdict.problem);
 

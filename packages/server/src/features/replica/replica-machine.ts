@@ -107,7 +107,7 @@ export class ReplicaMachine implements ExtensionState {
   }
 
   #addPart(record: ReplicaRecord, { number, content }: replicapb.ReplicaPart): void {
-    // A load of which a part is missing is abandoned, so that it cannot be installed.
+    // If a part is missing, abandon the load, so that an incomplete checkpoint cannot be installed.
     if (record.loading === undefined || number !== record.partCount) return this.#store(this.#withoutParts(record));
     this.#state.backend.put(buckets.meta, partKey(number), Uint8Array.from(content));
     this.#store({ ...record, partCount: number + 1 });

@@ -16,7 +16,7 @@ import { type ReplicaMachine, replicaExtension } from "./replica-machine.ts";
 type Command = Partial<replicapb.ReplicaCommand>;
 
 const waitStepMs = 50;
-/** How long a promotion waits for the rest of the archive. */
+/** The maximum time that a promotion waits for the replica to apply the rest of the archive. */
 const drainTimeoutMs = 30_000;
 const healthRoutes: ReadonlySet<string> = new Set(["GET /health", "GET /readyz"]);
 
@@ -137,7 +137,7 @@ export class Replica implements Service {
     if (replica.record === undefined) throw etcdError("notReplica");
     if (!force) await this.#drained();
 
-    // Members that cannot apply the command may have joined since the promotion.
+    // Propose nothing if the replica is already promoted, because members that cannot apply the command may have joined since.
     if (replica.record.isPromoted) return;
 
     await this.#propose({ promote: true, bumpRevision }, { by }).catch((error: unknown) => {
@@ -217,7 +217,7 @@ export class Replica implements Service {
     );
   }
 
-  /** Refuses writes early; the state machine rejects whatever else would change data. An empty replica has no users yet, and rejects clients. */
+  /** Returns the refusal for a write, or for most requests until the first checkpoint is installed, as the replica has no users yet. */
   #refusalOf({ kind, method }: ClientRequest): Refusal | undefined {
     const refuse = ({ grpc, text }: EtcdError): Refusal => ({ code: grpc, message: text });
     if (kind === "write" || kind === "keepAlive") return refuse(etcdError("readOnlyReplica"));

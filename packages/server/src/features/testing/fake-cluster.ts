@@ -9,7 +9,7 @@ export type ClusterHost = HostOf<FullMember>;
 
 /** A cluster whose members have all optional features. */
 export class FakeCluster extends ClusterFixture<FullMember> {
-  /** Returns further ports for each member that starts. */
+  /** Returns additional ports, or replacements for the default ones, for each member that starts. */
   morePorts: () => Partial<FullMemberPorts> = () => ({});
 
   protected readonly startMember: StartMember<FullMember> = (ports, options, callbacks) =>

@@ -38,7 +38,7 @@ const instantClock: Clock = {
 export class MemoryArchive {
   readonly objects = new Map<string, Uint8Array>();
   readonly warnings: string[] = [];
-  /** The IDs of the keys that new clients have. */
+  /** The IDs of the encryption keys that `connect` gives to new clients. */
   keys: readonly string[] = [];
   /** The extensions that a restore applies. */
   extensions = extensions;

@@ -6,7 +6,7 @@ import { decodeWitnessRecord, type WitnessRecord } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
 import type { RecordStep } from "./witness-record.ts";
 
-/** Returns a step that does the same, but throws an `AssertionError` in place of a write that this member must never make. */
+/** Wraps `step` so that it throws an `AssertionError` if the record that it would write breaks an invariant. */
 export function checkedStep(step: RecordStep, memberId: bigint): RecordStep {
   return (payload) => {
     const next = step(payload);

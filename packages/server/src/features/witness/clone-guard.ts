@@ -15,10 +15,10 @@ interface Tokens {
   readonly next: string | undefined;
 }
 
-/** The maximum rounds of `renew`. It may need one to finish an interrupted renewal, one for its own, and one after a lost response. */
+/** The maximum number of rounds in `renew`. It may need one each for an interrupted renewal, the new token, and a lost response. */
 const roundsMax = 4;
 
-/** One member's token at one witness. */
+/** Renews and verifies one member's token in one witness store. */
 export class CloneGuard {
   readonly #place: WitnessPlace;
   readonly #name: string;

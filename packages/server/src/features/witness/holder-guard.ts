@@ -15,14 +15,17 @@ import { connectedVoters } from "./witness-peers.ts";
 import type { RecordStep } from "./witness-record.ts";
 
 const retryMs = 2_000;
-/** A majority must be able to elect a leader without the witness, so a restarted member waits only this long for it. */
+/** The timeout for reading the witness. It is short, because a majority must be able to elect a leader without the witness. */
 const readMsMax = 5_000;
 /** How long a read of the record remains valid as evidence for accepting a voter with a short log. */
 const clearanceMs = 5_000;
 /** The number of election timeouts within which any running voter will have campaigned. */
 const deferenceTimeouts = 3;
 
-/** `unread`: the first read is in progress. `unknown`: the witness has not responded. `outdated`: it holds the witness with old data. */
+/**
+ * The state of this member's data according to the witness. `unread`: the first read is in progress. `unknown`: the witness has
+ * not responded. `outdated`: this member holds the witness, but runs on an older copy of its data.
+ */
 type Standing = "unread" | "unknown" | "current" | "outdated";
 
 /** Screens the election messages that reach a member with a witness. */
@@ -35,7 +38,7 @@ export class HolderGuard {
   readonly #suspects = new Set<bigint>();
   #cleared = { ids: new Set<bigint>(), untilMs: 0 };
   #problem = "";
-  /** Until then, a member that has had no leader since its start leaves the election to a connected majority. */
+  /** The time until which a member that has had no leader since it started does not use the witness while a majority is connected. */
   #defersUntilMs: number;
   #dueMs = Number.NEGATIVE_INFINITY;
 
@@ -52,12 +55,12 @@ export class HolderGuard {
     return this.#member.leaderId === 0n ? this.#problem : "";
   }
 
-  /** Resolves with the step to apply for one of this member's own requests. It keeps an outdated holder from electing itself. */
+  /** Wraps `step` so that it throws if this member is an outdated holder. After a start, first waits for an ordinary election. */
   async screen(step: RecordStep): Promise<RecordStep> {
     const member = this.#member;
     const { clock } = member.ports;
 
-    // The witness cannot compare logs. A running voter can, and so notices a disk that was reverted since the last check.
+    // Prefer an ordinary election: unlike the witness, a voter compares logs, and so notices a disk reverted since the last check.
     const isMajorityConnected = () => 2 * (connectedVoters(member).length + 1) > member.membership.voters.length;
     while (clock.nowMs() < this.#defersUntilMs && member.leaderId === 0n && isMajorityConnected())
       await waitMs(clock, member.options.heartbeatMs);
@@ -122,7 +125,7 @@ export class HolderGuard {
     if (record !== undefined) this.#judgeSelf(record, { isCopy: found?.isCopy === true });
     else if (this.#standing === "unread") this.#standing = "unknown";
 
-    // Both of two voters had the epoch's entry, so a short log proves a loss. With more, a voter may merely lag.
+    // With two voters, both had the epoch's first entry, so a short log proves data loss. With more, a voter may merely lag.
     const known = record ?? (member.membership.voters.length > 2 ? (monitor.record ?? "free") : undefined);
     const isCleared = (id: bigint) =>
       known === "free" || (known !== undefined && !isFenced(known) && !this.#isHeldBy(known, id));

@@ -20,7 +20,7 @@ interface Target {
 export async function probeStore(place: WitnessPlace): Promise<void> {
   const name = objectName(place, "probe");
 
-  // All are awaited, because writes that are left running would disturb the next probe.
+  // Wait for all probes even if one fails, because writes that are left running would disturb the next probe.
   const results = await Promise.allSettled([
     probeObject({ place, name }, "If-None-Match"),
     probeObject({ place, name: `${name}-2` }, "an outdated If-Match"),
@@ -32,7 +32,7 @@ export async function probeStore(place: WitnessPlace): Promise<void> {
   if (error !== undefined) throw error;
 }
 
-/** Races writes whose condition is true, then tries one whose condition is false. */
+/** Sends concurrent writes whose condition is true, then one write whose condition is false. Throws if the store mishandles any. */
 async function probeObject(target: Target, falseCondition: "If-None-Match" | "an outdated If-Match"): Promise<void> {
   const { store } = target.place;
   const first = (await store.read(target.name)) ?? (await race(target, undefined));

@@ -1,6 +1,6 @@
 /**
  * Proves that the voters use one store, and not copies of it, each of which would grant its own vote. A member that has just replaced its
- * token asks the others to read it. One that reads anything else has another store.
+ * token asks the others to read it. A voter that reads anything else uses another store.
  *
  * Invariant: a member that has seen a difference requests nothing from the witness until that voter has read the same token again, or is
  * removed. The difference is kept in `member/witness-split`, because the voter may be unreachable after a restart:
@@ -24,14 +24,14 @@ export class StoreComparison {
   readonly #member: Member;
   readonly #place: WitnessPlace;
   readonly #path: string;
-  /** The hexadecimal IDs of the voters that read another token. */
+  /** The hexadecimal IDs of the voters whose store returned a different value for this member's token. */
   #differing = new Set<string>();
   #savedIds = "";
   /** The voters that responded in the last comparison. */
   #responded: readonly bigint[] = [];
   #isComparing = false;
 
-  /** Returns a comparison that knows the differences from before a restart. */
+  /** Creates a comparison, and loads the differing voters from `member/witness-split`. */
   static async open(member: Member, place: WitnessPlace): Promise<StoreComparison> {
     const comparison = new StoreComparison(member, place);
     const text = (await readTextFile(member.ports.disk, comparison.#path)) ?? "";

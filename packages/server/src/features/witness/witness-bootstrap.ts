@@ -4,12 +4,12 @@ import type { WitnessSetting } from "../../state/membership/index.ts";
 import { WitnessError } from "./witness-place.ts";
 
 const retryMs = 2_000;
-/** Followers try too, because the leader may lack the flag or the credentials. */
+/** The extra delay before a follower's attempt. Followers try too, because the leader may lack the flag or the credentials. */
 const followerDelayMs = 10_000;
 
 /** Tries to set one witness until the cluster has any. Every attempt uses the same ID, so failures leave at most one folder behind. */
 export class WitnessBootstrap {
-  /** Why the flag has not taken effect; empty once the cluster has had a witness. */
+  /** Why `--witness-url` has not taken effect; empty once the cluster has had a witness. */
   problem = "it has not been set yet";
   readonly #member: Member;
   readonly #setting: WitnessSetting;
@@ -39,7 +39,7 @@ export class WitnessBootstrap {
   #failed(error: Error): void {
     const { clock, log } = this.#member.ports;
     if (this.problem === "") return;
-    // A store with a race condition would eventually pass a repeated probe.
+    // Never retry an unsafe store, because a store with a race condition would eventually pass the probe.
     if (!(error instanceof WitnessError && error.failure === "unsafe")) this.#dueMs = clock.nowMs() + retryMs;
     if (error.message !== this.problem) log.warn("cannot set the witness of --witness-url", { error: error.message });
     this.problem = error.message;

@@ -1,5 +1,5 @@
 /**
- * One member's use of one witness. The record is updated only after the store has passed the probe in this process, and only while the
+ * A member's client for one witness. The record is updated only after the store has passed the probe in this process, and only while the
  * member's token shows that it is no clone.
  */
 import { assert } from "../../lib/assert.ts";
@@ -16,7 +16,7 @@ export class WitnessClient {
   readonly #record: WitnessRecord;
   readonly #guard: CloneGuard;
   #checking: Promise<Uint8Array> | undefined;
-  /** A store that failed the probe is never probed again, because one with a race condition sometimes passes. */
+  /** The result of `probeStore`. A store that failed is never probed again, because a store with a race condition sometimes passes. */
   #probe: "due" | "passed" | WitnessError = "due";
 
   /** `path` is the member's file for its token. */
@@ -33,7 +33,7 @@ export class WitnessClient {
 
   /**
    * Rehearses an update by reading the record and renewing the token, and calls `onRehearsed`. Then probes the store
-   * if that is due, and returns the record's payload. Overlapping calls share the run of the first.
+   * if that is due, and returns the record's payload. A call during a running check gets that check's result.
    */
   check(onRehearsed = () => {}): Promise<Uint8Array> {
     this.#checking ??= this.#check(onRehearsed).finally(() => {

@@ -20,7 +20,7 @@ import type { Timeline } from "./timeline.ts";
  */
 export type TimelineReason = "bootstrap" | "restore" | "promotion" | "forced" | "key change" | "divergence" | "fork";
 
-/** The last heartbeat and entry of a superseded timeline. If it has written beyond them, it no longer counts as ended. */
+/** The last heartbeat and entry of a superseded timeline. A timeline that grows beyond either is no longer superseded. */
 export interface TimelineEnd {
   readonly timeline: string;
   readonly beat: number;
@@ -30,7 +30,7 @@ export interface TimelineEnd {
 /** The part of a heartbeat that relates its timeline to the others. `lineage.ts` interprets it. */
 export interface TimelineHeader {
   readonly parent?: TimelineParent | undefined;
-  /** Undefined if the timeline began without heartbeats. */
+  /** Why the timeline was started. Undefined if the timeline began without heartbeats. */
   readonly reason?: TimelineReason | undefined;
   /** The timelines that this one replaces, unless they are still being written. */
   readonly supersedes: readonly TimelineEnd[];
@@ -44,33 +44,36 @@ export interface TimelineHeader {
 export interface Heartbeat {
   readonly number: number;
   readonly header: TimelineHeader;
-  /** Counts the heartbeats of the timeline's own cluster; a notice does not advance it. */
+  /** The number of heartbeats that the timeline's own cluster has written. Heartbeats with a `notice` are not counted. */
   readonly beat: number;
-  /** Set on a copy of the previous heartbeat by another writer, to make readers compare the timelines. It names a timeline that has just begun, or else this one. */
+  /**
+   * The path of a timeline that has just begun, or else of this timeline. Another cluster or an operator sets it on a copy of the
+   * previous heartbeat, to make readers compare the timelines again.
+   */
   readonly notice?: string | undefined;
-  /** Changes whenever a member starts to upload. */
+  /** An ID of the uploader's run, which changes whenever a member starts to upload. */
   readonly incarnation: string;
   /** The uploader's last entry, by which a member recognizes its own history. The fingerprint is empty if it is unknown. */
   readonly applied: { readonly index: number; readonly fingerprint: string };
-  /** Everything that was committed before `timeMs` is archived, and at or before `index`. */
+  /** How far the archive is complete: every entry committed before `timeMs` is archived, and has an index of at most `index`. */
   readonly complete: { readonly index: number; readonly timeMs: number };
-  /** The key that new objects are encrypted with; empty if they are not, and undefined if only an operator has written heartbeats. */
+  /** The ID of the key that encrypts new objects; empty without encryption, undefined if only an operator has written heartbeats. */
   readonly keyId: string | undefined;
   readonly intervalMs: number;
-  /** `writing` announces segments after a pause; `stopped` is a graceful shutdown. */
+  /** The state of the uploader. `writing` announces new segments after an idle period, and `stopped` a graceful shutdown. */
   readonly activity: "running" | "writing" | "stopped";
-  /** Changes when a checkpoint is added or pruned. */
+  /** A marker of the timeline's list of checkpoints, which changes when a checkpoint is added or pruned. */
   readonly checkpoints: string;
   /** Why a default restore would not give this timeline's state; empty if it would. */
   readonly problem: string;
 }
 
-/** After this many upload intervals without a segment, the next one is announced by a heartbeat. */
+/** The number of upload intervals without a segment after which a heartbeat announces the next segment. */
 export const quietIntervals = 10;
 
 const numberMax = 10 ** 12 - 1;
 const namePattern = /\/heartbeats\/(\d{8})\/(\d{4})\.heartbeat$/;
-/** The number of heartbeats that pruning leaves, and that a watcher reads in one poll. */
+/** The number of heartbeats that pruning leaves. It is also the maximum that a watcher reads in one poll. */
 const keptCount = 100;
 
 /** Returns the time between two heartbeats of an idle cluster: a minute with the default upload interval. */
@@ -88,7 +91,7 @@ function nameOf({ path }: Timeline, number: number): string {
   return `${path}/heartbeats/${digits.slice(0, 8)}/${digits.slice(8)}.heartbeat`;
 }
 
-/** Uploads a heartbeat. Of two with the same number, the later one stays. */
+/** Uploads a heartbeat. It overwrites an existing heartbeat with the same number. */
 export function writeHeartbeat(timeline: Timeline, heartbeat: Heartbeat): Promise<void> {
   return timeline.store.put(nameOf(timeline, heartbeat.number), encodeHeader(heartbeat));
 }
@@ -105,7 +108,7 @@ export async function newestHeartbeat({ store, path }: Timeline): Promise<Heartb
   return undefined;
 }
 
-/** Deletes all but the newest heartbeats up to `number`. */
+/** Deletes old heartbeats, and keeps the `keptCount` heartbeats that end with `number` and any later ones. */
 export async function pruneHeartbeats(timeline: Timeline, number: number): Promise<void> {
   if (number <= keptCount) return;
   const listing = { folder: `${timeline.path}/heartbeats/`, startAfter: nameOf(timeline, number - keptCount + 1) };
@@ -139,7 +142,7 @@ export class HeartbeatWatcher {
     return this.newest?.intervalMs ?? 1_000;
   }
 
-  /** Returns the heartbeats that others have written since the last call, oldest first. After a pause, only the newest. */
+  /** Returns the heartbeats that others have written since the last call, oldest first. After a long pause, returns only the newest. */
   async poll(): Promise<Heartbeat[]> {
     const nowMs = this.#clock.nowMs();
     const isContinuous = nowMs - this.#polledMs <= quietIntervals * this.#intervalMs + 1_000;

@@ -1,7 +1,7 @@
 /** The JSON header of segments and checkpoint manifests, which carries the version of the archive format. */
 import { ArchiveError } from "./archive-error.ts";
 
-/** Changes whenever the layout of an object changes, or the result of applying an archived entry does. */
+/** The version of the archive format. Increase it when the layout of an object or the result of applying an archived entry changes. */
 const format = 1;
 
 /** Encodes a header together with the format version. */

@@ -36,7 +36,7 @@ export interface TimelineOverview {
 /** How a timeline relates to the others. `undecided` is one of several current timelines. */
 export type TimelineStanding = "default" | "undecided" | "side branch" | "superseded";
 
-/** Timelines with these reasons may be drills. A promotion or a fork next to a running cluster needs an operator's decision. */
+/** The reasons that make a timeline a side branch if it begins while another cluster runs. In other cases, an operator decides. */
 const outlivable: readonly (TimelineReason | undefined)[] = [
   "bootstrap",
   "restore",
@@ -64,7 +64,7 @@ function standingAgainst(one: TimelineOverview, other: TimelineOverview): "side 
 
 function isOutlivable({ heartbeat }: TimelineOverview, by: TimelineOverview): boolean {
   const { reason, parent, supersedes: ended = [] } = heartbeat?.header ?? {};
-  // A current cluster that changes its key keeps its rank among the others. It loses only against a running copy of itself.
+  // If a current timeline is continued after a key change, the new timeline is a side branch only if its parent is still running.
   if (reason === "key change" && ended.length > 0) return by.timeline.path === parent?.timeline;
   return outlivable.includes(reason);
 }
@@ -137,7 +137,7 @@ export interface TimelineBeginning {
   readonly appliedIndex: number;
 }
 
-/** Returns the header for the first heartbeat of a timeline. The timeline may be among `all`, if it began without heartbeats. */
+/** Returns the header for the first heartbeat of a timeline. `all` may include that timeline, if it began without heartbeats. */
 export function headerOf(beginning: TimelineBeginning, all: readonly TimelineOverview[]): TimelineHeader {
   const { path, parent, reason, appliedIndex } = beginning;
   const own = all.find(({ timeline }) => timeline.path === path);

@@ -11,7 +11,7 @@ import type { Timeline } from "./timeline.ts";
 /** The point to restore. Without a revision, a time or an index it is the newest one. */
 export interface ArchiveTarget {
   readonly timeline?: string | undefined;
-  /** The last state that had this revision. Changes to users, leases and v2 keys do not increase the revision. */
+  /** The revision to restore, in the last state that had it. Changes to users, leases and v2 keys do not increase the revision. */
   readonly toRevision?: number | undefined;
   readonly toTimeMs?: number | undefined;
   /** The index of the last entry to apply. Unlike a revision or a time, it means the same state while the archive grows. */
@@ -23,7 +23,7 @@ export interface ArchiveTarget {
 /** The timeline that holds a target, and the checkpoints from which it can be reached. */
 export interface RestorePlan {
   readonly timeline: Timeline;
-  /** Newest first, and never empty. */
+  /** The checkpoints that precede the target, newest first. There is at least one. */
   readonly checkpoints: readonly CheckpointInfo[];
   readonly end: ArchivePoint;
   /** The time up to which the timeline is known to be complete. */
@@ -37,8 +37,9 @@ export interface RestorePlan {
 }
 
 /**
- * Finds a target. One that precedes the default timeline is looked for in its ancestors. Throws an `ArchiveError` that names the
- * oldest restorable point if the target is earlier.
+ * Returns the timeline and checkpoints from which to restore `target`. If the target precedes the default timeline, the ancestors
+ * of that timeline are searched. If the target is earlier still, throws an `ArchiveError` that names the
+ * oldest restorable point.
  */
 export async function locateTarget(store: ObjectStore, target: ArchiveTarget): Promise<RestorePlan> {
   const { cluster, toTimeMs, toRevision = Number.POSITIVE_INFINITY, toIndex = Number.POSITIVE_INFINITY } = target;
@@ -79,7 +80,7 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
   }
 }
 
-/** Returns whether retention has deleted a checkpoint since it was listed. It deletes manifests first, and the oldest first. */
+/** Returns whether retention has deleted a checkpoint since it was listed. Retention deletes manifests first, oldest first. */
 export async function isPruned(timeline: Timeline, checkpoint: CheckpointInfo): Promise<boolean> {
   const [oldest] = await timeline.checkpoints();
   return oldest !== undefined && oldest.name > checkpoint.name;

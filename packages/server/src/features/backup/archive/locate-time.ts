@@ -19,18 +19,18 @@ export interface TimeLocation {
   readonly checkpoints: readonly CheckpointInfo[];
   /** The entries up to this index precede the time, whatever their timestamps say. */
   readonly throughIndex: number;
-  /** Set if a wrong clock makes the result an estimate. */
+  /** A message for the operator, set if a wrong clock makes the result an estimate. */
   readonly warning: string | undefined;
 }
 
-/** A smaller backward step in time is the ordinary difference between the clocks of two members. */
+/** The largest backward step in time that counts as ordinary clock skew between two members, and causes no warning. */
 const skewMsMax = 1_000;
 
-/** Locates a time. It lists the segments around that time, or all of them if the checkpoints show that a clock was wrong. */
+/** Returns the part of a timeline that precedes `timeMs`. Lists only nearby segments, unless the checkpoints show a wrong clock. */
 export async function locateTime(overview: TimelineOverview, timeMs: number): Promise<TimeLocation> {
   const { timeline, checkpoints } = overview;
   let points = await pointsAround(overview, timeMs);
-  // A name has only the time of a segment's last entry. The target can lie in the next segment, or where the clock was stepped.
+  // A segment's name has only the time of its last entry, so download the segments at the target and at each clock step.
   const rough = cutAt(points, timeMs);
 
   const positions = [rough.count, ...rough.episodes.flatMap(({ first, last }) => [first, last + 1])];
@@ -94,7 +94,8 @@ export function cutAt(
 }
 
 /**
- * Explains a step back before position `at`. A clock that was ahead has jumped forward earlier, and one that is behind does so
+ * Returns the period of clock error that explains why `times[at]` is earlier than the time before it.
+ * A clock that was ahead has jumped forward earlier, and a clock that is behind jumps forward
  * later. If both jumps can be found, the explanation that leaves less time in doubt wins.
  */
 function episodeAt(times: readonly number[], { at, timeMs }: { at: number; timeMs: number }): ClockEpisode {

@@ -22,7 +22,7 @@ export interface CheckpointInfo extends ArchivePoint {
   readonly name: string;
 }
 
-/** A segment in a listing. The point is that of its last entry. */
+/** A segment in a listing. `index`, `revision` and `timeMs` describe its last entry. */
 export interface SegmentInfo extends ArchivePoint {
   readonly name: string;
   readonly firstIndex: number;

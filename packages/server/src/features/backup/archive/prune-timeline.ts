@@ -10,12 +10,12 @@ import { listObjects } from "./list-objects.ts";
 import { type CheckpointInfo, parseCheckpointName, partsFolder } from "./object-names.ts";
 import type { Timeline } from "./timeline.ts";
 
-/** An upload without a manifest that began this long ago has failed. */
+/** The age at which a checkpoint upload that still has no manifest is considered failed. */
 const uploadMsMax = 24 * 3_600_000;
 
 /** The retention window, and the uploads that are known to have failed. */
 export interface Pruning {
-  /** The wall clock, which may be wrong. */
+  /** The current wall-clock time, which may be wrong. */
   readonly nowMs: number;
   readonly retentionMs: number;
   readonly snapshotIntervalMs: number;
@@ -58,7 +58,8 @@ export async function pruneTimeline(timeline: Timeline, pruning: Pruning): Promi
 
 /**
  * Returns the checkpoints that are proven to be older than the retention window. A wall clock may have been wrong when it stamped
- * one, or be wrong now. So the time between two checkpoints counts for at most the snapshot interval, and one interval is held back.
+ * one, or be wrong now. So the time between two checkpoints counts for at most the snapshot interval, and one interval is
+ * subtracted from the resulting age as a safety margin.
  */
 function beforeWindow(checkpoints: readonly CheckpointInfo[], pruning: Pruning): CheckpointInfo[] {
   const { nowMs, retentionMs, snapshotIntervalMs, knownForMs } = pruning;
@@ -78,7 +79,7 @@ function beforeWindow(checkpoints: readonly CheckpointInfo[], pruning: Pruning):
 
 /**
  * Returns the timelines that may be deleted, in a safe order: superseded ones and side branches that ended at least `ageMs` before
- * both `nowMs` and the newest current timeline. One stays if a timeline that stays would become current without it.
+ * both `nowMs` and the newest current timeline. A timeline is kept if deleting it would make another timeline current.
  */
 export function obsoleteTimelines(
   all: readonly TimelineOverview[],

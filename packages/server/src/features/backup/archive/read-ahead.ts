@@ -6,7 +6,7 @@ export interface Started<Item, Result> {
   readonly result: Promise<Result>;
 }
 
-/** Yields the items in order, having started `read` for up to `count` more of them. */
+/** Yields the items in order, each with the promise of its `read`. Starts `read` for up to `count` items ahead of the consumer. */
 export async function* readAhead<Item, Result>(
   items: AsyncIterable<Item> | Iterable<Item>,
   { read, count }: { readonly read: (item: Item) => Promise<Result>; readonly count: number },

@@ -23,13 +23,13 @@ export interface Stamp {
 /** Links a segment to the one that it continues. */
 export interface SegmentLink {
   readonly name: string;
-  /** The `fingerprintOf` that segment's last entry. */
+  /** The fingerprint of the previous segment's last entry (see `fingerprintOf`). */
   readonly fingerprint: string;
 }
 
 /** The decoded content of a segment. It has at least one entry, and the last stamp is that of the last entry. */
 export interface Segment {
-  /** Undefined for the first segment of a timeline, and after a gap. */
+  /** The link to the preceding segment. Undefined for the first segment of a timeline, and after a gap. */
   readonly previous: SegmentLink | undefined;
   readonly entries: readonly Entry[];
   readonly stamps: readonly Stamp[];
@@ -42,7 +42,7 @@ interface SegmentHeader {
 }
 
 const lengthBytes = 4;
-/** The bytes that precede the data of an encoded entry. */
+/** The size in bytes of the type, term and length that precede the data of an encoded entry. */
 export const entryHeaderBytes = 13;
 
 /**

@@ -28,7 +28,7 @@ export interface EntryRun {
   readonly stamps: readonly Stamp[];
 }
 
-/** The last entry that a reader has. With its `fingerprintOf`, the reader also detects segments of a diverged history. */
+/** The last entry that a reader has. If `fingerprint` is set, the reader also detects segments of a diverged history. */
 export interface ReadPosition {
   readonly index: number;
   readonly fingerprint?: string | undefined;

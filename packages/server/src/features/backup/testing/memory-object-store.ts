@@ -9,7 +9,7 @@ export interface ObjectOperation {
   readonly name: string;
 }
 
-/** The key that each stored array counts as encrypted with. */
+/** Map from each stored array to the ID of the key that the store pretends to have encrypted it with. */
 const sealedWith = new WeakMap<Uint8Array, string>();
 
 /** Returns the ID of the key that a `MemoryObjectStore` stored these bytes with; undefined if they count as plain text. */
@@ -17,7 +17,7 @@ export function keyIdOfObject(bytes: Uint8Array): string | undefined {
   return sealedWith.get(bytes);
 }
 
-/** One client of the objects in a map, which several clients can share. */
+/** An `ObjectStore` backed by a map. Several instances can share one map, like clients of one bucket. */
 export class MemoryObjectStore implements ObjectStore {
   readonly url = "memory://archive";
   readonly objects: Map<string, Uint8Array>;

@@ -1,4 +1,4 @@
-/** The contract of `JournalDatabase`, which the fake and PostgreSQL both pass. */
+/** The contract tests of `JournalDatabase`, which run against both `MemoryJournal` and PostgreSQL. */
 import assert from "node:assert/strict";
 import type { OpenDigest } from "../../../ports/index.ts";
 import { sha256 } from "../batch.ts";
@@ -11,7 +11,7 @@ export interface JournalDatabaseSubject {
   connect(): JournalDatabase;
 }
 
-/** Above 2^63, which a signed column cannot hold as it is. */
+/** A cluster ID above 2^63, which does not fit a signed 64-bit column without conversion. */
 const clusterId = 0xfedcba9876543210n;
 const holder = 0x8000000000000001n;
 const firstHash = new Uint8Array(32).fill(7);

@@ -27,7 +27,7 @@ type Hint = Parameters<Parameters<JournalDatabase["onHint"]>[0]>[0];
 export interface JournalLink {
   /** Runs the operation at most once, at any time, and resolves with its result or rejects with `JournalUnavailableError`. */
   carry<T>(operation: () => T): Promise<T>;
-  /** Delivers a hint, or not. Absent for a server that has to poll. */
+  /** Delivers a hint by calling `deliver`, or drops it. Absent for a server that has to poll. */
   readonly carryHint?: ((deliver: () => void) => void) | undefined;
 }
 
@@ -42,9 +42,9 @@ export interface JournalTables {
 
 /** The database that all servers of a simulation share. */
 export class MemoryJournal {
-  /** Assign an earlier `structuredClone` of it to lose the tail, as a failover to an asynchronous standby does. */
+  /** The database's content. Assign an earlier `structuredClone` to simulate the lost commits of a failover to an asynchronous standby. */
   tables: JournalTables = { head: undefined, draftId: 0, batches: [], chunks: [], servers: [] };
-  /** Change it together with `tables` to put a copy or a standby of the database in its place. */
+  /** The database's identity. Change it together with `tables` to simulate a switch to a copy or a standby. */
   origin: Omit<JournalOrigin, "instance"> = { tables: "original", timeline: 1, startedMs: 0 };
   readonly #clock: { nowMs(): number };
   readonly #openDigest: OpenDigest;
@@ -55,7 +55,7 @@ export class MemoryJournal {
     this.#openDigest = openDigest;
   }
 
-  /** Returns the port for one server. */
+  /** Returns the `JournalDatabase` through which one server uses this database. */
   connect({ carry, carryHint }: JournalLink): JournalDatabase {
     let listener = (_hint: Hint): void => {};
     return {
