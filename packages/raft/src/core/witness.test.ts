@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { type ConfChange, ConfChangeType, decodeConfChange } from "../conf-change/index.ts";
 import { Group } from "../testing/group.ts";
 import { noBytes, Role } from "../types.ts";
+import { stepWitness } from "../witness-record.ts";
 
 const data = Uint8Array.of(1);
 
@@ -211,4 +212,21 @@ test("a witness does not count with an odd number of voters", () => {
   group.cut(1, 2);
   group.tickAll(50);
   assert.deepEqual(group.witnessRequests, []);
+});
+
+test("a leader that cannot release the witness, because another node has won it in the same term, makes way for a new term", () => {
+  const group = witnessed(2);
+  group.cut(2);
+  tickOnly(group, 1);
+  const { term } = group.node(1).basicStatus();
+
+  // Only a voter with a reverted disk can cause this: it votes twice in one term.
+  const rival = { type: "hold", from: 2n, epoch: 1, term, sequence: 1, supporters: [] } as const;
+  group.witness = stepWitness(noBytes, rival)!;
+  group.cut();
+  group.tickAll(100);
+
+  const leader = group.nodes.find((node) => node.basicStatus().role === Role.leader)!;
+  assert.ok(leader.basicStatus().term > term);
+  assert.equal(leader.witnessRole, "released");
 });

@@ -59,13 +59,18 @@ export function takeWitnessResponse(raft: Raft, sent: WitnessRequest, record: Wi
   if (witness === undefined || witness.awaited !== sent) return;
   witness.awaited = undefined;
   if (record !== undefined && isGranted(record, sent)) takeGrant(raft, witness, sent);
-  else if (record !== undefined && sent.type === "hold") {
+  else if (record !== undefined && (sent.type === "hold" || blocksRelease(record, sent))) {
     raft.config.logger?.warn(`${raft.id} stepped down at term ${raft.term}: the witness is at term ${record.term}`);
     becomeFollower(raft, raft.term, noNode);
   } else if (sent.type === "vote") {
     // A candidate asks once per term. It does not campaign while it waits, so retries could keep it from ever asking the voters again.
     witness.waitTicks = Number.POSITIVE_INFINITY;
   } else witness.waitTicks = Math.ceil(raft.config.electionTick / 2);
+}
+
+/** Returns whether another node has won the witness in the leader's term or later, so that only a leader of a new term can release it. */
+function blocksRelease(record: WitnessRecord, { type, from, epoch, term }: WitnessRequest): boolean {
+  return type === "release" && record.epoch === epoch && record.term >= term && record.writer !== from;
 }
 
 /** Removes the extra quorum requirement of an unapplied membership change. Call it when that change is applied. */
