@@ -7,7 +7,7 @@ import type { ExcuseCounts } from "../excuses.ts";
 import type { ProcessMutation } from "../process-mutation.ts";
 import { checkDoctor } from "./check-doctor.ts";
 import { heal, type IncidentName, incidents } from "./incidents.ts";
-import { type Features, OperationsWorld, RunFailedError } from "./operations-world.ts";
+import { type Features, historyOf, OperationsWorld, RunFailedError } from "./operations-world.ts";
 import { repair } from "./repair.ts";
 
 /** Overrides for what a seed would choose, and hooks for tests. */
@@ -68,6 +68,21 @@ async function run(world: OperationsWorld, script: readonly IncidentName[]): Pro
   heal(world);
   await repair(world);
   checkStrangers(world);
+  checkAgreement(world);
+}
+
+/** Complains unless the members of the repaired cluster have applied the same writes, apart from lag. No blind spot excuses that. */
+function checkAgreement(world: OperationsWorld): void {
+  const [leader] = world.leaders;
+  if (leader?.member === undefined) return;
+
+  const expected = historyOf(leader.member);
+  for (const { name, member } of world.machines) {
+    if (member?.leaderId !== leader.member.memberId) continue;
+
+    const isDifferent = historyOf(member).some((write, at) => at < expected.length && write !== expected[at]);
+    if (isDifferent) world.complain(`${name} follows ${leader.name}, but has applied other writes`);
+  }
 }
 
 function checkStrangers(world: OperationsWorld): void {

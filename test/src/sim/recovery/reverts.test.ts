@@ -116,3 +116,48 @@ test("a member without --join that returns as a cluster of its own stops when it
 
   await site.waits(follower, "second-cluster");
 });
+
+/** Returns a cluster whose stopped leader alone has the key `new`, in a term that the reverted follower has forgotten. */
+async function clusterWithForgottenTerm() {
+  const cluster = await RecoverySite.start({ joins: false });
+  const { site, leader, follower, second } = cluster;
+  site.stopAll();
+  const image = follower.volume.copy();
+
+  for (const machine of [leader, follower]) machine.start();
+  await site.until(() => site.world.leaders.length === 1);
+  await site.put(leader, "new");
+  const { term } = leader.member!;
+  site.stopAll();
+
+  follower.volume = image;
+  for (const machine of [follower, second]) machine.start();
+  await site.until(() => site.world.leaders.length === 1);
+  assert.equal(site.world.leaders[0]!.member!.term, term);
+  return cluster;
+}
+
+for (const when of ["in that term", "in a later term"]) {
+  test(`a member with entries from the first of two leaders of one term waits for an operator when it returns ${when}`, async () => {
+    const { site, leader, follower, second } = await clusterWithForgottenTerm();
+    for (let count = 0; count < 5; count++) await site.put(follower, "other");
+    if (when === "in a later term") {
+      for (const machine of [follower, second]) machine.crash();
+      await site.put(follower, "later");
+    }
+
+    leader.start();
+    await site.waits(leader, "diverged");
+    assert.match(await leader.volume.walText(), /new/);
+    await site.put(follower, "last");
+  });
+}
+
+test("a member with entries from the first of two leaders of one term waits once the second one sends it other entries", async () => {
+  const { site, leader, follower } = await clusterWithForgottenTerm();
+  leader.start();
+  await site.pass(1_000);
+
+  for (let count = 0; count < 5; count++) await site.put(follower, "other");
+  await site.waits(leader, "diverged");
+});

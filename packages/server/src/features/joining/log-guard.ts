@@ -6,6 +6,7 @@
  * - A member helps to elect no candidate, itself included, that lacks an entry which a peer has reported as committed.
  * - A member that has just started lets a connected voter with a later log win, if that takes at most three election timeouts.
  * - A member stops, and keeps its data, if a peer has gone on with a history that lacks one of its committed entries.
+ * - A member stops, and keeps its data, if it has entries from another leader of a term than its cluster has (`entry-samples.ts`).
  *
  * None of this costs an election: with intact disks, a candidate that lacks a committed entry cannot win anyway.
  */
@@ -13,6 +14,15 @@ import { type Entry, type MemoryStorage, type Message, MessageType } from "@etcd
 import type { Member, MessageFilter } from "../../member/index.ts";
 import type { LinkHeaders, PeerGuard } from "../../ports/index.ts";
 import { formatId, formatLineage } from "../../state/membership/index.ts";
+import {
+  contradicts,
+  type EntrySample,
+  formatSamples,
+  parseSamples,
+  sampleOf,
+  samplesMax,
+  samplesUpTo,
+} from "./entry-samples.ts";
 import { generationHeader } from "./generation-guard.ts";
 import {
   findConflict,
@@ -29,6 +39,7 @@ import type { Quarantine } from "./quarantine.ts";
 import { divergedQuarantine } from "./quarantine-causes.ts";
 
 const header = "x-etcd-log";
+const samplesHeader = "x-etcd-log-samples";
 
 /** How many election timeouts a starting member waits for voters that have neither connected nor refused a connection. */
 const listeningTimeouts = 0.5;
@@ -63,6 +74,8 @@ export class LogGuard implements PeerGuard, MessageFilter {
   readonly #forcedIndex: number;
   #commit: Position;
   #termStarts: readonly Position[];
+  /** The samples of the first two committed entries of each recent term, oldest first. */
+  #samples: readonly EntrySample[];
   #loggedIndex = 0;
 
   constructor(parts: LogGuardParts) {
@@ -75,13 +88,17 @@ export class LogGuard implements PeerGuard, MessageFilter {
     const stored = Math.max(raftLog.initialState().hardState.commit, member.appliedIndex, raftLog.firstIndex() - 1);
     this.#commit = positionAt(raftLog, Math.min(stored, raftLog.lastIndex()));
     this.#termStarts = termStartsUpTo(raftLog, this.#commit.index);
+    this.#samples = samplesUpTo(raftLog, this.#commit.index);
     member.events.entriesApplied.subscribe((entries) => this.#follow(entries));
   }
 
   headers(): Record<string, string> {
     if (this.#parts.member.appliedIndex < this.#forcedIndex) return {};
 
-    return { [header]: formatLogSummary({ end: this.#end(), commit: this.#commit, termStarts: this.#termStarts }) };
+    return {
+      [header]: formatLogSummary({ end: this.#end(), commit: this.#commit, termStarts: this.#termStarts }),
+      [samplesHeader]: formatSamples(this.#samples),
+    };
   }
 
   refusal(peerId: bigint, headers: LinkHeaders): string | undefined {
@@ -96,7 +113,7 @@ export class LogGuard implements PeerGuard, MessageFilter {
     }
 
     this.#peers.set(peerId, { firstEnd: this.#peers.get(peerId)?.firstEnd ?? summary.end, commit: summary.commit });
-    return this.#checkHistory(peerId, summary);
+    return this.#checkHistory(peerId, summary) ?? this.#checkSamples(peerId, { summary, text: headers[samplesHeader] });
   }
 
   /** Returns whether Raft may receive a message. A candidate repeats an election whose messages were dropped. */
@@ -106,7 +123,7 @@ export class LogGuard implements PeerGuard, MessageFilter {
       return this.#mayElect({ index: message.index, term: message.logTerm });
     if (type === MessageType.voteResp || type === MessageType.preVoteResp)
       return message.reject || this.#mayElect(this.#end());
-    return true;
+    return type !== MessageType.app || this.#agreesWith(message);
   }
 
   onGone(id: bigint): void {
@@ -159,6 +176,40 @@ export class LogGuard implements PeerGuard, MessageFilter {
     return "the two members have committed different entries";
   }
 
+  /** Of two members with entries from different leaders of one term, the one that has committed less stops. */
+  #checkSamples(
+    peerId: bigint,
+    { summary, text }: { summary: LogSummary; text: string | undefined },
+  ): string | undefined {
+    const conflict = parseSamples(text).find((sample) => contradicts(this.#parts.raftLog, sample));
+    if (conflict === undefined) return undefined;
+
+    if (isBehind(this.#commit, summary.commit)) this.#stopAsDiverged(peerId, conflict);
+    return "the two members have entries from different leaders of one term";
+  }
+
+  /** Returns false, and stops the member, if an append of its leader repeats a position of its log with another request. */
+  #agreesWith({ from, term, index, entries }: Message): boolean {
+    const { member, raftLog } = this.#parts;
+    const overlap = raftLog.lastIndex() - index;
+    if (overlap <= 0) return true;
+
+    // Raft itself ignores an earlier leader, and decides between two that run in one term.
+    const isRival = term === member.term && member.leaderId !== 0n && member.leaderId !== from;
+    if (term < member.term || isRival) return true;
+
+    const isDifferent = (entry: Entry) =>
+      raftLog.term(entry.index) === entry.term && contradicts(raftLog, sampleOf(entry));
+    const conflict = entries.slice(0, overlap).find(isDifferent);
+    if (conflict !== undefined) this.#stopAsDiverged(from, conflict);
+    return conflict === undefined;
+  }
+
+  #stopAsDiverged(peerId: bigint, { index, term }: Position): void {
+    const evidence = `member ${formatId(peerId)} has entry ${index} from another leader of term ${term} than this member`;
+    this.#parts.quarantine(divergedQuarantine(evidence));
+  }
+
   /** Records the start of each term, because compaction removes that information from the log. */
   #follow(entries: readonly Entry[]): void {
     const last = entries.at(-1);
@@ -169,7 +220,19 @@ export class LogGuard implements PeerGuard, MessageFilter {
       const starts = entries.filter(isStart).map(({ index, term }) => ({ index, term }));
       this.#termStarts = [...starts.reverse(), ...this.#termStarts].slice(0, termStartsMax);
     }
+    this.#sample(entries);
     this.#commit = { index: last.index, term: last.term };
+  }
+
+  /** Keeps the samples of those newly committed entries that are the first or second of a recent term. */
+  #sample(entries: readonly Entry[]): void {
+    const newestStart = this.#termStarts[0]?.index ?? 0;
+    if (this.#commit.index > newestStart) return;
+
+    const isSampled = ({ index }: Entry) =>
+      index > this.#commit.index &&
+      this.#termStarts.some((start) => index === start.index || index === start.index + 1);
+    this.#samples = [...this.#samples, ...entries.filter(isSampled).map(sampleOf)].slice(-samplesMax);
   }
 
   #end(): Position {
