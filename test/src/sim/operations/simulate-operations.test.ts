@@ -99,15 +99,6 @@ test("the operations model reports no violation when no bug is injected", async 
     assert.deepEqual((await simulateOperations(seed)).complaints, [], `seed ${seed}`);
 });
 
-test("after an outage of the archive, a follower that has installed a snapshot leaves the upload to others", async () => {
-  const log: string[] = [];
-  const { complaints } = await simulateOperations(875, { print: (line) => void log.push(line) });
-
-  assert.deepEqual(complaints, []);
-  assert.match(log.join("\n"), /backup resumed.*applied snapshot.*this member uploads the backup/s);
-  assert.doesNotMatch(log.join("\n"), /the backup has a gap/);
-});
-
 test("a seed always produces the same log", async () => {
   const logs: string[][] = [[], []];
   for (const log of logs)

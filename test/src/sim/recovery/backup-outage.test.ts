@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RecoverySite } from "./recovery-site.ts";
+
+test("after an outage of the archive, a leader that has caught up by a snapshot leaves the upload to a member with the entries", async () => {
+  const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
+  const { storage, machines } = site.world;
+  for (const { host } of machines) storage.cutOff.add(host);
+
+  site.isolate(follower);
+  await site.pass(10_000);
+  for (let count = 0; count < 60; count++) await site.put(leader, `key ${count}`);
+  site.isolate();
+  await site.logged(new RegExp(`${follower.name}@\\S+ applied snapshot`));
+
+  await site.finish(leader.member!.cluster.leadership.moveTo(follower.member!.memberId));
+  await site.put(follower, "last");
+  storage.heal();
+  await site.pass(30_000);
+
+  assert.doesNotMatch(site.log.join("\n"), /the backup has a gap/);
+  const restored = await storage.archive.restore({ toRevision: 10 });
+  assert.equal(restored.state.store.currentRevision, 10);
+  restored.close();
+});
