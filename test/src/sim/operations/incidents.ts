@@ -65,6 +65,7 @@ export const incidents = {
   forgetRequest,
   forgetRequestFile,
   interruptRecovery,
+  recoverOnImage,
   removeLiveMember,
   unmountBackup,
 } satisfies Record<string, Incident>;
@@ -305,6 +306,26 @@ async function interruptRecovery(world: OperationsWorld, survivor: Machine): Pro
   survivor.start();
   await world.until(() => disk.isOff, 5_000);
   survivor.crash({ isPowerCut: true });
+}
+
+/** All machines fail, and the operator recovers on an older image of one of them. Later its real disk turns up, and is mounted again. */
+async function recoverOnImage(world: OperationsWorld, machine: Machine): Promise<void> {
+  const image = machine.volume.copy();
+  await world.commits([machine], 8_000);
+  await world.pass(world.pick([0, 12_000]));
+
+  const realDisk = machine.volume;
+  if (!world.features.joins) machine.expectedExits.push(lostLog);
+  for (const each of world.machines) each.stop();
+  await revert(world, { machine, image });
+  await recoverQuorum(world, { machine });
+  machine.start();
+  await world.commits([machine], 8_000);
+  heal(world);
+  await world.pass(world.pick([startMs, 12_000]));
+
+  await revert(world, { machine, image: realDisk });
+  await world.pass(startMs);
 }
 
 async function removeLiveMember(world: OperationsWorld, { member }: Machine): Promise<void> {

@@ -171,3 +171,42 @@ test("a reverted leader that restarts at once does not outvote its running follo
   await site.pass(5_000);
   assert.ok(follower.member?.isLeader && site.has(leader, "new"));
 });
+
+for (const [code, hasLaterWrite] of [
+  ["generation", true],
+  ["reverted", false],
+] as const) {
+  test(`after a recovery on an image of the witness holder, its real disk waits as ${code}, and never follows the new leader`, async () => {
+    const { site, leader, follower } = await RecoverySite.start({ ...pair, joins: true });
+    follower.stop();
+    await site.put(leader, "new");
+    const image = leader.volume.copy();
+    await site.pass(12_000);
+    if (hasLaterWrite) await site.put(leader, "last");
+    leader.stop();
+
+    const realDisk = leader.volume;
+    leader.volume = image;
+    await site.recover(leader);
+    await site.startAlone(leader);
+    follower.start();
+    await site.until(() => follower.member?.membership.generations.length === 1);
+
+    leader.replaceVolume(realDisk);
+    await site.waits(leader, code);
+    assert.equal((await realDisk.walText()).includes("last"), hasLaterWrite);
+  });
+}
+
+test("a recovery request is canceled if the backup has gained writes since its report", async () => {
+  const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
+  assert.equal((await site.recover(follower)).plan?.loss, "possible");
+  await site.put(leader, "new");
+  await site.pass(5_000);
+  site.stopAll();
+
+  follower.start();
+  await site.logged(/canceled the quorum recovery.*can now lose more writes/);
+  await site.startAll();
+  assert.ok(site.has(follower, "new"));
+});

@@ -8,6 +8,7 @@
 import { assert } from "../../lib/assert.ts";
 import {
   generationsOf,
+  hasWritesBeyond,
   type Identity,
   judgeRemoval,
   type Member,
@@ -15,10 +16,18 @@ import {
   type OwnHistory,
 } from "../../member/index.ts";
 import type { PeerGuard, PeerResponse } from "../../ports/index.ts";
-import { compareLineage, formatLineage, parseLineage } from "../../state/membership/index.ts";
+import {
+  compareLineage,
+  formatLineage,
+  type Generation,
+  generationName,
+  generationsBeyond,
+  parseLineage,
+} from "../../state/membership/index.ts";
 import { readSurvivor } from "../recovery/index.ts";
 import type { StatusResponse } from "./protocol.ts";
 import { type Quarantine, QuarantineError } from "./quarantine.ts";
+import { revertedQuarantine } from "./quarantine-causes.ts";
 import { respondToSurvivor } from "./recovery-peers.ts";
 
 /** The peer header that carries a member's generations. */
@@ -80,10 +89,13 @@ export class GenerationGuard implements PeerGuard {
     if (options.forceNewCluster === true && generationsOf(history).length > membership.generations.length)
       return "a quorum recovery is in progress";
 
-    // A removed member gets the usual response, from which it learns of this generation.
     const theirs = parseLineage(headers[generationHeader]);
-    if (theirs === undefined || membership.member(peerId) !== undefined || membership.isRemoved(peerId))
-      return undefined;
+    if (theirs === undefined) return undefined;
+    if (this.#hasOtherSurvivor(member, { history, peerId, theirs }))
+      return "a recovery ran on another copy of a member";
+
+    // A removed member gets the usual response, from which it learns of this generation.
+    if (membership.member(peerId) !== undefined || membership.isRemoved(peerId)) return undefined;
 
     const relation = compareLineage(theirs, membership.generations);
     return relation === "earlier" || relation === "rival" ? "generation mismatch" : undefined;
@@ -134,6 +146,24 @@ export class GenerationGuard implements PeerGuard {
     );
   }
 
+  /**
+   * Returns whether this member or the peer has the ID of a survivor, but not the data on which the recovery ran. Raft cannot notice that:
+   * both copies have continued one term, so their different entries have equal indexes and terms.
+   */
+  #hasOtherSurvivor(
+    { memberId }: Member,
+    { history, peerId, theirs }: { history: OwnHistory; peerId: bigint; theirs: readonly Generation[] },
+  ): boolean {
+    const ours = generationsOf(history);
+    const missed = generationsBeyond(theirs, ours);
+    const own = missed.find(({ survivorId }) => survivorId === memberId);
+    if (own === undefined) return generationsBeyond(ours, theirs).some(({ survivorId }) => survivorId === peerId);
+
+    // A recovery drill on a copy at another address must not stop the original.
+    if (!own.hasMoved) this.#quarantine(otherCopyRecovered(history, missed));
+    return true;
+  }
+
   #history(): OwnHistory | undefined {
     const member = this.#member;
     const storage = this.#storage;
@@ -142,12 +172,24 @@ export class GenerationGuard implements PeerGuard {
   }
 }
 
+/** Returns the quarantine of a data directory that has missed generations, one of which began on another copy of it. */
+function otherCopyRecovered(history: OwnHistory, missed: readonly Generation[]): Quarantine {
+  const [first] = missed;
+  assert(first !== undefined, "the generation of the other copy was missed");
+  const evidence = `a quorum recovery on another copy of this data directory has led to generation ${generationName(missed)}`;
+
+  // The recovery took its copy for the newest data, so what it has recorded about a loss says nothing about this one.
+  if (hasWritesBeyond(history, { ...first, loss: "unknown" }))
+    return leftBehind(`${evidence}, which lacks this copy's client writes after index ${first.commit}`);
+  return { ...revertedQuarantine(evidence), mayKeepData: false };
+}
+
 function leftBehind(reason: string): Quarantine {
   return {
     code: "generation",
     reason:
-      `${reason}; to keep this member's history instead, stop the recovered members, and add --keep-data to the command ` +
-      "if the waiting members are a majority, or else recover the quorum here (docs/disaster-recovery.md)",
+      `${reason}; to keep this member's history instead, stop the recovered members and move their data directories away, ` +
+      "then add --keep-data to the command if the waiting members are a majority, or else recover the quorum here (docs/disaster-recovery.md)",
     loses: "this member's writes after that index, which are set aside in its data directory",
     mayKeepData: true,
   };

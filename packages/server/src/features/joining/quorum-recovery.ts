@@ -200,7 +200,8 @@ export class QuorumRecovery {
     if ("refusal" in clearance) return clearance.refusal;
 
     const { loss, isFenceDue } = clearance;
-    this.#terms = { id, loss, keepsWholeLog: recovery.request !== undefined || loss === "none" };
+    const keepsWholeLog = recovery.request !== undefined || loss === "none";
+    this.#terms = { id, loss, keepsWholeLog, hasMoved: recovery.hasMoved };
     this.#unfenced = isFenceDue ? recovery.survivor : undefined;
     return undefined;
   }

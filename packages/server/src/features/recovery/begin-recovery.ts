@@ -9,7 +9,7 @@ import type { ObjectStore } from "../../ports/index.ts";
 import type { Generation } from "../../state/membership/index.ts";
 import { consultBackup } from "./consult-backup.ts";
 import { consultWitness, type RecoveryPorts, signOfLifeMs, withWitness } from "./consult-witness.ts";
-import { planRecovery } from "./plan-recovery.ts";
+import { lossLevels, planRecovery } from "./plan-recovery.ts";
 import type { RecoveryRequest } from "./recovery-files.ts";
 import type { Survivor } from "./survivor.ts";
 
@@ -51,13 +51,14 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   const plan = planRecovery(survivor, { witness, backup, acceptsLoss: acceptsLoss || isDrill });
   log.warn("planned a quorum recovery", { plan: plan.lines.join(" ") });
   if (plan.refusal !== undefined) return { refusal: plan.refusal };
-  if (request?.isLossless === true && plan.loss !== "none" && !acceptsLoss)
-    return { refusal: "it can now lose writes, unlike when it was requested: run etcdutl recover-quorum again" };
+  const isWorse = request?.loss !== undefined && lossLevels.indexOf(plan.loss) > lossLevels.indexOf(request.loss);
+  if (isWorse && !acceptsLoss)
+    return { refusal: "it can now lose more writes than when it was requested: run etcdutl recover-quorum again" };
 
   const mayFence = evidence !== undefined && !evidence.isCopy;
   const fenced = mayFence ? await withWitness(ports, survivor, (access) => access.fence(evidence)) : undefined;
   if (fenced === false) return { refusal: "another member is using the witness" };
-  if (fenced instanceof Error && (request?.isLossless === true || evidence?.isHolderRunning === true))
+  if (fenced instanceof Error && (request?.loss === "none" || evidence?.isHolderRunning === true))
     return { refusal: `cannot fence the witness: ${fenced.message}` };
   // Wait for the member that holds the witness, which stops when its next check finds the fence.
   if (fenced === true && evidence?.isHolderRunning === true) await waitMs(clock, signOfLifeMs);

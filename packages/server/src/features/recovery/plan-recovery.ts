@@ -8,6 +8,9 @@ import type { BackupFinding } from "./consult-backup.ts";
 import type { WitnessFinding } from "./consult-witness.ts";
 import type { Survivor } from "./survivor.ts";
 
+/** How certain it is that a recovery loses acknowledged writes, from best to worst. */
+export const lossLevels = ["none", "possible", "likely"] as const;
+
 /** The consequences of a recovery from one state. */
 export interface RecoveryPlan {
   /** The index and term of the last entry that is kept. */
@@ -16,7 +19,7 @@ export interface RecoveryPlan {
   /** The last index known to be committed. No write up to it is lost. A later leader may have replaced later entries. */
   readonly commit: number;
   /** Whether acknowledged writes after `commit` are lost. `likely` means that the witness or the backup shows further progress. */
-  readonly loss: "none" | "possible" | "likely";
+  readonly loss: (typeof lossLevels)[number];
   /** The report for the operator, in sentences. */
   readonly lines: readonly string[];
   /** Why the recovery must not happen; undefined if it may. */
@@ -90,7 +93,7 @@ function describeWitness(survivor: Survivor, witness: WitnessFinding): string {
 
   const other = `member ${nameOf(survivor, witness.record.writer)}`;
   const fate = witness.isCopy
-    ? "This data directory is an outdated copy, so the recovery does not fence the witness."
+    ? "This data directory is an outdated copy, so the recovery does not fence the witness. The newer data could still lead alone: keep it stopped."
     : "The recovery fences and drops the witness.";
   if (witness.rivalId !== undefined) return `fenced by a recovery on ${other}.`;
   if (witness.holder === undefined) return `no other member holds it. ${fate}`;

@@ -7,6 +7,7 @@
  */
 import { memberPaths } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
+import { lossLevels, type RecoveryPlan } from "./plan-recovery.ts";
 
 /** An operator's request to recover from one state. IDs are hexadecimal. */
 export interface RecoveryRequest {
@@ -17,8 +18,8 @@ export interface RecoveryRequest {
   readonly state?: string | undefined;
   /** The ID of the generation to begin, by which a start recognizes an interrupted recovery. */
   readonly generation?: string | undefined;
-  /** Whether the recovery was reported to the operator as lossless. */
-  readonly isLossless?: boolean;
+  /** The loss that was reported to the operator; undefined if there was no report. */
+  readonly loss?: RecoveryPlan["loss"] | undefined;
   readonly acceptsLoss?: boolean;
   /** The last token of the member that holds the witness, if that member had stopped renewing its token. */
   readonly holderToken?: string | undefined;
@@ -39,7 +40,7 @@ export async function readRequest(disk: Disk, dataDir: string): Promise<Recovery
   return {
     state: textOf(fields["state"]),
     generation: textOf(fields["generation"]),
-    isLossless: fields["isLossless"] === true,
+    loss: lossLevels.find((level) => level === fields["loss"]),
     acceptsLoss: fields["acceptsLoss"] === true,
     holderToken: textOf(fields["holderToken"]),
   };

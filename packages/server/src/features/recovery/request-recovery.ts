@@ -90,7 +90,7 @@ async function assess(
   const request = {
     state: stateOf(survivor),
     generation: formatId(ports.random.uint64() | 1n),
-    isLossless: plan.loss === "none",
+    loss: plan.loss,
     acceptsLoss,
     holderToken: witness instanceof Error || witness?.isHolderRunning ? undefined : witness?.holder?.token,
   };

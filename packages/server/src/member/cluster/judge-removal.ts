@@ -80,7 +80,7 @@ export function entriesAfter(raftLog: MemoryStorage, index: number): readonly En
 /** Returns whether a log has a client write that a generation lacks, or is compacted too far to rule that out. */
 export function hasWritesBeyond(
   { raftLog, appliedIndex }: Omit<OwnHistory, "membership">,
-  branch: Omit<Generation, "id">,
+  branch: Pick<Generation, "index" | "term" | "commit" | "loss">,
 ): boolean {
   // If both logs have an entry of the same term, they agree up to the earlier of the two. Otherwise, only up to the commit index.
   const overlap = Math.min(branch.index, raftLog.lastIndex());

@@ -137,13 +137,14 @@ function committedGroup(start: ForcedStart): CommittedGroup {
 }
 
 function newGeneration(start: ForcedStart, { commit: index }: CommittedGroup): ConfChange {
-  const { raftLog } = start.storage;
-  const { id, loss } = start.terms;
+  const { raftLog, identity } = start.storage;
+  const { id, loss, hasMoved = false } = start.terms;
   const term = raftLog.term(index);
   assert(typeof term === "number", "the branch point is in the log");
   assert(loss !== "none" || index === raftLog.lastIndex(), "a recovery without loss keeps the whole log");
 
-  return generationConfChange({ id, index, term, commit: Math.min(knownCommit(start), index), loss });
+  const commit = Math.min(knownCommit(start), index);
+  return generationConfChange({ id, index, term, commit, loss, survivorId: identity.memberId, hasMoved });
 }
 
 function follow(standings: Map<bigint, Standing>, { changes }: ConfChangeV2): void {

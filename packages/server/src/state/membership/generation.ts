@@ -22,9 +22,14 @@ export interface Generation {
   /** The last of those entries that the survivor knew to be committed. */
   readonly commit: number;
   readonly loss: GenerationLoss;
+  /** The ID of the member on whose data the recovery ran. */
+  readonly survivorId: bigint;
+  /** Whether the survivor ran at other peer URLs than before, as a copy does in a recovery drill. */
+  readonly hasMoved: boolean;
 }
 
-const pattern = /^([0-9a-f]{1,16})\.(\d{1,15})\.(\d{1,15})\.(\d{1,15})\.(none|unknown|accepted)$/;
+const pattern =
+  /^([0-9a-f]{1,16})\.(\d{1,15})\.(\d{1,15})\.(\d{1,15})\.(none|unknown|accepted)\.([0-9a-f]{1,16})(\.moved)?$/;
 const contextPattern = /^\{"generation":"([^"]*)"\}$/;
 /** The lineage of a cluster that was never recovered. */
 const initial = "initial";
@@ -32,17 +37,18 @@ const initial = "initial";
 const exchangedMax = 32;
 
 /** Returns the text of a generation, as it is stored and sent. */
-export function formatGeneration({ id, index, term, commit, loss }: Generation): string {
-  return [formatId(id), index, term, commit, loss].join(".");
+export function formatGeneration({ id, index, term, commit, loss, survivorId, hasMoved }: Generation): string {
+  return [formatId(id), index, term, commit, loss, formatId(survivorId), ...(hasMoved ? ["moved"] : [])].join(".");
 }
 
 /** Returns the generation in a text, or undefined if it is anything else. */
 export function parseGeneration(text: string): Generation | undefined {
-  const [, id, index, term, commit, loss] = pattern.exec(text) ?? [];
-  if (id === undefined) return undefined;
+  const [, id, index, term, commit, loss, survivor, moved] = pattern.exec(text) ?? [];
+  if (id === undefined || survivor === undefined) return undefined;
 
   const branch = { index: Number(index), term: Number(term), commit: Number(commit) };
-  return { id: parseId(id)!, ...branch, loss: loss as GenerationLoss };
+  const origin = { survivorId: parseId(survivor)!, hasMoved: moved !== undefined };
+  return { id: parseId(id)!, ...branch, loss: loss as GenerationLoss, ...origin };
 }
 
 /** Returns the text by which a member reports its generations to peers. */
@@ -72,6 +78,12 @@ export function compareLineage(
   if (peer.at(-1)?.id === own.at(-1)?.id) return "same";
   if (descendsFrom(own, peer)) return "earlier";
   return descendsFrom(peer, own) ? "later" : "rival";
+}
+
+/** Returns the generations of `lineage` after the last one that it shares with `other`. */
+export function generationsBeyond(lineage: readonly Generation[], other: readonly Generation[]): Generation[] {
+  const lastShared = lineage.findLastIndex(({ id }) => other.some((one) => one.id === id));
+  return lineage.slice(lastShared + 1);
 }
 
 function descendsFrom(lineage: readonly Generation[], ancestor: readonly Generation[]): boolean {

@@ -6,6 +6,7 @@ export {
   type Generation,
   generationConfChange,
   generationName,
+  generationsBeyond,
   parseGeneration,
   parseLineage,
 } from "./generation.ts";
