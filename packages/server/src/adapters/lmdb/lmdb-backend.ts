@@ -47,7 +47,7 @@ import { type StoreFileOptions, writeStoreFile } from "./write-store-file.ts";
 const everything: SliceRange = { start: new Uint8Array(0), limit: Number.POSITIVE_INFINITY };
 const scanSliceEntries = 1000;
 const checkRetryMs = 1000;
-/** A received store is compressed from this lower size on. If it were much larger than the leader's, it could exceed the quota. */
+/** File size from which a received store is compressed. It is low, because a store larger than the leader's could exceed the quota. */
 const receivedCompressionFromBytes = 32 * 1024 * 1024;
 
 /** The file sizes at which a store changes its behaviour; tests lower them. */
@@ -57,6 +57,7 @@ const defaultThresholds: StoreThresholds = { largeFromBytes: 64 * 1024 * 1024, c
 /** The backend in a directory of its own; `LmdbBackend.open` acquires it, `close` releases it. */
 export class LmdbBackend implements Backend {
   /**
+   * Number of bytes of the file that are exempt from the quota.
    * LMDB copies each changed page and keeps the old one for two more commits, so a nearly empty store has about twenty
    * pages. That matters only with quotas of a few pages, which people set to try the alarm.
    */
@@ -71,9 +72,9 @@ export class LmdbBackend implements Backend {
   readonly #thresholds: StoreThresholds;
   readonly #times: CommitTimes | undefined;
   #overlay = new BackendOverlay();
-  /** Open views; an environment stays open until its views are closed. */
+  /** One promise per open view, which resolves when the view is closed. An environment stays open until its views are closed. */
   readonly #views = new Set<Promise<void>>();
-  /** Replaced environments that stay open until their views are closed. */
+  /** One promise per replaced environment, which resolves when its views are closed and its files are removed. */
   readonly #retired = new Set<Promise<void>>();
   readonly #beforeCommit: (() => boolean | Promise<void>)[] = [];
   readonly #onCorruption: ((error: StoreCorruptionError) => void)[] = [];
@@ -82,17 +83,17 @@ export class LmdbBackend implements Backend {
   #environment: Environment;
   #reader: RecordReader;
   #corruption: StoreCorruptionError | undefined;
-  /** Set when a commit has failed, or it is unknown which generation a restart would open; nothing may be written then. */
+  /** The error that blocks all further commits: a commit failed, or it is unknown which generation a restart would open. */
   #failure: Error | undefined;
   #closed = false;
   #sizeBytes: number | undefined;
   #sizeInUseBytes: number | undefined;
   /** The end of the queue of defragmentations and replacements, which run one at a time. */
   #lastExchange = Promise.resolve();
-  /** Interrupts the defragmentations in that queue. */
+  /** Aborts the running defragmentation and all queued ones. */
   #interruption = new AbortController();
   #copy: OnlineCopy | undefined;
-  /** The rest of the verification of a large store, while it runs. */
+  /** The background check of a large store's overflow pages; undefined when none is running. */
   #check: { readonly done: Promise<void>; readonly stop: AbortController } | undefined;
 
   /** Opens the store in a directory, creating or migrating it as needed. Throws `StoreCorruptionError` when it is damaged. */
@@ -143,7 +144,7 @@ export class LmdbBackend implements Backend {
     return this.#overlay.stagedBytes;
   }
 
-  /** Cached between commits, because the quota check reads it for every request. */
+  /** The size of the data file. It is cached between commits, because the quota check reads it for every request. */
   get sizeBytes(): number {
     this.#sizeBytes ??= pageBytes * (statsOf(this.#environment.root).lastPageNumber + 1);
     return this.#sizeBytes;
@@ -254,7 +255,7 @@ export class LmdbBackend implements Backend {
     };
   }
 
-  /** Copies the records into a new file while commits go on. They wait only for the last few changes and the swap. */
+  /** Copies the records into a new file while commits continue. Commits wait only for the last few changes and the file swap. */
   defragment(): Promise<void> {
     const { signal } = this.#interruption;
     return this.#exchange(async () => {
@@ -323,7 +324,7 @@ export class LmdbBackend implements Backend {
     this.#interruption = new AbortController();
   }
 
-  /** Runs work that swaps in another file, after all earlier such work. Resolves when the old file is gone, unless a view reads it. */
+  /** Queues `work`, which replaces the data file. Resolves when `work` is done and, if no view is open, the old file is removed. */
   #exchange(work: () => Promise<void>): Promise<void> {
     const done = this.#lastExchange.then(async () => {
       await Promise.all(this.#retired);
@@ -335,7 +336,7 @@ export class LmdbBackend implements Backend {
     return done;
   }
 
-  /** Calls `write` to create the next generation and `swap` to activate it. Removes it if either fails. */
+  /** Calls `write` to create the next generation and `swap` to activate it. Removes the new directory if either fails. */
   async #withNextGeneration(
     write: (directory: string) => Promise<void>,
     swap: (environment: Environment, directory: string) => Promise<void>,
@@ -362,8 +363,8 @@ export class LmdbBackend implements Backend {
   }
 
   /**
-   * Makes a durable store the next generation, while commits wait; reads see it from `onSwapped` on. All that can fail for lack of space or
-   * descriptors comes before the rename.
+   * Renames a synced store to the next generation and switches reads to it, then calls `onSwapped`. The caller must block commits. Every
+   * step that can fail for lack of disk space or file descriptors comes before the rename.
    */
   async #swap(
     next: Environment,
@@ -390,7 +391,7 @@ export class LmdbBackend implements Backend {
     onSwapped?.();
   }
 
-  /** Closes and removes an environment once its views are closed. Commits do not wait for that, but the next exchange does. */
+  /** Closes and removes an environment once its views are closed. Commits do not wait for the removal, but the next `#exchange` does. */
   #retire(environment: Environment, path: string): void {
     const gone = Promise.all([...this.#views, this.#check?.done])
       .then(() => removeStore(path, () => environment.root.close()))

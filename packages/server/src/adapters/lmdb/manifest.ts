@@ -14,7 +14,7 @@ export type ChecksumSums = Record<Bucket, number>;
 /** The content of the manifest. */
 export interface Manifest {
   readonly sums: ChecksumSums;
-  /** Set while a commit is written in several transactions: records of bucket "key" from this key on do not count yet. */
+  /** The first key in bucket "key" that is not committed yet. Set only while a commit is written in several transactions. */
   readonly uncommittedFrom?: Uint8Array | undefined;
 }
 

@@ -17,11 +17,11 @@ import { buildStoreFile, StoreFileBuilder } from "./write-store-file.ts";
 const firstKey: Uint8Array = new Uint8Array(0);
 const copyOrder = [...allBuckets.filter((bucket) => bucket !== buckets.key), buckets.key];
 const slice = { limit: 500, bytesMax: 256 * 1024 } as const;
-/** After this much work the copy pauses for the same time, so it uses at most half of the event loop. */
+/** Working time after which the copy pauses for equally long, so that it uses at most half of the event loop's time. */
 const workMsMax = 3;
-/** Changed keys are copied in transactions of this size. */
+/** Approximate size of each transaction that copies changed keys. */
 const batchBytes = 1024 * 1024;
-/** Commits wait during the last round, which starts when this few keys are left, or after this many rounds. */
+/** Limits of `catchUp`: the last round, which blocks commits, starts when at most `keys` keys are left, or after `after` rounds. */
 const lastRound = { keys: 1000, after: 8 } as const;
 /** Extra disk space that the copy leaves free, because a commit that finds the disk full stops the member. It grows with the copy. */
 const headroom = { bytesMin: 8 * 1024 * 1024, bytesMax: 80 * 1024 * 1024 } as const;
@@ -31,11 +31,11 @@ export interface CopySource {
   /** Reads the latest commit of the store. */
   readonly reader: RecordReader;
   readonly compresses: boolean;
-  /** Makes the copy reject with the signal's reason. */
+  /** Aborts the copy, which then rejects with the signal's reason. */
   readonly signal: AbortSignal;
 }
 
-/** One copy. Call `writeFile`, `catchUp`, and then `copyChanges` while commits wait. */
+/** Copies a store that is in use. Call `writeFile`, then `catchUp`, and finally `copyChanges` with commits blocked. */
 export class OnlineCopy {
   readonly #source: CopySource;
   /** The next key to copy of each bucket that the cursor has reached; undefined once it has left the bucket. */
@@ -47,7 +47,7 @@ export class OnlineCopy {
     this.#source = source;
   }
 
-  /** Records the keys that a layer changed. Call it after each commit. */
+  /** Records which of the already copied keys a committed layer changed. Call it after each commit. */
   committed(layer: Layer): void {
     for (const [bucket, end] of this.#cursors) {
       const keys = this.#changed.get(bucket) ?? new SortedBytesMap();

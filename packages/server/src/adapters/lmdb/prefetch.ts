@@ -2,7 +2,7 @@
  * Decides when pages are loaded one by one, ahead of LMDB. For a fault in its memory map the kernel reads the whole readahead window, often
  * hundreds of KiB; a cached page causes none. Full scans need readahead, so it stays on, and two kinds of reads avoid it:
  *
- * - `ColdReads`: a list reads records from all over the file, and would transfer a hundred times its size if that exceeds the page cache.
+ * - `ColdReads`: a list reads records from all over the file, and would transfer a hundred times its size if the file is not cached.
  * - `LeafPrefetcher`: a scan of heads would transfer the bodies between them: 21 GB for 0.6 GB of leaves, with 5,000,000 values of 4 KiB.
  */
 import { totalmem } from "node:os";
@@ -13,16 +13,16 @@ import { type Environment, pagesOf, statsOf } from "./environment.ts";
 import { loadLeaves } from "./file/index.ts";
 import { bodyDatabases, pageBytes } from "./record-format.ts";
 
-/** A read slower than this is assumed to have waited for the disk. */
+/** Duration above which a read is assumed to have waited for the disk. */
 const slowMs = 0.1;
-/** Loading pages that are cached costs several times as much as the read, so it stops after this many fast reads. */
+/** Number of consecutive fast reads after which prefetching stops. Prefetching a cached page costs several times as much as the read. */
 const fastReadsMax = 32;
 const readsPerSizeCheck = 1024;
-/** With fewer body pages per head page, readahead wastes less than reading single pages costs. */
+/** Minimum ratio of body pages to head pages for prefetching leaves. Below it, the kernel's readahead is cheaper than single reads. */
 const bodyPagesPerHeadPageMin = 8;
 let memoryBytes: number | undefined;
 
-/** The store that is read. */
+/** The dependencies of `ColdReads`: a check of the file's size, and a clock. */
 export interface ColdReadsParts {
   /** Returns whether the file is too large for the page cache. */
   exceedsCache(): boolean;
@@ -35,7 +35,7 @@ export function exceedsCache(fileBytes: number): boolean {
   return fileBytes > memoryBytes / 2;
 }
 
-/** Times the reads of a large store, and decides when their pages are loaded first. */
+/** Times the reads of a large store, and decides when to prefetch the pages that a read needs. */
 export class ColdReads {
   readonly #parts: ColdReadsParts;
   #isLarge = false;
@@ -47,7 +47,7 @@ export class ColdReads {
     this.#parts = parts;
   }
 
-  /** Records the start of a read, and returns whether its pages should be loaded first. */
+  /** Records the start of a read, and returns whether its pages should be prefetched. */
   begin(): boolean {
     if (this.#reads++ % readsPerSizeCheck === 0) this.#isLarge = this.#parts.exceedsCache();
     if (!this.#isLarge) return false;
@@ -65,7 +65,7 @@ export class ColdReads {
 export class LeafPrefetcher {
   readonly #environment: Environment;
   readonly #bucket: Bucket;
-  /** The keys that need no further loading; without `end`, all from `start` on. */
+  /** The key range whose leaves need no more prefetching. An undefined `end` means the end of the bucket. */
   #loaded: { readonly start: Uint8Array; readonly end: Uint8Array | undefined } | undefined;
 
   constructor(environment: Environment, bucket: Bucket) {
@@ -73,13 +73,13 @@ export class LeafPrefetcher {
     this.#bucket = bucket;
   }
 
-  /** Announces a scan, or the next slice of one, from `start`. */
+  /** Loads the leaves from `start` on, unless they are loaded. Call it before a scan, and before each further slice of the scan. */
   begin(start: Uint8Array): void {
     if (this.#loaded === undefined || compareBytes(start, this.#loaded.start) < 0) this.#load(start);
     else this.reach(start);
   }
 
-  /** Announces each key that the scan visits. */
+  /** Loads more leaves if `key` is past the loaded range. Call it for each key that the scan visits. */
   reach(key: Uint8Array): void {
     const end = this.#loaded?.end;
     if (end !== undefined && compareBytes(key, end) >= 0) this.#load(key);

@@ -44,7 +44,7 @@ export class ReceivedStores {
       .map((name) => name.slice(prefix.length));
   }
 
-  /** Returns the directory of a store that LMDB may open; throws `StoreCorruptionError` when it is missing or damaged. */
+  /** Verifies a store, unless this process wrote it, and returns its directory. Throws `StoreCorruptionError` if verification fails. */
   verified(name: string): string {
     const directory = this.#pathOf(name);
     if (this.#written.delete(name)) return directory;

@@ -48,7 +48,7 @@ export function decodeOutline(head: Uint8Array, source: RecordSource): Uint8Arra
   return end === undefined ? undefined : head.subarray(outlinedHead.outline, end);
 }
 
-/** Returns whether a decoded value has a buffer of its own, so that it stays valid. */
+/** Returns whether a decoded value has a buffer of its own, so that the next read does not overwrite it. */
 export function isOwnBuffer(value: Uint8Array, head: Uint8Array): boolean {
   return value.buffer !== assembled.bytes.buffer && value.buffer !== head.buffer;
 }

@@ -8,7 +8,7 @@ import { checksumOf, headerBytes, layouts, outlinedHead, pageBytes, type StoredR
 const slabBytes = 64 * 1024;
 /** The maximum size of a key plus its value that LMDB stores in a leaf page, and not in overflow pages. */
 const inlineBytesMax = nodeBytesMax(pageBytes) - nodeHeadBytes;
-/** A record with a longer outline is not stored in an outlined layout. Only a key of about this length makes an outline so long. */
+/** Maximum size of an outline (a KeyValue without its value). A record with a larger outline uses the `whole` or `split` layout. */
 const outlineBytesMax = 1024;
 /** Protobuf tags of mvccpb.KeyValue: the key, the value, and the revisions and version between them. */
 const tags = { key: 0x0a, value: 0x2a, numbers: [0x10, 0x18, 0x20] } as const;
@@ -39,7 +39,7 @@ export class RecordEncoder {
     return { head, body: isWhole ? undefined : value.subarray(0, bodyBytes) };
   }
 
-  /** Returns undefined for a record that has no payload, or that is small and stays uncompressed. */
+  /** Encodes a KeyValue in an outlined layout. Returns undefined if it has no value, too long an outline, or is small and uncompressed. */
   #outlined(key: Uint8Array, value: Uint8Array): StoredRecord | undefined {
     const field = valueFieldOf(value);
     if (field === undefined || value.length - (field.end - field.start) > outlineBytesMax) return undefined;

@@ -18,7 +18,7 @@ import { updateCrc32c } from "../../storage/wal/index.ts";
 
 /** The page size of the data file, on every platform. */
 export const pageBytes = 4096;
-/** Bytes of the checksum and the layout, with which every head begins. */
+/** Size of the checksum plus the layout byte, with which every head begins. */
 export const headerBytes = 5;
 /** Offsets in the head of an outlined record. */
 export const outlinedHead = {
@@ -50,7 +50,7 @@ export interface StoredRecord {
   readonly body: Uint8Array | undefined;
 }
 
-/** Returns the checksum that a record must have. */
+/** Computes a record's CRC-32C from its bucket, key and value. */
 export function checksumOf(bucket: Bucket, key: Uint8Array, value: Uint8Array): number {
   const ofKey = updateCrc32c((nameChecksums[bucket] ^ key.length) >>> 0, key, 0, key.length);
   return updateCrc32c(ofKey, value, 0, value.length);
@@ -61,7 +61,7 @@ export function storedChecksum(head: Uint8Array): number {
   return uint32At(head, 0);
 }
 
-/** Returns a field of four bytes in a head. */
+/** Reads the little-endian 32-bit integer at offset `at` of a head. */
 export function uint32At(head: Uint8Array, at: number): number {
   return (head[at]! | (head[at + 1]! << 8) | (head[at + 2]! << 16) | (head[at + 3]! << 24)) >>> 0;
 }
@@ -71,7 +71,7 @@ export function omittedBytesOf(head: Uint8Array): number {
   return layoutOf(head)! >= layouts.outlined ? uint32At(head, outlinedHead.valueSize) : 0;
 }
 
-/** Returns the layout byte of a head; undefined when it is too short. */
+/** Returns the layout byte of a head; undefined when the head is too short. */
 export function layoutOf(head: Uint8Array): number | undefined {
   return head[headerBytes - 1];
 }

@@ -1,6 +1,6 @@
 /**
  * Reads committed records and verifies the checksum of each, so that a damaged record is never returned. Reads share buffers that the next
- * read overwrites: `peek` and the scans lend those, `get` and `slice` return copies.
+ * read overwrites: `peek` and the scans expose views of those buffers, whereas `get` and `slice` return copies.
  */
 import type { Transaction } from "lmdb";
 import { compareBytes, successor } from "../../lib/bytes.ts";
@@ -19,7 +19,7 @@ import {
   type StoredRecord,
 } from "./record-format.ts";
 
-/** Slabs are small because one value that stays referenced keeps its whole slab alive. */
+/** Size of a slab, the buffer that small copies share. It is small because one referenced value keeps its whole slab alive. */
 const slabBytes = 4 * 1024;
 const slabValueBytesMax = 1024;
 const firstKey = Uint8Array.of(0);
@@ -31,9 +31,9 @@ let slabUsed = 0;
 
 /** The transaction to read from, and the handler for corruption. */
 export interface RecordReaderOptions {
-  /** Absent: each read sees the latest commit. */
+  /** The read transaction to use. Without one, each read sees the latest commit. */
   readonly transaction?: Transaction;
-  /** Records of bucket "key" from this key on are hidden, because they belong to an unfinished commit. */
+  /** The first key in bucket "key" that belongs to an unfinished commit. It and all later keys are hidden. */
   readonly uncommittedFrom?: Uint8Array | undefined;
   /** Records that the store is corrupt, and returns the error to throw. */
   corrupt(reason: string): Error;
@@ -59,12 +59,12 @@ export class RecordReader {
     this.#uncommittedFrom = uncommittedFrom;
   }
 
-  /** Returns a value that the caller may keep. */
+  /** Returns the value of a key as a copy that the caller may keep. */
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
     return this.#read(bucket, key, true);
   }
 
-  /** Returns a value that the next read may overwrite. */
+  /** Returns the value of a key in a shared buffer, which the next read may overwrite. */
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
     return this.#read(bucket, key, false);
   }
@@ -86,7 +86,7 @@ export class RecordReader {
     return entries;
   }
 
-  /** Visits entries in key order; returns where the rest begins, or undefined at the end. */
+  /** Visits entries in key order. Returns the key to resume from if a limit was reached, or undefined at the end of the range. */
   scan(bucket: Bucket, range: SliceRange, visit: VisitEntry): Uint8Array | undefined {
     const decode = range.omitsValues === true ? decodeOutline : decodeValue;
     const prefetcher = decode === decodeOutline && bucket === buckets.key ? this.#keyLeaves : undefined;
@@ -118,7 +118,7 @@ export class RecordReader {
     });
   }
 
-  /** Calls `read` for each head in a range. It must return a key that it has not overwritten, and the bytes to count toward `bytesMax`. */
+  /** Calls `read` for each head in a range. `read` must return a still valid key, and the bytes to count toward `bytesMax`. */
   #scanHeads(
     bucket: Bucket,
     { start, end: wantedEnd, limit, bytesMax }: SliceRange,

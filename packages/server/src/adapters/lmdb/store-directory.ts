@@ -29,7 +29,7 @@ const generationName = /^(?:format(\d+)|live|partial|incoming)\.(\d+)$/;
 /** The current store of a directory. */
 export interface PreparedStore {
   readonly generation: number;
-  /** The part of the verification that is still to be done. */
+  /** The check of a large store's overflow pages, which was deferred and which the caller must run. */
   readonly pendingCheck: OverflowCheck | undefined;
 }
 

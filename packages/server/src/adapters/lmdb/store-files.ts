@@ -33,7 +33,7 @@ export async function removeStore(directory: string, close?: () => Promise<void>
 async function shrink(path: string): Promise<void> {
   const file = await open(path, "r+");
   try {
-    // The meta pages stay, for LMDB's close.
+    // Never truncate the start of the file: LMDB still needs the meta pages when it closes.
     for (let { size } = await file.stat(); size > 2 * truncateBytes; size -= truncateBytes) {
       await file.truncate(size - truncateBytes);
     }

@@ -10,7 +10,7 @@ import { allBuckets, bodyDatabases, headerBytes, storedChecksum } from "./record
 
 /** Settings of the verification of a store file. */
 export interface VerifyOptions {
-  /** From this file size on, the overflow pages of bucket "key" are left to `pendingCheck`. */
+  /** File size from which the check of the overflow pages of bucket "key" is deferred, and returned as `pendingCheck`. */
   readonly largeFromBytes: number;
 }
 
@@ -29,7 +29,7 @@ export function verifyStore(file: string, { largeFromBytes }: VerifyOptions): Ve
       manifest = decodeManifest(value);
     });
     if (manifest === undefined) throw reader.corrupt("checksum mismatch in the manifest");
-    // Uncommitted records are deleted at once, so the check of their pages cannot be deferred.
+    // Uncommitted records are deleted as soon as the store opens, so the check of their pages cannot be deferred.
     const defers = statSync(file).size >= largeFromBytes && manifest.uncommittedFrom === undefined;
     const pendingCheck = defers ? reader.overflowCheck() : undefined;
     for (const bucket of allBuckets) {

@@ -20,8 +20,8 @@ const appendBytesMin = 512;
 /** The limit on appended records in one transaction. Queueing that many blocks the event loop for about 30 ms. */
 const appendedMax = { entries: 16_384, bytes: 8 * 1024 * 1024 } as const;
 /**
- * The entry limit of each further transaction. They run back to back for seconds, and a lease renewal needs several
- * event-loop turns between them.
+ * Maximum number of entries in each transaction after the first. These transactions run back to back for seconds, and a
+ * lease renewal needs several event-loop turns between them.
  */
 const furtherEntriesMax = 4096;
 const loadSliceMs = 5;
@@ -32,7 +32,7 @@ export interface WriteOptions {
   readonly times?: CommitTimes | undefined;
 }
 
-/** Resolves when the layer is durable; after a rejection none of it counts. No other write may be in flight. */
+/** Commits a layer and resolves when it is durable. After a rejection, no part of it is committed. No other write may be in flight. */
 export async function writeLayer(environment: Environment, layer: Layer, options: WriteOptions = {}): Promise<void> {
   if (layer.size === 0) return;
   const commit = (write: (transaction: Transaction) => void, uncommittedFrom?: Uint8Array) =>
@@ -72,7 +72,7 @@ export function onlyAppendsKeys(environment: Environment, layer: Layer): boolean
   return isAppending;
 }
 
-/** Removes the records of a commit that a crash interrupted, if there are any; durable when it returns. */
+/** Removes the records of a commit that a crash interrupted, if there are any. The removal is durable when the function returns. */
 export function removeUncommitted(environment: Environment): void {
   const heads = environment.databases.get(buckets.key)!;
   for (let from = manifestOf(environment).uncommittedFrom; from !== undefined; ) {
@@ -103,8 +103,8 @@ function firstAppendedKey(environment: Environment): Uint8Array {
 }
 
 /**
- * Reads the heads of bucket "key" that a commit deletes, in slices. The commit needs their checksums in one turn of the event loop, and
- * those of a compaction are old: thousands of them may have to come from the disk.
+ * Loads the heads of bucket "key" that a commit deletes into the page cache, and yields every few milliseconds. The commit reads all their
+ * checksums in one event-loop turn, and a compaction deletes old records, thousands of which may have to be read from disk.
  */
 async function loadReplacedHeads({ databases }: Environment, writes: Writes, end: Uint8Array): Promise<void> {
   const heads = databases.get(buckets.key)!;
@@ -186,8 +186,9 @@ class Transaction {
 }
 
 /**
+ * Returns the `append` option for an appended value of medium size, and otherwise undefined.
  * Without `append`, LMDB moves an entry out of a full page when it splits it, which wastes up to half of the page for large entries. With
- * it, lmdb allocates a promise for the put, which is not worthwhile for small entries.
+ * `append`, lmdb allocates a promise for the put, which is not worthwhile for small entries.
  */
 function putOptions(value: Uint8Array, isAppended: boolean): typeof append | undefined {
   return isAppended && value.length >= appendBytesMin && value.length < pageBytes / 2 ? append : undefined;

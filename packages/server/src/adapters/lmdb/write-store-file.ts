@@ -24,7 +24,7 @@ const lateBatchBytes = 4 * 1024 * 1024;
 
 /** Settings for writing a whole store. */
 export interface StoreFileOptions {
-  /** Records are compressed once the file has this size. */
+  /** File size from which further records are compressed. */
   readonly compressionFromBytes: number;
 }
 
@@ -39,7 +39,7 @@ export class StoreFileBuilder {
     this.#compressionFromBytes = options.compressionFromBytes;
   }
 
-  /** Adds a record and keeps its key. Returns false, with nothing changed, when the key is out of order; throws when it is too long. */
+  /** Adds a record, and retains the key's buffer. Returns false if the key is out of order, and throws if it is empty or too long. */
   add(bucket: Bucket, { key, value }: BackendEntry): boolean {
     checkKey(bucket, key);
     if (!this.pages.tree(bucket).accepts(key)) return false;
@@ -48,7 +48,7 @@ export class StoreFileBuilder {
     return true;
   }
 
-  /** Adds an encoded record and keeps its key, which must be in order. */
+  /** Adds an encoded record, and retains the key's buffer. The key must sort after all keys added to the bucket so far. */
   addStored(bucket: Bucket, key: Uint8Array, { head, body }: StoredRecord): void {
     this.pages.tree(bucket).add(key, head);
     if (body !== undefined) this.pages.tree(bodyDatabases[bucket]).add(key, body);

@@ -3,7 +3,7 @@
  * is rotated or closed. Anything else (standard output, a pipe, a device) is only written to.
  *
  * Another program may move, delete or truncate the file at any time. The path is checked before each write, so that lines go to the
- * current file, and after it: lines that a rotation may have missed are looked up in the rotated copy, and written again or counted.
+ * current file, and after each write. Lines that are missing from the rotated copy are written again, or else counted as lost.
  */
 import {
   closeSync,
@@ -26,7 +26,7 @@ import { WrittenTail } from "./written-tail.ts";
 const standardOutput = 1;
 const newline = 0x0a;
 const syncDelayMs = 1_000;
-/** The wait before a missing file is recreated. logrotate creates its own right after the rename, and would move ours aside. */
+/** The wait before a missing file is recreated. logrotate creates a new file right after its rename, and would move ours aside. */
 const creationDelayMs = 50;
 /** The time allowed for a compressor such as gzip to delete a rotated file, after it has read all of it. */
 const deletionDelayMs = 2_000;
@@ -35,7 +35,7 @@ const deletionDelayMs = 2_000;
 export interface AuditFileOptions extends Pick<RotatingFileOptions, "onFailure"> {
   readonly path: string;
   readonly rotation: LogRotation;
-  /** Called with the number of lines that a rotation by another program has, or may have, destroyed. */
+  /** Called with the number of lines that were lost, or may have been lost, when another program rotated the file. */
   readonly onLost?: (count: number) => void;
 }
 
@@ -43,7 +43,7 @@ export interface AuditFileOptions extends Pick<RotatingFileOptions, "onFailure">
 export class AuditFile implements AuditSink {
   failure: string | undefined;
   readonly #path: string;
-  /** Undefined unless the destination is a regular file that was given by path. */
+  /** Rotates the file by size. Undefined unless the destination is a regular file that was given by path. */
   readonly #rotating: RotatingFile | undefined;
   readonly #onFailure: (error: unknown) => void;
   readonly #onLost: (count: number) => void;
@@ -53,9 +53,9 @@ export class AuditFile implements AuditSink {
   #tail: WrittenTail | undefined;
   #missingSinceMs: number | undefined;
   #isClosing = false;
-  /** Set from a write until its fsync starts. */
+  /** The timer of the delayed fsync. It is set by a write, and cleared when the fsync starts. */
   #syncTimer: NodeJS.Timeout | undefined;
-  /** Serializes the fsyncs, the recoveries and the closing of descriptors, so that none is closed while it is in use. */
+  /** Serializes the fsyncs, the recoveries and the closing of descriptors, so that no descriptor is closed while it is in use. */
   #syncing: Promise<void> = Promise.resolve();
   #queue: Buffer[] = [];
   #queuedBytes = 0;
@@ -131,7 +131,7 @@ export class AuditFile implements AuditSink {
   #scheduleSync(): void {
     const sync = () => {
       this.#syncTimer = undefined;
-      // Notices a truncation that no write has followed, and writes what a recovery has left queued.
+      // Detect a truncation since the last write, and write any recovered lines that are still queued.
       this.retry();
       return this.#descriptor === undefined ? undefined : promisify(fsync)(this.#descriptor);
     };
@@ -139,7 +139,7 @@ export class AuditFile implements AuditSink {
   }
 
   #enqueue(lines: string): void {
-    // Not from Node's Buffer pool: while the destination fails, each queued line would keep a slab of it alive.
+    // Avoid Node's Buffer pool: while writes fail, each queued line would keep a whole slab of the pool alive.
     const bytes = Buffer.allocUnsafeSlow(Buffer.byteLength(lines));
     bytes.write(lines);
     this.#queue.push(bytes);
@@ -150,7 +150,7 @@ export class AuditFile implements AuditSink {
     const bytes = this.#queue[0]!;
     const count = writeSync(descriptor, bytes);
     if (this.#rotating !== undefined) this.#scheduleSync();
-    // A disk that fills up takes part of a line. Remove that part, because the rest may go to another file.
+    // When the disk fills up, a line may be written only in part. Remove that part, because the rest may go to another file.
     const isCut = count < bytes.length && this.#rotating !== undefined;
     const kept = isCut ? bytes.subarray(0, count).lastIndexOf(newline) + 1 : count;
     if (kept < count) ftruncateSync(descriptor, fstatSync(descriptor).size - (count - kept));
@@ -161,7 +161,7 @@ export class AuditFile implements AuditSink {
     if (isCut) throw new Error("no space left for the file");
   }
 
-  /** Switches to the file that is at the path now, and notices if ours was truncated. Throws while there is none to write to. */
+  /** Reopens the path if the file was replaced, and recovers lines if it was truncated. Throws if there is no file to write to yet. */
   #followPath(): void {
     const found = statSync(this.#path, { throwIfNoEntry: false });
     if (found === undefined) {
@@ -220,7 +220,7 @@ export class AuditFile implements AuditSink {
   }
 }
 
-/** Opens a file for appending, and ends a last line that a power failure has cut off. A regular file is also readable. */
+/** Opens a file for appending, and adds a newline if a power failure cut off the last line. A regular file is opened for reading too. */
 function openForLines(path: string): number {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found?.isFile() === false) return openSync(path, "a");
@@ -233,6 +233,6 @@ function openForLines(path: string): number {
 
 async function* filesOf(path: string): AsyncGenerator<AsyncIterable<string>> {
   yield piecesOf(path);
-  // Listed afterwards, so that a rotation meanwhile hides no file.
+  // List the rotated files only after the current file is read, so that a concurrent rotation cannot hide a file.
   for (const file of await rotatedFilesOf(path)) yield piecesOf(file);
 }

@@ -79,7 +79,7 @@ export class PinoLogger implements Logger {
   }
 }
 
-/** Returns the file and line that called a method of the logger, `server.js:12`. */
+/** Returns the file and line that called a method of the logger, such as `server.js:12`. */
 function callerOf(method: (message: string, fields?: LogFields) => void): string {
   const { stackTraceLimit } = Error;
   const place: { stack?: string } = {};

@@ -23,7 +23,7 @@ export async function rotatedFilesOf(path: string): Promise<string[]> {
       other.endsWith(extension) &&
       beforeExtension.test(other.slice(stem.length, other.length - extension.length)));
 
-  // While a file is being compressed it has both names, and only the plain one is complete.
+  // While a file is being compressed it exists with and without `.gz`, and only the plain file is complete.
   const plainNames = new Set((await readdir(folder)).map((one) => one.replace(/\.gz$/, "")));
   const files = await Promise.all(
     [...plainNames].filter(isRotated).map(async (one) => {
@@ -35,7 +35,7 @@ export async function rotatedFilesOf(path: string): Promise<string[]> {
   return files.sort((a, b) => b.changedMs - a.changedMs || (a.file < b.file ? 1 : -1)).map(({ file }) => file);
 }
 
-/** Yields a file, or else its compressed form, in pieces of whole lines. Yields nothing if neither exists. */
+/** Yields the text of the file at `path`, or else of `path.gz`, in chunks of whole lines. Yields nothing if neither exists. */
 export async function* piecesOf(path: string): AsyncGenerator<string> {
   const stream = await openText(path);
   if (stream === undefined) return;

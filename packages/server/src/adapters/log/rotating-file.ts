@@ -147,7 +147,7 @@ export class RotatingFile implements LogTarget {
   }
 }
 
-/** Creates a log file and its directory, unless it exists. Only its owner may read it, because a log names keys. */
+/** Creates a log file and its directory, unless the file exists. Only its owner may read it, because logs contain key names. */
 export function createLogFile(path: string): void {
   if (existsSync(path)) return;
 

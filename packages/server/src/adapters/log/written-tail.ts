@@ -7,9 +7,9 @@ import { piecesOf, rotatedFilesOf } from "./rotated-files.ts";
 
 const newline = 0x0a;
 const keptBytes = 2 * 1024 * 1024;
-/** A copy of the file is recognized by this many leading bytes, which include the time and the member of the first line. */
+/** Number of leading bytes that are compared to recognize a copy of the file. They include the first line's time and member. */
 const headBytes = 64;
-/** The number of rotated files that are searched for the copy. It is the newest one, unless further rotations have followed. */
+/** Maximum number of rotated files that are searched for the copy. The copy is the newest file, unless more rotations have followed. */
 const candidatesMax = 4;
 
 /** Describes the lines that a rotation has destroyed. */
@@ -20,7 +20,7 @@ export interface Loss {
   readonly lostCount: number;
 }
 
-/** The size, the first bytes and at least the last 2 MiB that this process wrote of one file. */
+/** Tracks one log file: its size, its first bytes, and the last 2 MiB or so of the lines that this process wrote to it. */
 export class WrittenTail {
   #sizeBytes: number;
   #head: Buffer;
@@ -38,7 +38,7 @@ export class WrittenTail {
     return this.#sizeBytes;
   }
 
-  /** Records whole lines that were appended to the file; copies them. */
+  /** Stores a copy of whole lines that were just appended to the file. */
   add(lines: Buffer): void {
     if (this.#sizeBytes === 0) this.#head = headOf(lines);
     this.#sizeBytes += lines.length;
@@ -49,7 +49,7 @@ export class WrittenTail {
     this.#length += added.copy(this.#buffer, this.#length);
   }
 
-  /** Compares with the rotated copy of the log at `path`, of which the first `safeBytes` are known to be complete. */
+  /** Returns the lines missing from the rotated copy of `path`. If no copy is found, all lines after offset `safeBytes` count as lost. */
   async lossIn(path: string, safeBytes: number): Promise<Loss> {
     const copiedBytes = await this.#sizeOfCopy(path).catch(() => undefined);
     const start = this.#sizeBytes - this.#length;

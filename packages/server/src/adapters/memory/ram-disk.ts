@@ -1,6 +1,6 @@
 /**
- * An in-memory disk for embedded members. Writes are immediately durable for the lifetime of the object. A copy holds
- * what a restarted process would find after this one was killed.
+ * An in-memory disk for embedded members. Writes are immediately durable for the lifetime of the object. `copy` returns
+ * the files that a member would find if it were killed now and restarted.
  */
 import { SparseBytes } from "../../lib/sparse-bytes.ts";
 import {

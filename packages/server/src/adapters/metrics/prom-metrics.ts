@@ -31,7 +31,7 @@ type FamilyType = "counter" | "gauge" | "histogram";
 
 interface Series extends ReadableSeries {
   readonly labels: Labels;
-  /** The object returned for this series, also when it is declared again. */
+  /** The object that declaring this series returns. Declaring the same series again returns the same object. */
   readonly handle: unknown;
   /** Returns the samples of this series under `name`, as newline-terminated lines. */
   lines(name: string): string;
@@ -87,7 +87,7 @@ export class PromMetrics implements Metrics, MetricsReader {
     return texts.join("\n");
   }
 
-  /** Returns prom-client's metrics. It reads files to collect them; if that fails, returns a comment line instead. */
+  /** Returns prom-client's metrics as text, or a comment line if prom-client cannot read the files that it collects them from. */
   async #processText(): Promise<string> {
     try {
       return await this.#loadRegistry().metrics();
@@ -97,7 +97,7 @@ export class PromMetrics implements Metrics, MetricsReader {
   }
 
   /**
-   * Starts monitoring the event loop and the garbage collector; the first scrape calls it too. Does not throw if file
+   * Starts monitoring the event loop and the garbage collector; every scrape calls this method too. Does not throw if file
    * descriptors are exhausted.
    */
   observeProcess(): void {

@@ -61,7 +61,7 @@ const nodeHeapFigures: typeof figures = [
   ],
 ];
 
-/** The names of prom-client's metrics that `declareRuntimeMetrics` declares instead. */
+/** The names of the prom-client metrics that `declareRuntimeMetrics` replaces with its own. */
 export const replacedNodeMetrics: readonly string[] = nodeHeapFigures.map(([name]) => name);
 
 /** Declares the runtime gauges, which are read on each scrape. */

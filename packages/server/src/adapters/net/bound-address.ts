@@ -24,7 +24,7 @@ export async function listenOn(server: Server, where: ListenAddress): Promise<vo
   try {
     await listen(server, { host: "::", port });
   } catch (error) {
-    // Any error other than a port in use or forbidden is taken to mean that the host has no IPv6.
+    // Any error other than EADDRINUSE and EACCES is taken to mean that the host has no IPv6.
     if (["EADDRINUSE", "EACCES"].includes(codeOf(error))) throw error;
     await listen(server, { host: "0.0.0.0", port });
   }

@@ -1,6 +1,6 @@
 /**
  * Divides the process's file descriptors among its listeners, so that leaked connections cannot take those that the WAL, the store,
- * snapshots, log files, certificates and outgoing connections need. Clients, peers and metrics have a share each: a leak on one kind
+ * snapshots, log files, certificates and outgoing connections need. Clients, peers and metrics have a share each, so a leak on one kind
  * of listener does not lock out the others.
  */
 import { readFileSync } from "node:fs";
@@ -20,7 +20,7 @@ export interface ConnectionShares {
   readonly metrics: number;
 }
 
-/** Returns the shares for a limit on open files. Under a low limit clients get half of it, and the reserve is what remains. */
+/** Divides an open file limit among the kinds of listener. Clients get at least half of the limit, even if that shrinks the reserve. */
 export function connectionShares(descriptors: number): ConnectionShares {
   const peers = Math.min(Math.max(Math.floor(descriptors / 8), 16), 4096);
   const metrics = Math.min(Math.max(Math.floor(descriptors / 32), 4), 256);
@@ -30,7 +30,7 @@ export function connectionShares(descriptors: number): ConnectionShares {
 
 /** Decides whether a listener may keep a connection that it has accepted. */
 export interface ConnectionGate {
-  /** Counts a new connection until it closes; returns false if it is over the limit, and was closed. */
+  /** Counts a new connection until it closes. If the connection is over the limit, closes it and returns false. */
   admit(socket: Socket): boolean;
 }
 
@@ -75,7 +75,7 @@ export class ConnectionLimit implements ConnectionGate {
     return release !== undefined;
   }
 
-  /** Counts a connection until the returned function is called, once. Returns undefined if it is over the limit. */
+  /** Reserves a slot for a connection, and returns a function to call once to release it. Returns undefined if the limit is reached. */
   reserve(): (() => void) | undefined {
     if (clientDescriptors + this.#descriptorsEach > this.#most) return undefined;
     this.#count++;

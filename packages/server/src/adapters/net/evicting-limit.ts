@@ -18,7 +18,7 @@ export interface EvictingLimitOptions {
   readonly log: Logger;
 }
 
-/** Counts the connections of all listeners that share it. */
+/** Limits the total connections of the listeners that share this object, by evicting the oldest. */
 export class EvictingLimit implements ConnectionGate {
   readonly #options: EvictingLimitOptions;
   readonly #evictions: RejectionLog;
@@ -38,7 +38,7 @@ export class EvictingLimit implements ConnectionGate {
   admit(socket: Socket): boolean {
     const { idle, active, pinned } = this.#sockets;
     if (idle.size + active.size + pinned.size >= this.#options.connectionsMax) {
-      // A few idle connections among many active ones are probably new, not leaked.
+      // Evict the oldest idle connection, unless idle ones are few compared with active ones: those few are probably new, not leaked.
       const [evicted = socket] = idle.size * 4 >= active.size ? idle : active;
       this.#evict(evicted);
       if (evicted === socket) return false;

@@ -1,6 +1,6 @@
 /**
  * Resolves host names as the Go etcd does: the hosts file first, then DNS with the search list of resolv.conf(5).
- * getaddrinfo (which adds sources such as mDNS and LDAP) is called only after DNS has found no such name. It blocks one
+ * getaddrinfo (which adds sources such as mDNS and LDAP) is called only after DNS has found no such name, because it blocks one
  * of libuv's four threads while a name server is unresponsive, and the backend and file I/O need those threads.
  */
 import type { LookupAddress } from "node:dns";
@@ -15,7 +15,7 @@ export interface SystemHostsOptions {
   openResolver(): Pick<Resolver, "resolve4" | "resolve6">;
   /** Resolves a host with getaddrinfo. Rejects if the host is unknown. */
   lookUpInSystem(host: string): Promise<readonly LookupAddress[]>;
-  /** Timeout for a caller that waits for name servers. */
+  /** Maximum time that `addresses` waits for the name servers before it rejects. */
   readonly timeoutMs: number;
 }
 
@@ -157,7 +157,7 @@ function namesToQuery(text: string, host: string): string[] {
 
 interface Answer {
   readonly addresses: readonly LookupAddress[];
-  /** Set if the query failed without establishing whether the name exists. */
+  /** The error of a query that failed without establishing whether the name exists. */
   readonly failure: Error | undefined;
 }
 

@@ -12,7 +12,7 @@ import { ConnectionLimit, descriptorLimit, tooManyConnections } from "./connecti
 
 /** Timeout for connecting to an endpoint. */
 const connectTimeoutMs = 10_000;
-/** A shorter `--retry-delay` would probe a member that is down in a busy loop. */
+/** Lower bound for `--retry-delay`. Without it, the gateway could probe an unreachable member in a busy loop. */
 const retryDelayMsMin = 100;
 
 /** Listen address, endpoint pool and dependencies of a `TcpGateway`. */

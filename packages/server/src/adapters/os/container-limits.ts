@@ -32,7 +32,7 @@ export function containerCores(read: Read = readOrEmpty): number {
   return Math.min(...quotas.filter((cores) => cores > 0));
 }
 
-/** Returns the directories of this process's group under a controller, and of its ancestors. */
+/** Returns the directories of this process's cgroup and its ancestors, for a controller such as `memory` or `cpu`. */
 function groupsOf(controller: string, read: Read): { directory: string; isV2: boolean }[] {
   const groups = [];
   for (const line of read("/proc/self/cgroup").split("\n")) {

@@ -1,4 +1,4 @@
-/** SIGQUIT and SIGHUP in a process that runs a member, a proxy or a gateway. An embedded member does not use this. */
+/** Handles SIGQUIT and SIGHUP in a process that runs a member, a proxy or a gateway. An embedded member installs no such handlers. */
 import { readdirSync, writeSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import { isatty } from "node:tty";
@@ -25,7 +25,10 @@ export function handleDaemonSignals(describe: () => object = () => ({})): void {
   });
 }
 
-/** Node's own diagnostic report is not used, because it contains the command line and the environment, and so passwords. */
+/**
+ * Returns the diagnostics of this process: uptime, resource usage, memory and threads. Node's own diagnostic report is not used,
+ * because it contains the command line and the environment, which may hold passwords.
+ */
 function describeProcess(): object {
   const resources: Record<string, number> = {};
   for (const kind of process.getActiveResourcesInfo()) resources[kind] = (resources[kind] ?? 0) + 1;
@@ -47,7 +50,7 @@ function describeThread(id: string): string {
   return `${state} ${readOrEmpty(`/proc/self/task/${id}/wchan`)}`;
 }
 
-/** Reading `/proc` fails outside Linux, and without a free file descriptor. */
+/** Returns the result of `read`, or undefined if it throws. Reading `/proc` fails outside Linux, or if no file descriptor is free. */
 function ifAvailable<T>(read: () => T): T | undefined {
   try {
     return read();

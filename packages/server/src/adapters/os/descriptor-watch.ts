@@ -18,7 +18,7 @@ export interface DescriptorWatch {
   readonly limit?: () => number;
 }
 
-/** Checks descriptor usage now and every minute. Warns once each time it reaches 80 % of the limit. */
+/** Checks descriptor usage now and every minute. Logs one warning each time the usage rises to 80 % of the limit. */
 export function watchDescriptors(watch: DescriptorWatch): void {
   const { clock, log, used = usedDescriptors, limit = descriptorLimit } = watch;
   let isTold = false;

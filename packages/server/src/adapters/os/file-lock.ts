@@ -16,7 +16,7 @@ interface NativeFileExtensions {
 
 let native: NativeFileExtensions | undefined;
 
-/** Throws on Alpine and other systems with musl, for which the addon has no binary. */
+/** Throws on Alpine and other systems with musl, for which the file locking addon has no binary. */
 export function checkLockSupport(): void {
   if (native !== undefined || process.platform !== "linux") return;
   const maps = "/proc/self/maps";

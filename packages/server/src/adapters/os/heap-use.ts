@@ -17,13 +17,13 @@ export function ownHeapUse(): HeapUse {
   return { usedBytes: heap.used_heap_size, totalBytes: heap.total_heap_size, externalBytes: heap.external_memory };
 }
 
-/** Records the latest report of another thread. Pass undefined when that thread has ended. */
+/** Records the heap size that another thread has reported. Pass undefined when that thread has ended. */
 export function setThreadHeapUse(thread: object, use: HeapUse | undefined): void {
   if (use === undefined) reported.delete(thread);
   else reported.set(thread, use);
 }
 
-/** Returns the sum of this thread's heap and the latest reports of the others. */
+/** Returns the sum of this thread's heap and the heap sizes that the other threads last reported. */
 export function processHeapUse(): HeapUse {
   const sum = { ...ownHeapUse() };
   for (const use of reported.values()) {

@@ -10,14 +10,14 @@ const mebibyte = 1024 * 1024;
 const intervalMs = 1_000;
 /** Minimum growth since the last release that justifies a garbage collection. */
 const growthBytesMin = 8 * mebibyte;
-/** A process is idle if its event loop is active for at most this share of an interval. It then needs no pause between collections. */
+/** Maximum event loop utilization at which a process counts as idle. An idle process does not pause between garbage collections. */
 const idleShareMax = 0.05;
 /**
  * The CPU usage, as a share of one core, above which a process counts as busy. A busy process would reuse the memory
  * immediately, and V8 collects often enough.
  */
 const busyShareMin = 0.5;
-/** Pause between collections under load. A collection takes under 0.5 ms per MiB of the process, so at most 1 % of the time. */
+/** Pause between collections under load, per MiB of memory. A collection takes under 0.5 ms per MiB, so at most 1 % of the time. */
 const pauseMsPerMebibyte = 50;
 
 /** The clock, memory and load that `releaseMemoryByLoad` watches. */

@@ -7,7 +7,7 @@ import { existsSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 
-/** Lists only functions that the addon itself exports, because the package's JavaScript may be gone. */
+/** The usable API of each library: only functions that the addon itself exports, because an upgrade may have deleted its JavaScript. */
 interface NativeLibraries {
   "@node-rs/bcrypt": Pick<typeof import("@node-rs/bcrypt"), "hash" | "verify">;
   "lz4-napi": Pick<typeof import("lz4-napi"), "compressSync" | "uncompressSync">;
@@ -19,7 +19,7 @@ type LibraryName = keyof NativeLibraries;
 const names: readonly LibraryName[] = ["@node-rs/bcrypt", "lz4-napi", "koffi"];
 const openFiles = "/proc/self/fd";
 const loaded = new Map<LibraryName, unknown>();
-/** The file descriptors of each library's addons. There can be one for glibc and one for musl. */
+/** The file descriptors of each library's addons. A library can have one addon for glibc and one for musl. */
 const retained = new Map<LibraryName, readonly number[]>();
 
 /** Returns a library, and loads it on first use. Throws if that fails; the next call tries again. */
@@ -28,7 +28,7 @@ export function nativeLibrary<Name extends LibraryName>(name: Name): NativeLibra
   return loaded.get(name) as NativeLibraries[Name];
 }
 
-/** Makes the libraries independent of the installation until the process exits. Never throws. */
+/** Opens each library's addon files, or else loads it, so that it stays usable if the installation is deleted. Never throws. */
 export function retainNativeLibraries(): void {
   for (const name of names) {
     try {
@@ -60,7 +60,7 @@ function loadRetained(name: LibraryName): object | undefined {
       process.dlopen(addon, `${openFiles}/${descriptor}`);
       return addon.exports;
     } catch {
-      // This addon was built for the other C library.
+      // This addon was built for a different C library (glibc or musl). Try the next one.
     }
   }
   return undefined;
@@ -78,7 +78,7 @@ function addonFilesOf(name: LibraryName): string[] {
     .filter((file) => file.endsWith(".node"));
 }
 
-/** Returns no files if the package is not installed. */
+/** Returns the paths of all files of a package, resolved from `importer`. Returns an empty list if the package is not installed. */
 function filesOfPackage(name: string, importer: string): string[] {
   const places = createRequire(importer).resolve.paths(name) ?? [];
   const folder = places.map((place) => join(place, name)).find((path) => existsSync(path));

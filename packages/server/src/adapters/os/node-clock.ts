@@ -10,7 +10,7 @@ import type { Clock, Timer } from "../../ports/index.ts";
 import { LoopLoad } from "./loop-load.ts";
 import { clearTimeout, setImmediate, setTimeout } from "./real-timers.ts";
 
-/** Node fires a longer timeout immediately, so longer delays are split into several timers. */
+/** Maximum delay of `setTimeout`. Node fires a longer timeout immediately, so longer delays are split into several timers. */
 const delayMsMax = 2 ** 31 - 1;
 
 /** The `Clock` of a running member. */

@@ -23,7 +23,7 @@ const openFlags = { read: "r", write: "r+", create: "w+" } as const satisfies Re
 
 /** Durability options of a `NodeDisk`. */
 export interface NodeDiskOptions {
-  /** False (`--unsafe-no-fsync`) makes every fsync a no-op, so a machine crash can lose acknowledged writes. */
+  /** Whether to fsync. If false (`--unsafe-no-fsync`), every fsync is a no-op, so a machine crash can lose acknowledged writes. */
   readonly syncs: boolean;
 }
 

@@ -17,7 +17,7 @@ import { nativeLibrary } from "./native-libraries.ts";
 const mebibyte = 1024 * 1024;
 /** The part of V8's heap limit that is set aside for the young generation: three times `--max-semi-space-size` of bin/etcd. */
 const youngBytesMax = 96 * mebibyte;
-/** The young generation doubles only while it is smaller than this share of the limit. */
+/** Fraction of the memory limit at which the young generation stops growing. */
 const youngShare = 1 / 16;
 const madviseDontNeed = 4;
 /** Time for V8's background thread to free the buffers that a collection found dead. */
@@ -26,8 +26,8 @@ const sweepMs = 100;
 type NativeFunction = (...values: (number | bigint)[]) => number;
 
 /**
- * Returns the memory of this process under a limit: `configured` bytes, the container's or the machine's memory for "auto",
- * or undefined for "off". A configured limit above what is available is lowered, with a warning.
+ * Returns a `NodeMemory` whose limit is `configured` bytes or, for "auto", the container's or the machine's memory.
+ * Returns undefined for "off". A configured limit above what is available is lowered, with a warning.
  */
 export function openProcessMemory(configured: number | "auto" | "off", log: Logger): NodeMemory | undefined {
   if (configured === "off") return undefined;
@@ -44,7 +44,7 @@ export function openProcessMemory(configured: number | "auto" | "off", log: Logg
 
 let gc: ((isMinor?: boolean) => void) | undefined;
 
-/** Runs a blocking garbage collection of this thread's heap. One of the young generation takes about a millisecond. */
+/** Runs a blocking garbage collection of this thread's heap. A young-generation collection takes about a millisecond. */
 export function collectGarbage(generation: "young" | "all" = "all"): void {
   if (gc === undefined) {
     setFlagsFromString("--expose-gc");
@@ -60,7 +60,7 @@ export function collectGarbage(generation: "young" | "all" = "all"): void {
 /** Measures and releases the memory of this process, through Node and glibc. */
 export class NodeMemory implements ProcessMemory {
   readonly limitBytes: number;
-  /** Kept open, so that measuring works when file descriptors run out. Undefined outside Linux. */
+  /** The descriptor of `/proc/self/status`, kept open so that measuring works when descriptors run out. Undefined outside Linux. */
   readonly #status = openStatus();
   readonly #text = Buffer.alloc(8192);
   readonly #functions = new Map<string, NativeFunction | undefined>();
@@ -102,11 +102,11 @@ export class NodeMemory implements ProcessMemory {
   }
 
   /**
-   * Does the work of `collect` in the background. Unlike that, it keeps the optimized code of the request path: a blocking collection
+   * Collects garbage in the background, then trims the C heap. Unlike `collect`, it keeps V8's optimized code: a blocking collection
    * discards all code that depends on a class without live instances, and throughput is then a third lower until V8 has compiled it again.
    */
   async collectIncrementally(): Promise<void> {
-    // Node's only way to start incremental marking. It warns that it is experimental, which is of no use to an operator.
+    // `measureMemory` is Node's only way to start incremental marking. Its "experimental" warning is of no use to an operator.
     await withoutWarnings(() => measureMemory({ execution: "eager" })).catch(() => {});
     await sleep(sweepMs, undefined, { ref: false });
     this.#trim();
@@ -120,7 +120,7 @@ export class NodeMemory implements ProcessMemory {
 
   releaseMappedPages(): void {
     const madvise = this.#native("int madvise(uintptr_t address, size_t length, int advice)");
-    // Only shared, read-only mappings: their pages are unchanged copies of the file. Only this thread unmaps them.
+    // Release only shared, read-only mappings, whose pages can be read from the file again. No other thread unmaps them meanwhile.
     const mappings = readOrEmpty("/proc/self/maps").matchAll(/^([0-9a-f]+)-([0-9a-f]+) r--s .*\/data\.mdb\b/gm);
     for (const [, start, end] of mappings)
       madvise?.(BigInt(`0x${start}`), BigInt(`0x${end}`) - BigInt(`0x${start}`), madviseDontNeed);

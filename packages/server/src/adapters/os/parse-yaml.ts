@@ -7,7 +7,7 @@ type Yaml = typeof import("yaml");
 
 /**
  * Parses a YAML document, with every scalar as a string. As in etcd, a repeated key has its last value. Throws on invalid YAML, and
- * where etcd would silently drop whole groups of settings: for a second document, and for a section that a different one replaces.
+ * where etcd would silently drop whole groups of settings: for a second document, and for a section repeated with other content.
  */
 export function parseYaml(text: string): unknown {
   const yaml = createRequire(import.meta.url)("yaml") as Yaml;

@@ -4,7 +4,7 @@
 import type { Logger } from "../../ports/index.ts";
 import { DatagramSocket } from "../net/datagram-socket.ts";
 
-/** The service is ready, or is shutting down. */
+/** The sd_notify message that reports the service as ready, or as shutting down. */
 export type ServiceState = "READY=1" | "STOPPING=1";
 
 /** Sends a state to `socket`, the value of `NOTIFY_SOCKET`. Does nothing if that is unset. A failure is only logged. */

@@ -1,4 +1,4 @@
-/** The I/O of `etcd statefulset`: one request to the Kubernetes API, and running `etcdutl`. Its modules are loaded on first use. */
+/** The I/O of `etcd statefulset`: one request to the Kubernetes API, and running `etcdutl`. Node modules load on first use. */
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
@@ -12,7 +12,7 @@ export async function readStatefulSetSize(pod: { scaleUrl: string; serviceAccoun
   const headers = { authorization: `Bearer ${(await secret("token")).trim()}` };
   const ca = await secret("ca.crt");
   const request = get(pod.scaleUrl, { headers, ca, agent: false, signal: AbortSignal.timeout(timeoutMs) });
-  // A timeout during the body fails the response too.
+  // Ignore late errors of the request: a timeout while the body is being read also makes `json(response)` reject.
   request.on("error", () => {});
   const [response] = (await once(request, "response")) as [IncomingMessage];
   const body = (await json(response)) as { message?: string; spec?: { replicas?: number } };

@@ -1,16 +1,16 @@
 /**
  * Sizes V8's young generation by load. V8 doubles it whenever as many bytes have survived as it holds, however long that took, so any
- * steady load would take it to its maximum. A larger one only saves time if it is collected often, and only then may it grow.
+ * steady load would take it to its maximum. A larger size saves time only if collections are frequent, so it may grow only then.
  * V8 shrinks it again when the process allocates less than about 1 MB per second.
  */
 import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from "node:perf_hooks";
 import type { NodeMemory } from "./node-memory.ts";
 
-/** The young generation may grow if this many of its collections took place within `windowMs`. */
+/** Minimum number of young-generation collections within `windowMs` for the young generation to be allowed to grow. */
 const collectionCount = 5;
 const windowMs = 2_000;
 
-/** Returns a function to call with the time of each collection of the young generation. It allows or prevents growth. */
+/** Returns a function to call with the time of each young-generation collection. It allows growth only while those are frequent. */
 export function youngGenerationSizer(memory: Pick<NodeMemory, "allowYoungGrowth">): (collectedMs: number) => void {
   const recentMs: number[] = [];
 

@@ -1,6 +1,7 @@
 /**
- * Compresses batches and checkpoint chunks on the server, so that the one database writes, replicates and sends fewer bytes. A row
- * stores its original size, and its data is compressed exactly if it is shorter: the size in 4 bytes little endian, then one LZ4 block.
+ * Compresses batches and checkpoint chunks in the etcd server, so that the shared database writes, replicates and sends fewer bytes. A row
+ * stores its original size, and its data is compressed if and only if it is shorter than that size. Compressed data consists of
+ * the original size in 4 bytes little endian, followed by one LZ4 block.
  */
 import { nativeLibrary } from "../os/native-libraries.ts";
 import { bytesOf } from "./rows.ts";
@@ -9,7 +10,7 @@ const compressedBytesMin = 1024;
 const ratioMax = 0.9;
 const sizeBytes = 4;
 
-/** Returns the bytes to store: the compressed data, or the data itself if that saves too little. */
+/** Returns the bytes to store: the compressed data, or the original if compression saves too little. */
 export function compress(data: Uint8Array): Uint8Array {
   if (data.length < compressedBytesMin) return data;
   const compressed = nativeLibrary("lz4-napi").compressSync(Buffer.from(data.buffer, data.byteOffset, data.length));

@@ -10,7 +10,7 @@ import { passwordFor, tlsOptionsFor } from "./credentials.ts";
 export const defaultApplicationName = "etcd-journal";
 
 /**
- * Makes PostgreSQL end the session of a server that is cut off or does not read, after 30 s in place of hours. Such a session takes a
+ * SQL that makes PostgreSQL end the session of an unreachable or stalled etcd server after 30 s instead of hours. Such a session takes a
  * connection slot, keeps vacuum from removing old rows, and lets the queue of notifications fill up, which in the end fails appends.
  */
 const dropDeadPeers = `SELECT set_config(name, value, false)

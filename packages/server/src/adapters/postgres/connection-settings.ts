@@ -58,7 +58,7 @@ export interface ConnectionSettings {
   readonly sslMode: (typeof sslModes)[number];
   readonly connectTimeoutMs: number;
   readonly home: string;
-  /** The keywords as they were given, including secrets. */
+  /** The raw value of each libpq keyword, from the URL, the service file or the environment. Includes secrets. */
   readonly given: Readonly<Partial<Record<Keyword, string>>>;
   /** A URL for messages, without secrets. */
   readonly location: string;

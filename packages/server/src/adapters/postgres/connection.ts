@@ -8,17 +8,17 @@ import { JournalError, JournalUnavailableError } from "../../features/journal/in
 import { connectToPrimary, messageOf, type OpenConnection, sqlStateOf } from "./connect.ts";
 import type { ConnectionSettings, PostgresHost } from "./connection-settings.ts";
 
-/** Serialization failures and deadlocks. The statement had no effect, and is run again at once. */
+/** The SQLSTATEs of serialization failures and deadlocks. After these the statement has had no effect, and is retried at once. */
 const conflictStates = new Set(["40001", "40P01"]);
 const conflictRetriesMax = 20;
 
-/** A statement. One with a name is prepared once per session. */
+/** An SQL statement. If it has a name, it is prepared once per session. */
 export interface Statement {
   readonly text: string;
   readonly name?: string;
 }
 
-/** A statement has failed, or its outcome is unknown. */
+/** Thrown when a statement has failed, or when its outcome is unknown. */
 export class StatementError extends JournalUnavailableError {
   /** The SQLSTATE, if the server has rejected the statement. */
   readonly state: string | undefined;
@@ -38,7 +38,7 @@ export interface Primary {
 
 /** The behaviour of one connection. */
 export interface ConnectionOptions {
-  /** The connection is closed if no byte is sent or received for this long during a statement. */
+  /** Maximum time without any traffic while a statement runs. The connection is closed when it is exceeded. */
   readonly silenceMs: number;
   /** Runs on each new connection, before its first statement. */
   onOpen?(connection: OpenConnection): Promise<void>;
@@ -61,7 +61,7 @@ export class Connection {
   }
 
   /**
-   * Runs a statement after the earlier ones. An idle connection sends it before returning, so that the database works on it while the
+   * Runs a statement after the earlier ones. On an idle connection it is sent synchronously, so that the database works while the
    * caller goes on. Rejects with a `StatementError`, or with the error of `connectToPrimary`.
    */
   query<Row>(statement: Statement, values: readonly unknown[] = []): Promise<Row[]> {

@@ -45,7 +45,7 @@ const sqlStates = {
   noFunction: "42883",
   notSupported: "0A000",
 };
-/** The errors of a hosted database that withholds a system function. */
+/** The SQLSTATEs with which a hosted database denies access to a system function. */
 const hiddenStates = [sqlStates.noPrivilege, sqlStates.noFunction, sqlStates.notSupported];
 const replacedMessage = "the database has been restarted or replaced since the last read";
 const silenceMs = lockTimeoutMs + 1_000;
@@ -72,7 +72,7 @@ export class PostgresJournal implements JournalDatabase {
   #isPostgres = false;
   #isListening = false;
   #clusterId = 0n;
-  /** The database of the last read. */
+  /** The identity of the database that served the last read. */
   #origin: JournalOrigin | undefined;
   #onHint: Parameters<JournalDatabase["onHint"]>[0] = () => {};
 
@@ -245,7 +245,7 @@ export class PostgresJournal implements JournalDatabase {
     for (const connection of [this.#writer, this.#reader, this.#control, this.#bulk]) connection.close();
   }
 
-  /** Returns the database that served a read. It runs a query only if the database instance has changed. */
+  /** Returns the identity of the database that served a read. Runs a query only if the database instance has changed. */
   async #originOf({ instance }: ReadRow): Promise<JournalOrigin | undefined> {
     if (instance === null) return undefined;
     if (instance === this.#origin?.instance) return this.#origin;
@@ -270,7 +270,7 @@ export class PostgresJournal implements JournalDatabase {
     }
   }
 
-  /** Returns undefined if the server rejects the statement. Throws if the connection fails. */
+  /** Runs a statement and returns its rows, or undefined if PostgreSQL rejects it. Throws if the connection fails. */
   async #tryOptional<Row>(statement: Statement, values?: readonly unknown[]): Promise<Row[] | undefined> {
     return this.#control.query<Row>(statement, values).catch((error) => {
       if (error instanceof StatementError && error.state !== undefined) return undefined;
@@ -278,7 +278,7 @@ export class PostgresJournal implements JournalDatabase {
     });
   }
 
-  /** Logs a missing synchronous standby, which the error of a write does not name. Returns the error. */
+  /** Logs a warning if commits are waiting for a synchronous standby, which a write's error does not reveal. Returns `error`. */
   async #afterFailedWrite(error: unknown): Promise<unknown> {
     if (error instanceof StatementError && performance.now() - this.#standbyCheckMs > standbyCheckPauseMs) {
       this.#standbyCheckMs = performance.now();

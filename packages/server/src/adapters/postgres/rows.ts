@@ -23,7 +23,7 @@ export interface HeadRow extends BatchRow {
   readonly read_only: string;
 }
 
-/** The head joined with one batch. The batch's columns are null if there is none. */
+/** The row of `etcd_head` joined with one row of `etcd_batches`. The batch's columns are null if there is no batch to read. */
 export interface ReadRow extends HeadRow {
   readonly instance: string | null;
   readonly batch_index: string;
@@ -34,10 +34,10 @@ export interface ReadRow extends HeadRow {
   readonly data: Buffer | null;
 }
 
-/** The identity of the running database. The timeline is hexadecimal, and the start is in seconds. */
+/** The identity of the running database. `timeline` is hexadecimal, and `started` is a Unix time in seconds. */
 export type OriginRow = Readonly<Record<"tables" | "instance" | "timeline" | "started", string>>;
 
-/** Returns the origin that a row describes. */
+/** Converts a row to a `JournalOrigin`, the identity of a database. */
 export function originOf({ tables, instance, timeline, started }: OriginRow): JournalOrigin {
   return { tables, instance, timeline: Number.parseInt(timeline, 16), startedMs: Math.round(Number(started) * 1000) };
 }
@@ -52,17 +52,17 @@ export function unsigned(column: string): bigint {
   return BigInt.asUintN(64, BigInt(column));
 }
 
-/** Returns a plain view of a buffer, whose `slice` copies as the rest of the server expects. */
+/** Returns a plain `Uint8Array` view of a `Buffer`. The rest of the server expects `slice` to copy, and `Buffer.slice` does not. */
 export function bytesOf(buffer: Buffer): Uint8Array {
   return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.length);
 }
 
-/** Returns the position and term of a row. */
+/** Returns the last index, hash, term and holder of a row. */
 export function batchOf({ last_index, hash, term, holder }: BatchRow): Omit<StoredBatch, "data"> {
   return { index: Number(last_index), hash: bytesOf(hash), term: Number(term), holder: unsigned(holder) };
 }
 
-/** Returns the head that a row describes. */
+/** Converts the row of `etcd_head` to a `JournalHead`. */
 export function headOf(row: HeadRow): JournalHead {
   const checkpoint = {
     id: Number(row.checkpoint_id),

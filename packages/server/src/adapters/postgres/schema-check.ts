@@ -1,4 +1,4 @@
-/** Keeps a server from using the journal in another schema than its own, which would merge two clusters. */
+/** Prevents a server from using a journal in the wrong PostgreSQL schema, which would merge two clusters. */
 import { JournalError } from "../../features/journal/index.ts";
 
 /** The first schema of the session's `search_path` that exists, and the schema in which the session finds a journal. */
@@ -16,7 +16,7 @@ function requestedSchema(options: string): string | undefined {
   return name === "$user" ? undefined : name;
 }
 
-/** Throws a `JournalError` if the session's first schema is not the one that `options` request, or if the journal is in a later one. */
+/** Throws a `JournalError` if the session's first schema is not the one that `options` request, or if the journal is in another schema. */
 export function checkSchemas(
   { first, found }: Schemas,
   { location, options = "" }: { readonly location: string; readonly options: string | undefined },

@@ -1,6 +1,6 @@
 /**
  * The journal's tables and statements. Every operation is one statement and so one transaction: no lock is held while the database
- * waits for a server. They use no sequences, advisory locks, extensions or session state, and are correct at every isolation level
+ * waits for a server. Statements use no sequences, advisory locks, extensions or session state, and are correct at every isolation level
  * from READ COMMITTED up. Statements under `optional` need PostgreSQL itself, and the journal works without them.
  *
  * IDs are unsigned 64-bit integers, stored as the signed ones with the same bits. `size` is that of `data` before compression.
@@ -10,7 +10,7 @@ import type { Statement } from "./connection.ts";
 /** The names of the journal's tables, in the first schema of the `search_path`. */
 export const tables = ["etcd_head", "etcd_batches", "etcd_checkpoints", "etcd_servers"] as const;
 
-/** Creates the tables. The head comes last, so the others exist if it does. */
+/** The statements that create the tables. `etcd_head` comes last, so if it exists, all tables do. */
 export const createTables = [
   `CREATE TABLE IF NOT EXISTS etcd_batches (
     last_index bigint PRIMARY KEY, hash bytea NOT NULL, term bigint NOT NULL, holder bigint NOT NULL,
@@ -29,7 +29,7 @@ export const createTables = [
 
 /** The NOTIFY channel for hints that a batch was appended. Their payload is `cluster:writer:index`. */
 export const hintChannel = "etcd_journal";
-/** A statement gives up waiting for a row lock after this long, so that waiting sessions cannot pile up. */
+/** Maximum time that a statement waits for a row lock, so that waiting sessions cannot pile up. */
 export const lockTimeoutMs = 2_000;
 
 const readBatchesMax = 1_000;
@@ -38,13 +38,13 @@ const readBytesMax = 4 * 1024 * 1024;
 export const trimStep = 20_000;
 
 const withLockTimeout = `set_config('lock_timeout', '${lockTimeoutMs}', true) <> ''`;
-/** A lost heartbeat is harmless, so its commit waits neither for the disk nor for a standby. */
+/** An SQL condition that makes a commit wait neither for the disk nor for a standby. Used for heartbeats, whose loss is harmless. */
 const withoutWaiting = `${withLockTimeout} AND set_config('synchronous_commit', 'off', true) <> ''`;
-/** Differs between any two running databases, also physical copies. It is cheap, unlike the rest of `optional.origin`. */
+/** An SQL expression that differs between any two running databases, even physical copies. It is cheaper than `optional.origin`. */
 const instanceOfHead = "pg_relation_filepath(head.tableoid) || '@' || extract(epoch FROM pg_postmaster_start_time())";
 const isOwnDraft = "id = 1 AND cluster_id = $1 AND term = $2 AND draft_id = $3";
 
-/** The statements of one engine, by operation. */
+/** The SQL statements for PostgreSQL or a compatible engine, keyed by operation. */
 export type Statements = ReturnType<typeof statementsFor>;
 
 /** Returns the statements. With `isPostgres` they also send hints and bound their wait for locks. */
@@ -114,14 +114,14 @@ function checkpointStatements(bounded: string) {
       text: `UPDATE etcd_head SET draft_id = draft_id + 1 WHERE id = 1 AND cluster_id = $1 AND term = $2 AND ${bounded}
         RETURNING draft_id, checkpoint_id`,
     },
-    // Only the newest draft can still be published, so the chunks of earlier ones are never needed again.
+    // Only the newest checkpoint draft can still be published, so the chunks of earlier drafts are never needed again.
     deleteChunks: { text: "DELETE FROM etcd_checkpoints WHERE checkpoint_id < $1 AND checkpoint_id <> $2" },
     writeChunk: {
       text: `INSERT INTO etcd_checkpoints (checkpoint_id, chunk, size, data)
         SELECT draft_id, $4::bigint, $5::bigint, $6::bytea FROM etcd_head WHERE ${isOwnDraft}
         ON CONFLICT (checkpoint_id, chunk) DO UPDATE SET size = excluded.size, data = excluded.data RETURNING chunk`,
     },
-    // The count guards against chunks that a failover has lost.
+    // Counting the stored chunks prevents publishing a checkpoint whose chunks were partly lost in a database failover.
     publishCheckpoint: {
       text: `UPDATE etcd_head SET checkpoint_id = draft_id, checkpoint_index = $4, checkpoint_chunks = $5, checkpoint_bytes = $6,
           trimmed_index = greatest(trimmed_index, $7), appended_bytes = 0, last_index = greatest(last_index, $4),
@@ -149,7 +149,7 @@ export const optional = {
     text: `SELECT current_schema() AS first,
       (SELECT nspname FROM pg_class JOIN pg_namespace space ON space.oid = relnamespace WHERE pg_class.oid = to_regclass('etcd_head')) AS found`,
   },
-  /** Physical replication keeps all three numbers of `tables`. Loading a dump, or copying a template database, changes at least one. */
+  /** Identifies the database. `tables` stays the same under physical replication, but not after loading a dump or copying a template. */
   origin: {
     text: `SELECT concat_ws('/', system_identifier, pg_database.oid, head.tableoid) AS tables, ${instanceOfHead} AS instance,
         left(pg_walfile_name(pg_current_wal_lsn()), 8) AS timeline, extract(epoch FROM pg_postmaster_start_time()) AS started
@@ -173,7 +173,7 @@ export const optional = {
     "ALTER TABLE etcd_servers SET (fillfactor = 20, vacuum_truncate = false)",
   ].map((text): Statement => ({ text })),
   /**
-   * Without this, PostgreSQL would re-plan every read of a large table, which takes longer than the read. The cached
+   * Makes PostgreSQL cache the plan of `read`. Planning each read of a large table takes longer than the read itself. The cached
    * plan must use the index: one made for a nearly empty table would scan or sort all of a large one.
    */
   planReadsOnce: {
@@ -182,7 +182,7 @@ export const optional = {
   vacuum: { text: `VACUUM (SKIP_LOCKED, TRUNCATE false) ${tables.join(", ")}` },
   /**
    * A statement commits when the last message of its request arrives. If a server freezes or is cut off just before that message,
-   * its session keeps the lock. This ends such a session of another journal server, which rolls its statement back.
+   * its session keeps its row lock. `evictFrozen` terminates such sessions of other servers, which rolls their statements back.
    */
   evictFrozen: {
     text: `SELECT pg_terminate_backend(pid) FROM pg_stat_activity

@@ -1,4 +1,4 @@
-/** Receives datagrams at a socket file, as systemd does. Linux only, as systemd is. */
+/** Receives datagrams on a Unix socket, as systemd does. Like systemd, it works only on Linux. */
 import { close, read } from "node:fs";
 
 /** The Linux values of SOL_SOCKET and SO_RCVTIMEO. */

@@ -20,7 +20,7 @@ interface FileState {
 
 type Call = (...args: unknown[]) => unknown;
 
-/** Watches all files below one directory until `restore`. */
+/** Intercepts the writes and syncs of all files below one directory, until `restore` is called. */
 export class FaultyFiles {
   hook: FaultHook = () => undefined;
   readonly #root: string;
@@ -35,7 +35,7 @@ export class FaultyFiles {
     this.#root = root;
   }
 
-  /** Starts to watch the files below `root`. */
+  /** Starts intercepting operations on the files below `root`. */
   static async install(root: string): Promise<FaultyFiles> {
     const files = new FaultyFiles(root);
     const handle = await fs.promises.open(root, "r");
@@ -68,7 +68,7 @@ export class FaultyFiles {
     try {
       descriptor = fs.openSync(source, "r");
     } catch (error) {
-      // The thread pool has removed or renamed it meanwhile.
+      // An operation on the thread pool has removed or renamed the file since the directory was listed.
       if ((error as NodeJS.ErrnoException).code === "ENOENT") return;
       throw error;
     }
@@ -174,7 +174,7 @@ export class FaultyFiles {
     if (code !== undefined) throw Object.assign(new Error(`${code}: injected`), { code });
   }
 
-  /** A file that was not created through `node:fs/promises` counts as durable with the contents that it has when first seen. */
+  /** Returns the modelled state of a file. If it was not created through `node:fs/promises`, its first seen contents count as durable. */
   #stateOf(descriptor: number): FileState {
     const { ino } = fs.fstatSync(descriptor);
     const state = this.#states.get(ino) ?? { durable: contentsOf(descriptor), dropped: new Set<number>() };

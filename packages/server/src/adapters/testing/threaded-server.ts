@@ -73,7 +73,7 @@ export const threadStarts: readonly { readonly where: string; readonly start: St
   ...(canTransferSockets() ? [{ where: "on workers", start: loadThreadProgram() }] : []),
 ];
 
-/** Responds with the caller's identity in a header, and three copies of the body. */
+/** Responds with the caller's common name and address in a header, and three copies of the request body. */
 const page: HttpHandler = async ({ tls, body, remoteAddress }) => ({
   status: 200,
   headers: { "X-Caller": `${tls?.clientCommonName} ${remoteAddress.split(":")[0]}` },
@@ -82,7 +82,7 @@ const page: HttpHandler = async ({ tls, body, remoteAddress }) => ({
   })(),
 });
 
-/** Settings of `serve`. With `traffic`, it starts no threads and allows four; otherwise it starts two. */
+/** Settings of `serve`. With `traffic`, the server starts with no I/O threads and may grow to four; otherwise it starts with two. */
 export interface ServeOptions {
   readonly tls?: TlsMaterial;
   readonly connectionBytes?: number;

@@ -1,6 +1,7 @@
 /**
  * The I/O threads of a server: see README.md. The main thread accepts each client connection and transfers its socket to the thread that
- * has the fewest. If a thread ends, its connections close and the others take its share; without any, the main thread serves.
+ * has the fewest connections. If a thread ends, its connections close, and new ones go to the other threads.
+ * If no thread is running, the main thread serves the connections itself.
  */
 import type { Socket } from "node:net";
 import type { GrpcServer, PeerInfo, WireLimits, WireObserver } from "@etcd-ts/wire";
@@ -14,7 +15,7 @@ import { connectionExpiryMs } from "./scaling/connection-expiry.ts";
 import { SharedState } from "./shared-state.ts";
 import type { ThreadSettings } from "./thread-messages.ts";
 
-/** The interval at which the threads are notified that memory pressure has ended. */
+/** The interval at which the memory state is republished to the threads under memory pressure, so that they soon see it end. */
 const publishMs = 5;
 /** The interval at which the threads collect garbage under memory pressure. */
 const collectMs = 1000;
@@ -28,7 +29,7 @@ export interface ThreadMemory {
   onShed(streamCount: number): void;
 }
 
-/** The server whose connections the threads take over. Its methods must all be registered. */
+/** The server whose connections the threads take over. All its gRPC methods must already be registered. */
 export interface IoThreadsOptions {
   /** The most threads that may run at one time. */
   readonly countMax: number;
@@ -37,13 +38,13 @@ export interface IoThreadsOptions {
   readonly limits: Partial<WireLimits>;
   readonly observer: WireObserver;
   readonly memory: ThreadMemory;
-  /** Receives all HTTP/2 connections that could be on a thread. Omit it if connections are never moved. */
+  /** Tracks the HTTP/2 connections, so that clients can be moved between threads. Omit it if clients are never moved. */
   readonly traffic?: ClientTraffic | undefined;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
-/** The threads of one server. None runs before `resize`, and `close` ends them. */
+/** The pool of I/O threads of one server. `resize` starts the threads, and `close` ends them. */
 export class IoThreads {
   readonly #options: IoThreadsOptions;
   readonly #host: ThreadHost;
@@ -130,7 +131,7 @@ export class IoThreads {
       if (least === undefined || thread.connectionCount < least.connectionCount) least = thread;
     }
 
-    // Node duplicates the descriptor for the transfer. If that fails, it has given up the socket, but never closes it.
+    // Node duplicates the descriptor for the transfer. If that fails, Node leaks the socket, so first check for spare descriptors.
     return least !== undefined && hasSpareDescriptors() && least.accept(listener, connection);
   }
 
@@ -181,7 +182,7 @@ export class IoThreads {
     this.#options.clock.endOfTurn(this.#publish);
   }
 
-  /** Publishes the state of the memory to the threads: after each turn with requests, and at intervals while memory is short. */
+  /** Writes the memory pressure flags to `SharedState`. Runs after each event loop turn with requests, and periodically under pressure. */
   readonly #publish = (): void => {
     const { memory, clock } = this.#options;
     const refusesUploads = !memory.takesUploads();

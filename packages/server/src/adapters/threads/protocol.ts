@@ -29,7 +29,7 @@ export interface Opening {
 
 /** The `timeoutMs` of a call without a deadline. */
 export const noTimeout = -1;
-/** The `sizeBytes` of key-values that the thread could not collect. */
+/** The `sizeBytes` with which a thread reports that it could not collect the key-values of a response. */
 export const kvsFailed = -1;
 
 const toMain = {
@@ -45,7 +45,7 @@ const toMain = {
     end: signal,
     /** Requests a `confirmed` once the HTTP server has room for more. */
     confirm: signal,
-    /** The kernel has the bytes of the last `data`. */
+    /** Reports that the bytes of the main thread's last `data` record were written to the socket. */
     written: signal,
   },
   http2: {
@@ -60,7 +60,7 @@ const toMain = {
   arrival: {
     /** A gRPC call. The payload is the request if it is unary. */
     call: bytes("connectionId", "route", "timeoutMs"),
-    /** A unary call that failed before its request was complete. It is only counted. */
+    /** A unary call that failed before its request was complete. It is reported to the observer, but reaches no handler. */
     rejected: integers("connectionId", "route", "code"),
     /** An HTTP/2 request other than gRPC. The payload is its body, unless `isTooLarge` is 1. */
     exchange: bytes("connectionId", "isTooLarge"),
@@ -84,7 +84,7 @@ const toMain = {
   thread: {
     /** The thread has loaded its program. */
     started: signal,
-    /** Counts since the last report. */
+    /** The bytes received, the bytes sent and the streams shed since the last report. */
     report: integers("receivedBytes", "sentBytes", "shedCount"),
     /** The response to a `drain`. */
     drained: signal,
@@ -93,7 +93,7 @@ const toMain = {
 
 const toThread = {
   http1: {
-    /** The thread responds with `written`. */
+    /** Bytes to write to the socket. The I/O thread responds with `written`. */
     data: bytes(),
     end: signal,
     close: signal,
@@ -110,7 +110,7 @@ const toThread = {
     /** Requests a `confirmed` once the request has room for more. */
     confirm: signal,
   },
-  /** The methods of `UnaryCall` and `ReplyPieces`. A `sizeBytes` is unsigned. */
+  /** These records call the methods of `UnaryCall` and `ReplyPieces`. `sizeBytes` is an unsigned 32-bit integer. */
   unary: {
     /** The trailers of the following `reply`. */
     trailers: json<{ entries: MetadataEntries }>(),
@@ -128,10 +128,10 @@ const toThread = {
     record: bytes(),
     /** The payload is the key of a record in the store's file. */
     key: bytes(),
-    /** The thread responds with `size`. */
+    /** Ends the batch. The I/O thread responds with `size`. */
     end: signal,
   },
-  /** Each record is a method of `StreamCall`. */
+  /** Each record calls the `StreamCall` method of the same name. */
   stream: {
     sendHeaders: json<{ entries?: MetadataEntries | undefined }>(),
     send: bytes(),
@@ -144,7 +144,7 @@ const toThread = {
     resumeReading: signal,
     end: json<{ status: SentStatus }>(),
   },
-  /** Each record is a method of `HttpExchange`. */
+  /** Each record calls the `HttpExchange` method of the same name. */
   exchange: {
     begin: json<{ status: number; fields: MetadataEntries; isWhole: boolean }>(),
     write: bytes(),
@@ -172,12 +172,12 @@ export type ThreadChannel = Channel<ToThread, ToMain>;
 
 type Callbacks<Incoming> = Pick<ChannelParts<Incoming, never>, "onRecord" | "notify">;
 
-/** Returns the main thread's end of the channel in this memory. */
+/** Creates the main thread's end of a channel over the given shared memory. */
 export function openMainChannel(memory: ChannelMemory, callbacks: Callbacks<ToMain>): MainChannel {
   return new Channel(memory, { ...callbacks, decoder: new RecordCodec(toMain), encoder: new RecordCodec(toThread) });
 }
 
-/** Returns an I/O thread's end of the channel in this memory. */
+/** Creates an I/O thread's end of a channel over the given shared memory. */
 export function openThreadChannel(memory: ChannelMemory, callbacks: Callbacks<ToThread>): ThreadChannel {
   return new Channel(memory, { ...callbacks, decoder: new RecordCodec(toThread), encoder: new RecordCodec(toMain) });
 }

@@ -14,7 +14,7 @@ export class SharedState {
   readonly memory: SharedArrayBuffer;
   readonly #words: Int32Array;
 
-  /** Returns a new state with slots for that many threads. */
+  /** Allocates a new shared state with slots for `slotCount` threads. */
   static allocate(slotCount: number): SharedState {
     return new SharedState(new SharedArrayBuffer(4 * (firstSlotWord + slotCount)));
   }

@@ -8,10 +8,10 @@ import type { ChannelMemory } from "./channel/channel.ts";
 
 /** The settings of an I/O thread's gRPC server. */
 export interface ThreadSettings {
-  /** The position of a route is its number in records. */
+  /** The registered gRPC methods. Records refer to a method by its index in this list. */
   readonly routes: readonly { readonly path: string; readonly kind: "unary" | "stream" }[];
   readonly limits: Partial<WireLimits>;
-  /** The budgets of all threads together; infinite without a memory limit. */
+  /** The memory budgets, in bytes, for all threads together. They are infinite if there is no memory limit. */
   readonly budgets: { readonly uploadBytes: number; readonly connectionBytes: number; readonly responseBytes: number };
   /** The memory of the `SharedState`. */
   readonly shared: SharedArrayBuffer;

@@ -7,7 +7,10 @@ import { readCertificates, readKeyPair } from "@etcd-ts/wire/node";
 import type { TlsConfig } from "../../ports/index.ts";
 import { absolutePath } from "../absolute-path.ts";
 
-/** Returns one entry for each configured file. `prefix` is that of the flags. Self-signed certificates renew themselves, and are left out. */
+/**
+ * Returns the expiry time of each configured certificate file, with its flag name, to which `prefix` is prepended.
+ * The certificates of `--auto-tls` are renewed automatically, and are left out.
+ */
 export function certificateExpiries(config: TlsConfig, prefix: "" | "peer-"): doctorpb.Certificate[] {
   const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile } = config;
   let own: X509Certificate | undefined;

@@ -14,12 +14,12 @@ interface Verified {
   readonly _handle: { verifyError(): NodeJS.ErrnoException | null | undefined };
 }
 
-/** Returns the verification error of a server socket after its handshake, if any. Throws if Node does not offer it. */
+/** Returns the verification error of a server socket after its handshake, if any. Throws if Node lacks the internal API. */
 export function verificationErrorOf(socket: TLSSocket): NodeJS.ErrnoException | undefined {
   return (socket as unknown as Verified)._handle.verifyError() ?? undefined;
 }
 
-/** Presents a certificate to a server in memory that trusts no CA, and throws unless that is reported as an error. */
+/** Runs an in-memory handshake with a server that trusts no CA, and throws unless `verificationErrorOf` rejects the client certificate. */
 export async function checkClientVerification({ chain, key }: KeyPair): Promise<void> {
   const identity = { cert: chain.join(""), key: key.export({ type: "pkcs8", format: "pem" }) };
   const secureContext = createSecureContext({ ...identity, ca: [], ciphers: "DEFAULT:@SECLEVEL=1" });

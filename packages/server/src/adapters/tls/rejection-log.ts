@@ -3,7 +3,7 @@
  * `logIntervalMs` if the rejections continue. A member with a wrong certificate retries several times per second
  * indefinitely.
  *
- * Bound: at most `sourcesMax` pairs are logged per interval. The others are counted, and the next line reports the
+ * At most `sourcesMax` pairs of source and reason are logged per interval. The others are counted, and the next line reports the
  * count.
  */
 import type { Clock, LogFields, Logger } from "../../ports/index.ts";
@@ -21,9 +21,9 @@ export interface Rejection {
 export class RejectionLog {
   readonly #clock: Clock;
   readonly #log: Logger;
-  /** Recently logged pairs, oldest first, with their counts of suppressed lines. */
+  /** Recently logged pairs of source and reason, oldest first, with their counts of suppressed lines. */
   readonly #told = new Map<string, { readonly loggedMs: number; suppressed: number }>();
-  /** Rejections not logged since the last line because the table was full. */
+  /** Number of rejections since the last logged line that were not logged because `#told` was full. */
   #others = 0;
 
   constructor({ clock, log }: { readonly clock: Clock; readonly log: Logger }) {

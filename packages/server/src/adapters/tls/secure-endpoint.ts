@@ -14,7 +14,7 @@ export function provesDomain(
   return new Promise((resolve) => {
     const socket = dialer.connect({ host, port, timeout: handshakeTimeoutMs });
     socket.once("secureConnect", () => {
-      // The dialer has rejected the server, and the error follows.
+      // If the socket is destroyed, the dialer has rejected the certificate, and an `error` event follows.
       if (socket.destroyed) return;
 
       resolve(undefined);

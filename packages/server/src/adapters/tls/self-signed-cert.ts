@@ -78,7 +78,7 @@ function isUsable(files: CertificateFiles, { clock, log }: SelfSignedOptions): b
 
 let generator: typeof import("@peculiar/x509") | undefined;
 
-/** Loads the library, which only auto TLS needs, after its polyfill. */
+/** Loads `@peculiar/x509`, which only auto TLS needs, after the `reflect-metadata` polyfill that it requires. */
 async function loadGenerator(): Promise<typeof import("@peculiar/x509")> {
   if (generator === undefined) {
     await import("reflect-metadata");

@@ -15,7 +15,7 @@ export interface TlsSnapshot extends AllowedNames {
   readonly revoked: ReadonlySet<string>;
 }
 
-/** Immutable: it is replaced when a file changes. */
+/** An OpenSSL context together with the rules for remote certificates. It is immutable, and is replaced when a TLS file changes. */
 export class TlsContext {
   readonly snapshot: TlsSnapshot;
   readonly secureContext: SecureContext;
@@ -25,7 +25,7 @@ export class TlsContext {
   constructor(snapshot: TlsSnapshot, clock: Clock) {
     this.snapshot = snapshot;
     this.#clock = clock;
-    // Between threads a `Buffer` becomes a plain array.
+    // A `Buffer` that was posted to another thread arrives as a plain `Uint8Array`, so convert it back.
     const ticketKeys = snapshot.options.ticketKeys && Buffer.from(snapshot.options.ticketKeys);
     this.secureContext = createSecureContext({ ...snapshot.options, ticketKeys });
   }

@@ -56,7 +56,7 @@ export function bearsAllowedName(
   );
 }
 
-/** A certificate with several URIs has no single identity, so SPIFFE requires it to be rejected. */
+/** Returns whether a certificate has exactly one URI SAN, and it is allowed. SPIFFE requires rejecting a certificate with several. */
 function hasAllowedUri(certificate: PeerCertificate, allowedUris: readonly string[]): boolean {
   const uris = urisIn(certificate);
   return uris.length === 1 && uris.every((uri) => allowedUris.includes(uri));

@@ -25,7 +25,7 @@ export interface TlsMaterialOptions {
 
 /** Minimum interval between checks for changed files, regardless of the connection rate. */
 const checkEveryMs = 1000;
-/** Go always enables these TLS 1.3 suites. `--cipher-suites` selects only among those of TLS 1.2. */
+/** The TLS 1.3 cipher suites, which are always enabled, as in Go. `--cipher-suites` selects only among those of TLS 1.2. */
 const tls13Suites = ["TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"];
 /** Go's default TLS 1.2 suites. All provide forward secrecy, and non-AEAD suites come last. */
 const tls12Suites = [

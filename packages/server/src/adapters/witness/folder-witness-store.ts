@@ -22,11 +22,11 @@ import { folderCallsUntil, unlessMissing } from "../archive/folder-access.ts";
 import type { FolderCalls } from "../archive/folder-calls.ts";
 import { TimedOperations } from "../archive/timed-operations.ts";
 
-/** A read that overlaps a swap can see no head, two heads, or a head whose content is deleted already. */
+/** Maximum attempts of one read. During a swap, a read can see no head, two heads, or a head whose data file is already deleted. */
 const readAttemptsMax = 8;
 const filePattern = /^(\d{1,15}-[0-9a-f]{16})\.(head|data)$/;
 
-/** Stores objects below an existing folder, with the mode of the location. */
+/** Stores objects below an existing folder, and creates their files with the permissions in `FolderLocation.mode`. */
 export class FolderWitnessStore implements WitnessStore {
   readonly url: string;
   readonly #location: FolderLocation;
@@ -106,7 +106,7 @@ export class FolderWitnessStore implements WitnessStore {
     }
   }
 
-  /** Rejects with ENOENT if the expected version is not current. */
+  /** Writes a new version of an object and makes it current. Rejects with ENOENT if the expected version is not current. */
   async #replace(
     fs: FolderCalls,
     { folder, expected, bytes }: { folder: string; expected: string; bytes: Uint8Array },
@@ -118,7 +118,7 @@ export class FolderWitnessStore implements WitnessStore {
     await fs.rename(`${folder}/${expected}.head`, `${folder}/${version}.head`);
     await fs.syncFolder(folder);
 
-    // Only the winner deletes: over NFS, a rename that reports ENOENT may have succeeded.
+    // Delete old versions only after a successful swap: over NFS, a rename that reports ENOENT may have succeeded.
     for (const other of versionsOf(await fs.list(folder).catch(() => []), "data")) {
       const isObsolete = other !== version && Number.parseInt(other, 10) <= sequence;
       if (isObsolete) await fs.unlink(`${folder}/${other}.data`).catch(() => {});
@@ -127,7 +127,7 @@ export class FolderWitnessStore implements WitnessStore {
     return true;
   }
 
-  /** Runs an operation. One that times out makes no further call, and does not delay later ones. */
+  /** Runs an operation with a timeout. After the timeout it makes no further file system calls, and does not delay later operations. */
   #run<Result>(action: string, operation: (fs: FolderCalls) => Promise<Result>): Promise<Result> {
     return this.#operations.run(action, (signal) => operation(folderCallsUntil(signal)));
   }

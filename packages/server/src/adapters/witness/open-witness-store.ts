@@ -8,7 +8,7 @@ import { FolderWitnessStore } from "./folder-witness-store.ts";
 export interface WitnessAccess {
   /** The member's data and WAL directories, which must not contain the witness. */
   readonly ownDirs: readonly string[];
-  /** The limit for one operation. Default: 5 s. */
+  /** The timeout of one read or write. Default: 5 s. */
   readonly timeoutMs?: number;
 }
 

@@ -21,7 +21,7 @@ import { S3Connection } from "../archive/s3-connection.ts";
 import { TimedOperations } from "../archive/timed-operations.ts";
 
 const writeIntervalMs = 1_000;
-/** Maximum number of attempts. With their backoff, they fit in the default timeout. */
+/** Maximum number of attempts of a throttled write. All attempts and their backoff fit within the default timeout. */
 const attemptsMax = 4;
 
 /** An HTTP 429 response, as an error that the SDK does not retry: the SDK's backoff is too short for one write per second. */
@@ -35,7 +35,7 @@ export class S3WitnessStore implements WitnessStore {
   readonly #location: S3Location;
   readonly #connection: S3Connection;
   readonly #operations: TimedOperations;
-  /** When each object was last written. A member writes five objects. */
+  /** Map from object name to the time of this client's last write. It stays small, because a member writes only five objects. */
   readonly #writtenMs = new Map<string, number>();
 
   /** Creates a client without contacting the server. The timeout covers a whole operation, including its retries. */

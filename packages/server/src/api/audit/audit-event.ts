@@ -1,6 +1,6 @@
 /** The part of an audit line that depends on the request's method. */
 
-/** A key or range that a request names. Keys are text: see `keyText`. */
+/** A key or range that a request names. The key bytes are escaped as text by `keyText`. */
 export interface AuditKey {
   readonly op: "put" | "delete" | "get" | "watch";
   readonly key: string;
@@ -10,13 +10,13 @@ export interface AuditKey {
 /** Describes the effect of a request. It never contains a value, a password or a token. */
 export interface AuditEvent {
   keys?: AuditKey[];
-  /** The number of keys beyond those listed. */
+  /** The number of further keys that were left out of `keys` to limit the line's length. */
   moreKeys?: number;
   /** The arguments of a call that has no keys. */
   args?: Record<string, unknown>;
   /** The v3 revision in the response. */
   revision?: number | undefined;
-  /** Whether this request created that revision. */
+  /** Whether this request changed the store, and so created `revision`. */
   changed?: boolean;
   /** The v2 index in the response. */
   index?: number;

@@ -36,7 +36,7 @@ interface Origin extends Pick<ClientRequest, "api" | "kind" | "method"> {
   readonly step?: string | undefined;
 }
 
-/** Observes a member's requests and automatic actions from its construction on. */
+/** Writes audit lines for a member's requests and automatic actions. The constructor subscribes to both. */
 export class AuditLog {
   readonly #parts: AuditLogParts;
   readonly #member: string;
@@ -88,7 +88,7 @@ export class AuditLog {
     void this.#add(origin, { ...outcome, keys: [auditKeyOf("watch", keys)] });
   }
 
-  /** An automatic action has no client, and is never refused: the cluster must stay able to repair itself. */
+  /** Writes the line of an automatic action. A failing audit log never blocks the action: the cluster must be able to repair itself. */
   #recordAction({ action, memberId, reason, error }: AutomaticAction): void {
     const { clock, writer } = this.#parts;
     const origin = {
@@ -109,7 +109,7 @@ export class AuditLog {
     return this.#parts.writer.add(`{"time":"${this.#time}",${this.#fieldsOf(origin)},${eventFields(event)}}\n`);
   }
 
-  /** Returns the JSON fields of an origin. They are cached, because a client mostly repeats its last call. */
+  /** Returns the JSON fields that identify the caller and method. They are cached, because a client mostly repeats its last call. */
   #fieldsOf(origin: Origin): string {
     const { api, kind, method, step, client } = origin;
     const last = this.#lastOrigins.get(client);
@@ -140,8 +140,8 @@ function eventFields({ keys, moreKeys, args, revision, changed, index, status, r
 
 /** Returns whether the parts of a call have lines of their own: the nested calls of a lock or election, or the watches of a stream. */
 function isRecordedInParts(method: string, { code }: RequestResult): boolean {
-  // Nested calls get the lines, because a waiting lock has already written its key.
-  // The error of a nested call is passed on as `unknown`.
+  // The nested calls are logged instead of the outer call, because a Lock call writes its key long before it returns.
+  // The outer call fails with the code `unknown` if a nested call has failed.
   const hasRun = code === grpcCodes.ok || code === grpcCodes.unknown || code === grpcCodes.canceled;
   return hasRun && (methodRulesOf(method).isComposed === true || method === services.Watch.Watch.path);
 }

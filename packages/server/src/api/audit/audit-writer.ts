@@ -22,7 +22,7 @@ export interface AuditWriterParts {
 }
 
 const queuedBytesMax = 16 * 1024 * 1024;
-/** A briefly full pipe is not a failure: responses wait for this many quick retries. */
+/** Number of retries, `quickRetryMs` apart, before the log counts as failing. A pipe that is only briefly full is not a failure. */
 const quickRetries = 200;
 const quickRetryMs = 5;
 const slowRetryMs = 250;
@@ -32,7 +32,7 @@ const notServed: Refusal = {
   message: "etcdserver: request refused because this member cannot write its audit log",
   retryAfterMs: 1_000,
 };
-/** Not `unavailable`, which clients retry: the request has been executed. */
+/** The error for a request that was executed but could not be logged. Its code is not `unavailable`, because clients would retry that. */
 const notAcknowledged: Refusal = {
   code: grpcCodes.unknown,
   message: "etcdserver: the request may have taken effect, but this member cannot write its audit log",
@@ -66,12 +66,12 @@ export class AuditWriter {
     metrics.gaugeOf(failing, () => Number(this.#isFailing));
   }
 
-  /** The error for requests that need a line, while the log fails under the policy `refuse`. */
+  /** The error with which audited requests are rejected; undefined unless the log is failing and the policy is `refuse`. */
   get refusal(): Refusal | undefined {
     return this.#isFailing && this.#parts.onFailure === "refuse" ? notServed : undefined;
   }
 
-  /** Adds a line, with its newline. Resolves once the response may be sent, or to the error to send in its place. */
+  /** Adds a line that ends in a newline. Resolves once the response may be sent, or to the error to send in its place. */
   add(line: string): Promise<Refusal | undefined> {
     this.#text += line;
     this.#count++;
@@ -132,7 +132,7 @@ export class AuditWriter {
     }
   }
 
-  /** Returns whether the queue is empty after another attempt. */
+  /** Retries writing the queued lines, and returns whether all were written. */
   #retry(): boolean {
     this.#parts.sink.retry();
     if (this.#parts.sink.queuedBytes > 0) return false;

@@ -45,7 +45,7 @@ export function isDeniedCall({ code, message }: Pick<RequestResult, "code" | "me
   );
 }
 
-/** Returns the event of a v3 call. A request that cannot be decoded gets one with only its result. */
+/** Returns the audit event of a v3 call. If the request cannot be decoded, the event holds only the result. */
 export function describeCall({ method, message }: ClientRequest, result: RequestResult): AuditEvent {
   const event: AuditEvent =
     result.code === grpcCodes.ok
@@ -59,7 +59,7 @@ export function describeCall({ method, message }: ClientRequest, result: Request
   return event;
 }
 
-/** Returns the entry of `keys` for a key or a range. */
+/** Returns the element of `AuditEvent.keys` for a key or a range. */
 export function auditKeyOf(
   op: AuditKey["op"],
   { key, rangeEnd }: { key: Uint8Array; rangeEnd?: Uint8Array },
@@ -125,7 +125,7 @@ function addArguments(event: AuditEvent, { method, message, response }: EncodedC
   event.revision = outcome?.header?.revision || undefined;
 }
 
-/** Copies numbers, booleans and the public fields. IDs become hexadecimal, as etcdctl shows them. */
+/** Returns a copy of a message with only its numbers, booleans and `publicFields`. IDs become hexadecimal, as in etcdctl. */
 function publicPartOf(message: object): Record<string, unknown> {
   const copy = (name: string, value: unknown): unknown => {
     if (typeof value === "number" || typeof value === "boolean") return value;

@@ -5,7 +5,7 @@ import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import type { AuditEvent, AuditKey } from "./audit-event.ts";
 import { keyText } from "./key-text.ts";
 
-/** Only this much of a response body is searched, because the fields that are logged come before any value. */
+/** Maximum length of the response body prefix that is searched. The fields that are logged come before any value. */
 const bodyStartMax = 8_192;
 const insufficientCredentials = "110";
 const encoder = new TextEncoder();
@@ -17,7 +17,7 @@ export function isDeniedHttp({ http }: RequestResult): boolean {
   return http.status === 401 || errorCodeOf(http) === insufficientCredentials;
 }
 
-/** Returns the event of an HTTP request. */
+/** Returns the audit event of a v2 or 0.x request. */
 export function describeHttp(
   request: ClientRequest & { readonly http: HttpRequest },
   result: RequestResult,

@@ -5,12 +5,12 @@ import { keyText } from "./key-text.ts";
 
 type Line = AuditEvent & Omit<inspectpb.AuditedChange, "revision" | "revokedLease">;
 
-/** Inside a JSON string a quote is escaped, so no key can imitate these fields. */
+/** Matches the revision in the line of a successful request. No key can imitate this text, because quotes in JSON strings are escaped. */
 const successfulRevision = /"revision":(\d+),(?:"changed":true,)?"result":"ok"/g;
 
 /**
- * Returns the lines that created one of the revisions, and the lease revocations at these revisions, of which the log cannot tell
- * whether they deleted anything. Files are searched from the newest back to the one that has an earlier revision.
+ * Returns the logged requests that created one of `revisions`. Lease revocations at those revisions are included, because the log
+ * does not say whether they deleted the key. Files are searched newest first, until one has a revision older than all wanted ones.
  */
 export async function findChanges(
   files: AsyncIterable<AsyncIterable<string>>,
@@ -29,7 +29,7 @@ export async function findChanges(
         reachesBack ||= revision < oldest;
         const change = wanted.has(revision) ? changeOf(lineAt(piece, index), text) : undefined;
         if (change === undefined) continue;
-        // A restored cluster may use a revision again. The later line is that of its present history.
+        // A restored cluster may use a revision again. Keep the later line, which belongs to the current history.
         const id = `${revision}/${change.revokedLease}`;
         if (change.time >= (found.get(id)?.time ?? "")) found.set(id, change);
       }

@@ -1,7 +1,7 @@
 /** Turns keys, which may hold any bytes, into text for the audit log. */
 import { keyString } from "../../lib/key-string.ts";
 
-/** Longer keys are cut off, so that one request cannot write megabytes. */
+/** Maximum number of bytes of a key that are logged, so that one request cannot write megabytes to the log. */
 const keyBytesMax = 4_096;
 const backslash = 0x5c;
 const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -42,7 +42,7 @@ function characterAt(key: Uint8Array, at: number): string | undefined {
   const end = at + sequenceLength(first);
   if (first < 0xc2 || first > 0xf4 || end > key.length) return undefined;
 
-  // Checked here, because an exception of the decoder costs microseconds.
+  // Check the continuation bytes before decoding, because an exception from the decoder costs microseconds.
   for (let next = at + 1; next < end; next++) if ((key[next]! & 0xc0) !== 0x80) return undefined;
 
   try {

@@ -1,13 +1,13 @@
 /** Base64 encoding of bytes for JSON and URLs. */
 
-/** Returns the bytes in ordinary base64, padded. */
+/** Encodes bytes in standard base64, with padding. */
 export function bytesToBase64(bytes: Uint8Array): string {
   let binary = "";
   for (const byte of bytes) binary += String.fromCharCode(byte);
   return btoa(binary);
 }
 
-/** Decodes base64 in either alphabet, with or without padding; undefined for any other text. */
+/** Decodes standard or URL-safe base64, with or without padding; undefined for any other text. */
 export function bytesFromBase64(text: string): Uint8Array | undefined {
   // An unescaped plus sign in a URL's query arrives as a space.
   const standard = text.replaceAll("-", "+").replaceAll("_", "/").replaceAll(" ", "+");

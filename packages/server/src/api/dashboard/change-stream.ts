@@ -10,14 +10,15 @@ import type { ChangeReport, ChangesReport } from "./reports.ts";
 import type { KeyRange } from "./request-guard.ts";
 
 /**
- * The pause after a response, which grows with its number of changes. A browser needs up to a millisecond to draw one, and a user longer to read it.
+ * The pause after a response, which grows with its number of changes.
+ * A browser needs up to a millisecond to draw each change, and a user needs longer to read it.
  */
 const pauseMs = { least: 200, perChange: 5, most: 1_000 };
-/** Maximum number of changes per response, although those of one revision stay together. */
+/** Maximum number of changes per response. It is exceeded if necessary to keep the changes of one revision together. */
 const reportedMax = 100;
 /** Maximum number of changes buffered for sending. One revision can have a million. */
 const heldMax = 2_000;
-/** Maximum backlog of changes. Beyond it, only the newest are sent. */
+/** Maximum number of revisions by which a stream may lag behind the store. Older revisions are skipped. */
 const waitingMax = 500;
 /** Maximum number of value bytes that a line shows. */
 const valueBytesMax = 120;
@@ -32,7 +33,7 @@ export interface FollowRequest extends KeyRange {
   readonly signal: HttpRequest["signal"];
 }
 
-/** The streams of changes that are open. */
+/** Opens the dashboard's change streams, and tracks them so that they can be ended together. */
 export class ChangeStreams {
   readonly #hub: Hub;
   readonly #clock: Clock;
@@ -119,7 +120,7 @@ class Follower {
     });
   }
 
-  /** Returns the changes since the previous call. */
+  /** Removes the next batch of changes from the buffer and returns it. Resumes a paused watch once the buffer is empty. */
   take(): ChangesReport {
     let count = Math.min(reportedMax, this.#changes.length);
     while (count > 0 && this.#changes[count]?.revision === this.#changes[count - 1]!.revision) count++;
@@ -179,9 +180,9 @@ class Follower {
       this.#isCut = true;
     }
     this.#wake?.();
-    // If this pauses the stream, `take` opens a new one.
+    // Returning false pauses the watch stream. `take` later replaces it with a new one.
     if (!fragment) return this.#changes.length < reportedMax && compactRevision === 0;
-    // The next stream skips the rest of this revision.
+    // If the buffer is full in the middle of a revision, the next watch stream skips the rest of it, so report the gap.
     this.#isCut ||= this.#changes.length === heldMax;
     return this.#changes.length < heldMax;
   }

@@ -18,9 +18,9 @@ export interface ChildrenRequest {
   readonly limit: number;
 }
 
-/** Keys that begin with the prefix and this name. */
+/** One child of a prefix: a single key, or a folder of all keys that begin with the prefix followed by `name`. */
 export interface Child {
-  /** Includes the separator at its end, if there is one. */
+  /** The part of the key after the prefix, up to and including the next separator, if there is one. */
   readonly name: Uint8Array;
   readonly count: number;
   /** Whether the prefix followed by the name is itself a key. */

@@ -100,8 +100,8 @@ function memberSummary(one: ReadonlyMember, report: MemberReport | undefined, vi
 }
 
 /**
- * Returns the entries that a follower has not received, plus those it has not applied. Each part comes from one report if the leader has
- * one: between two reports, a busy cluster commits thousands of entries.
+ * Returns the number of entries that a follower has not received, plus those it has not applied. If the leader's report is available,
+ * each difference is taken within one report, because a busy cluster commits thousands of entries between two reports.
  */
 function lagOf(report: MemberReport | undefined, view: View & { readonly heldIndex: number | undefined }): number {
   const { leaderReport, heldIndex, committed } = view;

@@ -10,7 +10,7 @@ import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
 import type { ClusterEvent } from "./reports.ts";
 
 const eventsMax = 200;
-/** Members that start together need this long to find each other. */
+/** Time before a member that was never reached is reported as unreachable. Members that start together need it to find each other. */
 const startupGraceMs = 5_000;
 
 /** Whether another member is reachable, and since when. */
@@ -20,7 +20,7 @@ export interface Contact {
 }
 
 interface Known extends Contact {
-  /** A member counts as lost only after it has been reached once. */
+  /** `awaited` until the member is first reached or its startup grace period ends; after that, `reached` or `lost`. */
   readonly state: "awaited" | "reached" | "lost";
 }
 
@@ -36,7 +36,7 @@ export class ClusterWatch {
   readonly #parts: ClusterWatchParts;
   readonly #startedMs: number;
   readonly #known = new Map<bigint, Known>();
-  /** In the order in which they were noticed. */
+  /** The recorded cluster events, oldest first. */
   #events: ClusterEvent[] = [];
   #members: readonly ReadonlyMember[];
   #alarms: ReturnType<FullMember["alarms"]["get"]>;

@@ -35,12 +35,12 @@ export interface DashboardApiParts extends ActivitySources {
 }
 
 const childrenMax = 1_000;
-/** The value of a lock holder or an election candidate is truncated to this many bytes. */
+/** Maximum number of bytes reported of the value of a lock holder or an election candidate. */
 const lockValueBytesMax = 256;
 const slash = Uint8Array.of(0x2f);
 const noBytes = new Uint8Array(0);
 
-/** Handlers by name; each takes the request and its parameters. */
+/** Authorizes the requests below the dashboard's `api/` path, and dispatches them by route name. */
 export class DashboardApi {
   readonly #parts: DashboardApiParts;
   readonly #answers = new Map<string, (request: HttpRequest, query: URLSearchParams) => Promise<HttpResponse>>([
@@ -64,7 +64,7 @@ export class DashboardApi {
 
   /** Serves the route with this name; undefined when there is none. */
   answer(name: string, request: HttpRequest): Promise<HttpResponse> | undefined {
-    // The login page needs this without a token. It reveals no more than `/health`.
+    // The login page requests `quorum` without a token. The response reveals no more than `/health`.
     if (name === "quorum") return Promise.resolve(jsonResponse({ hasLeader: this.#parts.member.leaderId !== 0n }));
     const give = this.#answers.get(name);
     return give && this.#guarded(request, give);
@@ -117,7 +117,7 @@ export class DashboardApi {
     return (await this.#requestPeer(query, historyPath(sinceMs))) ?? jsonResponse(this.#parts.history.since(sinceMs));
   }
 
-  /** Returns the response of the member that the query names, or an error; undefined if that is this member. */
+  /** Requests `path` from the member in the `member` parameter, and returns its response or an error. Undefined for this member. */
   async #requestPeer(query: URLSearchParams, path: string): Promise<HttpResponse | undefined> {
     const { member, peers } = this.#parts;
     const wanted = query.get("member") ?? formatId(member.memberId);
@@ -217,7 +217,7 @@ export class DashboardApi {
     const { guard } = this.#parts;
     const responses: LockReport[] = [];
     for (const lock of locksOf(this.#parts.member)) {
-      // The queue consists of the keys below the name, so permission for the name alone does not reveal it.
+      // A lock's queue consists of the keys below its name, so require read permission for those keys, not just for the name.
       if (guard.mayRead(request, keysBelow(joined([lock.name, slash]))))
         responses.push(lockReport(lock, (key) => this.#valueExcerpt(key)));
       if (responses.length === locksMax) break;

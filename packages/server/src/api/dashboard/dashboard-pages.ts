@@ -11,18 +11,18 @@ import { plainError, refuseMethod } from "../http/index.ts";
 import type { DashboardApi } from "./dashboard-api.ts";
 import { errorResponse } from "./json-responses.ts";
 
-/** The header that every request of the page has. */
+/** The header that the dashboard page sends with every request. Writes without it are rejected, to prevent CSRF. */
 export const pageHeader = "x-etcd-dashboard";
 
 /** The files of the page, and the handler of the routes below `api/`. */
 export interface DashboardPagesParts {
   readonly files: PageFiles;
   readonly api: DashboardApi;
-  /** The APIs by their names in paths, `v3` and `v2`; those that are switched off are missing. */
+  /** Map from the path segments `v3` and `v2` to the routes of those APIs. A disabled API has no route. */
   readonly others: Readonly<Record<string, HttpRoute | undefined>>;
 }
 
-/** Serves the request for a path below the dashboard's, given without a slash in front; undefined when there is nothing. */
+/** Serves a request for `path`, which is relative to the dashboard's URL. Returns undefined if no file exists at that path. */
 export type DashboardPages = (request: HttpRequest, path: string) => ReturnType<HttpRoute>;
 
 /** Returns the handler of the dashboard, wherever it is mounted. */
@@ -64,7 +64,7 @@ function moved(request: HttpRequest, path: string): HttpRequest {
   };
 }
 
-/** Returns the redirect that adds the missing trailing slash. It works behind any proxy. */
+/** Returns the redirect that adds the missing trailing slash. Its location is relative, so it works behind any proxy. */
 export function dashboardRedirect(): HttpResponse {
   return { status: 302, headers: { Location: "dashboard/", "Cache-Control": "no-cache" }, body: "" };
 }
@@ -91,7 +91,7 @@ const encodings = ["br", "gzip"];
 /** The folder of files whose names contain a hash of their content. */
 const hashedFolder = "assets/";
 
-/** Serves a file of the page, in an encoding that the browser accepts, unless it has it cached. Undefined if there is none at this path. */
+/** Serves a static file in an encoding that the browser accepts, or 304 if its ETag matches. Returns undefined for an unknown path. */
 function serveFile(files: PageFiles, request: HttpRequest, path: string): HttpResponse | undefined {
   const file = files.find(path);
   if (file === undefined) return undefined;

@@ -11,7 +11,7 @@ const lengths = [
   { stepMs: 1_000, steps: 120 },
   { stepMs: 5_000, steps: 720 },
 ] as const;
-/** The wall clock may drift by this much before the steps are shifted to match it. */
+/** Maximum drift of the wall clock from the monotonic clock before the timestamps of the samples are shifted to match it. */
 const driftMsMax = 500;
 
 interface Track {
@@ -21,7 +21,7 @@ interface Track {
   sampledMs: number;
 }
 
-/** Takes samples from `start` to `stop`. */
+/** Samples the member's metrics periodically between the calls of `start` and `stop`, and keeps the recent samples. */
 export class FigureHistory {
   readonly #clock: Clock;
   readonly #onSecond: () => void;
@@ -57,7 +57,7 @@ export class FigureHistory {
     this.#timer?.cancel();
   }
 
-  /** Returns the samples since a time: fine ones if they reach back that far, otherwise coarse ones. */
+  /** Returns the samples since a time: one-second samples if they reach back that far, otherwise five-second samples. */
   since(sinceMs: number | undefined): HistoryReport {
     const [fine, coarse] = this.#tracks;
     const stepAt = ({ stepMs }: Track) => Math.ceil(((sinceMs ?? 0) - this.#calendarMs) / stepMs);
@@ -84,7 +84,7 @@ export class FigureHistory {
   }
 }
 
-/** Rounds a value, to be short in JSON but precise enough to draw. */
+/** Rounds a value so that it is short in JSON but precise enough to draw. NaN becomes null. */
 function rounded(value: number): number | null {
   if (Number.isNaN(value)) return null;
   return value >= 1000 ? Math.round(value) : Math.round(value * 1000) / 1000;

@@ -1,5 +1,5 @@
 /**
- * A ring buffer with one value per figure and step. Steps are numbered from the clock's epoch. Memory is allocated
+ * A ring buffer with one value per figure (a graphed metric) and time step. Steps are numbered from the clock's epoch. Memory is allocated
  * once, and new steps overwrite the oldest.
  */
 
@@ -40,7 +40,7 @@ export class FigureRing {
     this.#end = step + 1;
   }
 
-  /** Returns the values of one figure from a step on, which must still be in the ring. */
+  /** Returns the values of one figure from `step` to the newest step. `step` must still be in the ring. */
   from(step: number, figure: number): number[] {
     const { steps, figures } = this.#options;
     const count = Math.max(0, this.#end - step);

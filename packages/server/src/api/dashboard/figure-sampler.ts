@@ -28,7 +28,7 @@ interface Counted {
   before: number;
 }
 
-/** Two adjacent figures: the median and the 99th percentile of some histograms. */
+/** The sampling state of a group of latency histograms. Their median is stored at index `at`, and their 99th percentile at `at + 1`. */
 interface Timed {
   readonly at: number;
   readonly groups: readonly SeriesGroup[];

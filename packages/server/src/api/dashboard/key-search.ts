@@ -10,7 +10,7 @@ const foundMax = 200;
 export interface KeySearch {
   readonly prefix: Uint8Array;
   readonly text: Uint8Array;
-  /** The `next` of the previous step. */
+  /** The key to resume after: the `next` of the previous step's result, or undefined for the first step. */
   readonly after: Uint8Array | undefined;
 }
 

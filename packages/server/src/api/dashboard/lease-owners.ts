@@ -8,7 +8,7 @@ const ownersMax = 100_000;
 const pruneEveryMin = 1_000;
 const grantPath = services.Lease.LeaseGrant.path;
 
-/** The client that created a lease, and when. If a lease ID is reused, the latest record of any member is the right one. */
+/** The client that created a lease, and when. If a lease ID is reused, the newest record among all members applies. */
 export interface LeaseOwner extends Client {
   readonly at: number;
 }
@@ -25,7 +25,7 @@ export class LeaseOwners {
     this.#clock = clock;
   }
 
-  /** To be added to the member's `Admission`. */
+  /** Records the client of a successful LeaseGrant call. Register it as an observer with the member's `Admission`. */
   readonly observe: RequestObserver = (request, { code, response }) => {
     if (request.method !== grantPath || code !== 0 || response === undefined) return;
     if (--this.#grantsUntilPrune === 0) this.#prune();

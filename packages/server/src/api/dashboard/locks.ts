@@ -16,7 +16,7 @@ const keysMax = 50_000;
 const searchedPerLockMax = 5_000;
 const searchedMax = 20_000;
 
-/** The number of locks that are shown. */
+/** Maximum number of locks that the dashboard shows. */
 export const locksMax = 200;
 
 /** A key in the queue of a lock. */
@@ -48,7 +48,7 @@ export function locksOf(member: FullMember): Lock[] {
   });
 }
 
-/** Puts the oldest key below the lock's name at the front of its queue, if that is a foreign key. */
+/** Returns the lock with a new holder if the oldest key below its name is not a lock key, such as data; otherwise returns it unchanged. */
 function withForeignHolder(
   { lessor, store }: FullMember,
   { lock, start, searchedCount }: { lock: Lock; start: Uint8Array; searchedCount: number },

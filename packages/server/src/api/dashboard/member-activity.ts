@@ -1,6 +1,6 @@
 /**
- * Reports that each member gives about itself: slow requests, watchers, clients, lock holders and backup. The reports are unfiltered; the member that
- * serves the page applies the caller's permissions.
+ * Reports that each member gives about itself: slow requests, watchers, clients, lock holders and backup. The reports are
+ * unfiltered; the member that serves the page applies the caller's permissions.
  */
 
 import type { FullMember } from "../../features/index.ts";
@@ -14,7 +14,7 @@ import type { SlowRequests } from "./slow-requests.ts";
 
 const slowMax = 50;
 const watchedMax = 200;
-/** The number of ranges that are examined to find the most watched. */
+/** Maximum number of watched ranges that are examined to find those with the most watchers. */
 const rangesMax = 20_000;
 
 /** The sources of the reports. */
@@ -26,7 +26,7 @@ export interface ActivitySources {
   readonly auditFailure?: (() => string | undefined) | undefined;
 }
 
-/** Builds this member's report on each topic, as a JSON value. */
+/** Map from each topic to the function that builds this member's report on it, as a JSON value. */
 export const activityReports = {
   slow: slowestRequests,
   watchers: watchedRanges,

@@ -16,11 +16,11 @@ export interface MemberReport {
   readonly dbBytes: number;
   readonly dbInUseBytes: number;
   readonly errors: readonly string[];
-  /** Absent from the reports of earlier releases. */
+  /** The member's disk and memory usage. Absent from the reports of earlier releases. */
   readonly resources?: MemberResources;
-  /** Absent from the reports of earlier releases. */
+  /** Whether the member's backup reports an error. Absent from the reports of earlier releases. */
   readonly isBackupFailing?: boolean;
-  /** Absent from the reports of earlier releases. */
+  /** The member's view of the witness. Absent from the reports of earlier releases. */
   readonly witness?: WitnessHealth;
   /** The round-trip time to each other member, keyed by ID. */
   readonly latenciesMs: Readonly<Record<string, number>>;
@@ -70,7 +70,7 @@ function resourcesOf({ space, overload }: FullMember): MemberResources {
   };
 }
 
-/** The section that holds a `MemberReport`. */
+/** The section of the peer report in which members send each other their `MemberReport`. */
 export const dashboardSection: ReportSection<MemberReport> = {
   name: "dashboard",
   olderPath: "/dashboard/member",

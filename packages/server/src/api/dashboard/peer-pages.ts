@@ -7,7 +7,7 @@ import { dashboardSection, reportOf } from "./member-report.ts";
 
 const historyPrefix = "/dashboard/history/";
 
-/** Returns the path of a member's figures since a time; without one, of its whole history. */
+/** Returns the peer URL path of a member's metrics history since `sinceMs`, or of its whole history if `sinceMs` is undefined. */
 export function historyPath(sinceMs: number | undefined): string {
   return `${historyPrefix}${sinceMs ?? ""}`;
 }
@@ -17,7 +17,7 @@ export function activityPath(topic: string): string {
   return `/dashboard/activity/${topic}`;
 }
 
-/** Serves another member; undefined for paths that are not the dashboard's. */
+/** Responds to another member's request for dashboard data. Returns undefined for any other request. */
 export function servePeer(
   { history, ...sources }: ActivitySources & { readonly history: FigureHistory },
   { path, method }: Pick<HttpRequest, "path" | "method">,

@@ -8,9 +8,9 @@ import type { ReadonlyMember } from "../../state/membership/index.ts";
 import { dashboardSection, type MemberReport } from "./member-report.ts";
 
 const pauseMs = 450;
-/** Members of other implementations respond with 404, and are polled rarely. */
+/** Polling interval for members that respond without a report, as Go etcd does with a 404. */
 const foreignPauseMs = 30_000;
-/** Members normally respond within milliseconds. One that takes longer than this counts as unresponsive. */
+/** Response time above which a member counts as unresponsive. Members normally respond within milliseconds. */
 const silenceMs = 700;
 /** How long a member's last report is shown. */
 const freshMs = 5_000;
@@ -57,7 +57,7 @@ export class ReportCollector {
     this.#clock = clock;
   }
 
-  /** Polls these members if that is due. Resolves at once, but waits briefly for members that were never polled. */
+  /** Polls each member whose poll is due. Does not wait for the responses, except briefly if a member is polled for the first time. */
   async refresh(members: readonly ReadonlyMember[]): Promise<void> {
     const wanted = new Set(members.map(({ id }) => id));
     for (const id of this.#asked.keys()) if (!wanted.has(id)) this.#asked.delete(id);
@@ -73,7 +73,7 @@ export class ReportCollector {
     });
   }
 
-  /** Whether a member that has responded before no longer does. */
+  /** Returns whether a member that has responded before has stopped responding. */
   isSilent(id: bigint): boolean {
     const asked = this.#asked.get(id);
     if (asked?.answeredMs === undefined) return false;

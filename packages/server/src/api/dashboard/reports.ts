@@ -10,7 +10,7 @@ export interface ClusterReport {
   /** Id of the member that responds. */
   readonly self: string;
   readonly clusterId: string;
-  /** `null` until the members have agreed on a cluster version. */
+  /** The cluster version; `null` until the members have agreed on one. */
   readonly clusterVersion: string | null;
   readonly term: number;
   /** The ID of the leader; `null` if there is none. */
@@ -39,7 +39,7 @@ export interface ClusterReport {
   readonly events: readonly ClusterEvent[];
 }
 
-/** The use of a prefix quota, by the limit that is closest to being reached. */
+/** The usage of a prefix quota, in bytes or in keys, whichever is closer to its limit. */
 export interface QuotaReport {
   readonly prefix: string;
   readonly unit: "bytes" | "keys";
@@ -50,7 +50,7 @@ export interface QuotaReport {
 /** One member of the cluster. */
 export interface MemberSummary {
   readonly id: string;
-  /** Empty for a member that was added and has not started yet. */
+  /** The member's name; empty if it was added and has not started yet. */
   readonly name: string;
   readonly version: string | null;
   /** The etcd-ts version; absent for Go members, earlier releases and unreachable members. */
@@ -64,7 +64,7 @@ export interface MemberSummary {
   /** Index of the last entry that this member knows to be committed. */
   readonly raftIndex: number | null;
   readonly appliedIndex: number | null;
-  /** Committed entries of the cluster that this member has not applied yet; 0 for the leader. */
+  /** Number of committed entries that this member has not applied yet; 0 for the leader. */
   readonly lag: number | null;
   readonly dbBytes: number | null;
   readonly dbInUseBytes: number | null;
@@ -73,21 +73,21 @@ export interface MemberSummary {
   readonly latencyMs: number | null;
   /** Round-trip times from this member to each other member, by ID. */
   readonly latenciesMs: Readonly<Record<string, number>>;
-  /** Names of its alarms: NOSPACE, CORRUPT. */
+  /** The names of the alarms raised for this member, such as NOSPACE or CORRUPT. */
   readonly alarms: readonly string[];
   /** Descriptions of the member's other problems. */
   readonly errors: readonly string[];
   /** Whether the member's requests to the backup destination fail. Only root may see the error. */
   readonly isBackupFailing: boolean;
-  /** Absent if the member does not report it. */
+  /** The member's view of the witness; absent if the member does not report it. */
   readonly witness?: WitnessHealth | undefined;
-  /** Absent if the member does not report them. */
+  /** The member's disk and memory usage; absent if the member does not report it. */
   readonly resources?: MemberResources | undefined;
 }
 
 /** A member's view of the cluster's witness. Only root may see its URL and errors. */
 export interface WitnessHealth {
-  /** Whether half of the voters rely on its vote. Members that follow a leader leave this to the leader. */
+  /** Whether half of the voters rely on the witness's vote for a quorum. A member that follows a leader reports false. */
   readonly isDegraded: boolean;
   readonly isFailing: boolean;
 }
@@ -101,9 +101,9 @@ export interface MemberResources {
   /** The reason why an automatic defragmentation that is due does not run. */
   readonly defragObstacle: string | null;
   readonly memoryLimitBytes: number | null;
-  /** Measured only if there is a limit. */
+  /** The member's memory usage, which is measured only if there is a memory limit. */
   readonly memoryUsedBytes: number;
-  /** 0: none. 1: high. 2: critical. */
+  /** The level of memory pressure: 0 for none, 1 for high, 2 for critical. */
   readonly memoryPressure: number;
 }
 
@@ -118,7 +118,7 @@ export interface ClusterEvent {
   readonly at: number;
   /** A short sentence that describes the event. */
   readonly text: string;
-  /** Whether it needs an operator's attention. */
+  /** Whether the event needs an operator's attention. */
   readonly isBad: boolean;
 }
 
@@ -148,7 +148,7 @@ export type FigureName = (typeof figureNames)[number];
 
 /** The response of `api/history`: the time series of one member, with one value per sampling interval. */
 export interface HistoryReport {
-  /** Beginning of the first step. */
+  /** The time at which the first sampling interval begins. */
   readonly startMs: number;
   readonly stepMs: number;
   /** All series have the same length. A value is `null` if there was nothing to measure, as in a second without requests. */
@@ -166,10 +166,10 @@ export interface SlowRequest {
   readonly ms: number;
   /** The time at which the request ended. */
   readonly at: number;
-  /** 0 for a request that carries a password. */
+  /** The size of the request; reported as 0 if the request carries a password. */
   readonly requestBytes: number;
   readonly answerBytes: number;
-  /** Address of the client, and the common name of its certificate if it showed one. */
+  /** Address of the client, and the common name of its certificate if it presented one. */
   readonly from: string;
   /** The authenticated user, or an empty string. Absent from the reports of earlier releases. */
   readonly user?: string;
@@ -179,7 +179,7 @@ export interface SlowRequest {
 export interface ChildReport {
   /** The part after the prefix, up to and including the separator, or to the end of the key if there is none. */
   readonly name: string;
-  /** Keys that begin with the prefix and this name. */
+  /** The number of keys that begin with the prefix followed by `name`. */
   readonly count: number;
   /** Whether the prefix followed by this name is itself a key. */
   readonly isKey: boolean;
@@ -197,11 +197,11 @@ export interface WatchedReport {
 export interface LockKey {
   readonly key: string;
   readonly lease: string;
-  /** Revision of the key's creation: the lowest holds the lock. */
+  /** The revision at which the key was created. The key with the lowest one holds the lock. */
   readonly createRevision: number;
   /** The start of the key's value: in an election, what the candidate proclaims. `null` if the key is gone. */
   readonly value: string | null;
-  /** Set for a key that blocks the lock without being one of its own, such as data below its name. */
+  /** True for a key that blocks the lock although it is not a lock key, such as data stored below the lock's name. */
   readonly isForeign?: true;
 }
 
@@ -226,7 +226,7 @@ export interface ChangeReport {
 
 /** Changes since the previous response of the stream `api/changes`. The first response is empty and signals that the stream is open. */
 export interface ChangesReport {
-  /** Everything up to this revision was sent, or left out: a client that reconnects resumes after it. */
+  /** The revision up to which all changes were sent or omitted. A client that reconnects resumes after this revision. */
   readonly revision: number;
   readonly changes: readonly ChangeReport[];
   /** Whether some changes were omitted, because there were too many or they were compacted. */

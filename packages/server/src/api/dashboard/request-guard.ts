@@ -11,7 +11,7 @@ import { errorResponse } from "./json-responses.ts";
 /** A key or key range, in the form that v3 requests use. */
 export interface KeyRange {
   readonly key: Uint8Array;
-  /** Empty for the key alone. */
+  /** The exclusive end of the range; empty for a single key. */
   readonly rangeEnd: Uint8Array;
 }
 
@@ -40,11 +40,11 @@ export class RequestGuard {
     if (!this.#parts.auth.store.isEnabled) return undefined;
     const response = await this.#ask(request, "/v3/maintenance/status", {});
     if (response.status === 200) return undefined;
-    // The request is empty, so a 400 can only mean that it has no user.
+    // The Status request has no fields, so a 400 can only mean that the caller sent no credentials.
     return response.status === 400 ? { ...response, status: 401 } : response;
   }
 
-  /** Returns whether a row about these keys may be shown. The caller has not requested them, so this is neither audited nor rate-limited. */
+  /** Returns whether the caller may read these keys. It only filters reports, so the check is neither audited nor rate-limited. */
   mayRead(request: HttpRequest, keys: KeyRange): boolean {
     return this.#parts.mayRead(request, keys);
   }
@@ -57,7 +57,7 @@ export class RequestGuard {
     return caller !== "" && (caller === user || store.permissionsOf(caller)?.isRoot === true);
   }
 
-  /** Returns the refusal for a caller who requests these keys, and may not read them or has exceeded a rate limit. */
+  /** Returns an error response if the caller may not read these keys or has exceeded a rate limit; otherwise undefined. */
   async refusalToRead(request: HttpRequest, { key, rangeEnd }: KeyRange): Promise<HttpResponse | undefined> {
     const [from, to] = [key, rangeEnd].map(bytesToBase64);
     const range = { key: from, range_end: to, count_only: true, serializable: true };
@@ -68,7 +68,7 @@ export class RequestGuard {
     return isAllowed ? undefined : errorResponse(403, "etcdserver: permission denied", grpcCodes.permissionDenied);
   }
 
-  /** Returns the refusal for a caller without the role `root`. */
+  /** Returns an error response if authentication is enabled and the caller lacks the role `root`; otherwise undefined. */
   async refusalUnlessRoot(request: HttpRequest): Promise<HttpResponse | undefined> {
     if (!this.#parts.auth.store.isEnabled) return undefined;
     // This call requires root, and works without a quorum.

@@ -1,6 +1,6 @@
 /**
- * The slowest requests of the last 15 minutes. The request metrics report those above `floorMs`, which rises until ten
- * per minute remain, so all other requests cost one comparison.
+ * The slowest requests of the last 15 minutes. The request metrics pass on only requests slower than `floorMs`, which rises so that ten
+ * per minute are kept. All other requests cost one comparison.
  */
 import {
   DeleteRangeRequest,
@@ -25,7 +25,7 @@ const keyBytesMax = 4_096;
 /** A request that was slow. */
 export interface SlowEntry {
   readonly kind: string;
-  /** The first keys that it names; undefined where there are none. */
+  /** The first key or range that the request names; undefined if it names none, or if the keys are too long. */
   readonly keys: NamedKeys | undefined;
   readonly ms: number;
   readonly endedMs: number;
@@ -49,7 +49,7 @@ export class SlowRequests {
   floorMs = leastMs;
   readonly #clock: Clock;
   readonly #userOf: (call: HandledCall) => string;
-  /** Sorted by start time, with the current minute last. */
+  /** The slow requests grouped by minute, with the current minute last. */
   readonly #minutes: Minute[] = [];
 
   constructor(clock: Clock, userOf: (call: HandledCall) => string) {

@@ -1,4 +1,4 @@
-/** The JSON gateways of two releases where they differ: in their paths, in how they read requests, and in their HTTP status codes. */
+/** The differences between the JSON gateways of etcd 3.4 and 3.7: their paths, request parsing and HTTP status codes. */
 import {
   allMethods,
   gatewayStatusOf,
@@ -29,7 +29,7 @@ export interface GatewayDialect {
   ): Generator<unknown, void, undefined>;
 }
 
-/** Accepts the same requests as 3.7. Its own error messages name the offending field. */
+/** The gateway dialect that accepts the same requests as etcd 3.7. Its error messages are etcd-ts's own, and name the offending field. */
 export const gatewayOf37: GatewayDialect = {
   missingPaths: [],
   httpStatusOf: gatewayStatusOf,
@@ -38,7 +38,7 @@ export const gatewayOf37: GatewayDialect = {
   },
 };
 
-/** etcd 3.4 has HashKV, but no gateway path for it. */
+/** The methods that have no gateway path in etcd 3.4: those added later, and HashKV, which 3.4 serves only over gRPC. */
 const younger = [...allMethods.filter(({ path }) => methodRulesOf(path).isAfter34), services.Maintenance.HashKV];
 
 /** Accepts the same requests as 3.4, with the same error messages. A stream without a valid request fails with `unknown`, as in 3.4. */

@@ -1,7 +1,8 @@
 /**
  * The JSON gateway: each method of the v3 API as a POST of its request in JSON. Calls run through the handlers of this process
  * (`LocalCalls`), with the token of the `Authorization` header. Streams send a line for each message, `{"result": …}`.
- * Errors have the form of etcd 3.4 (`error`, `message`, `code`), which holds what later releases send too. A WebSocket can replace the POST.
+ * Errors have the form of etcd 3.4 (`error`, `message`, `code`), which covers the fields of later releases too.
+ * A client may use a WebSocket instead of a POST.
  */
 import { allMethods, EtcdError, grpcCodes, type MethodInfo, methodRulesOf } from "@etcd-ts/proto";
 import { type GrpcStatus, Metadata } from "@etcd-ts/wire";
@@ -47,7 +48,7 @@ export interface GatewayParts {
   readonly dialect?: GatewayDialect;
 }
 
-/** Serves the paths of all methods, and those of `/v3beta`; others are left to other routes. */
+/** Returns the route that serves each v3 method below `/v3` and `/v3beta`. The route returns undefined for any other path. */
 export function createGateway({ calls, log, observed, dialect = gatewayOf37 }: GatewayParts): HttpRoute {
   const methods = new Map(allMethods.flatMap((method) => method.gatewayPaths.map((path) => [path, method] as const)));
   for (const path of dialect.missingPaths) methods.delete(path);
@@ -125,7 +126,7 @@ async function sendLater(
       for (const request of parse(body)) stream.send(request);
     }
   } catch {
-    // As in etcd, a malformed message ends the requests, and existing watches continue.
+    // As in etcd, no further requests are read after a malformed message, but existing watches continue.
   }
 
   stream.halfClose();
@@ -151,7 +152,7 @@ async function* lines(
   responses: AsyncGenerator<unknown, void, undefined>,
   { method, form, dialect }: { method: Method; form: BytesForm; dialect: GatewayDialect },
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  /** Set inside the line of a response that arrives in pieces. */
+  /** Converts a response that arrives in pieces to JSON. It is set only while that response's line is incomplete. */
   let transcoder: JsonTranscoder | undefined;
   try {
     for (let next = first; next.done !== true; next = await responses.next()) {

@@ -1,7 +1,7 @@
 /**
  * Reads messages from JSON as the gateway of etcd 3.4 did, which is stricter with base64 and more lenient elsewhere than later ones.
  * Errors use the wording of Go's libraries (`encoding/json`, `jsonpb`), which names Go's types and not the field. Fields are checked
- * in message order, with those of a oneof last, so that the same one of several errors is reported.
+ * in message order, with those of a oneof last, so that a request with several errors gets the same error as in etcd 3.4.
  */
 import { etcdError, type FieldInfo, type MessageType } from "@etcd-ts/proto";
 import { fieldInteger, fromBase64, JsonFieldError, jsonNameOf } from "./json-reader.ts";

@@ -1,12 +1,12 @@
 /**
- * Messages from JSON, as Go's gateway reads them: a field by its name in the .proto file or in camelCase, integers as numbers or
- * texts, enumerations by name or number, bytes in either alphabet of base64 with or without padding; `null` is a field left out, and
- * unknown fields and names of enumerations are ignored.
+ * Reads messages from JSON as Go's gateway does. It accepts field names as in the .proto file or in camelCase, integers as numbers or
+ * strings, enums by name or number, and bytes in standard or URL-safe base64 with or without padding. `null` counts as an omitted field.
+ * Unknown fields and unknown enum names are ignored.
  */
 import type { FieldInfo, MessageType } from "@etcd-ts/proto";
 import type { BytesForm } from "./json-writer.ts";
 
-/** Thrown for a value that does not fit its field; the text names the field. */
+/** Thrown for a JSON value that has the wrong type or range for its field. */
 export class JsonFieldError extends Error {
   override readonly name = "JsonFieldError";
 }
@@ -81,7 +81,7 @@ export function jsonNameOf({ protoName }: FieldInfo): string {
   return protoName.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }
 
-/** Reads one value; undefined for a name that its enumeration does not have. */
+/** Converts one JSON value to the field's type. Returns undefined for an unknown enum name. */
 function readValue(field: FieldInfo, value: unknown, place: Place): unknown {
   switch (field.type) {
     case "message":
@@ -131,7 +131,7 @@ function wholeOf(value: unknown): bigint | undefined {
   return /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/.test(value) ? wholeOf(Number(value)) : undefined;
 }
 
-/** Decodes a bytes field in the given form. Where bytes are written as text, binary data is written as `{"base64": "…"}`. */
+/** Decodes a bytes field in the given form. With `?encoding=utf8`, binary data is written as `{"base64": "…"}`. */
 function readBytes(value: unknown, place: Place): Uint8Array {
   const isPlain = place.form === "utf8";
   if (isPlain && typeof value === "string") return encoder.encode(value);

@@ -2,7 +2,7 @@
  * Converts an encoded message to JSON as its bytes arrive, for responses that are too large to decode at once. The result equals
  * that of `jsonPieces`, provided that the fields arrive in the order of their declaration.
  *
- * Bounds: holds one incomplete field. A nested message above `wholeBytesMax` is entered instead of being held.
+ * It buffers at most one incomplete field. A nested message larger than `wholeBytesMax` is converted field by field, not buffered.
  */
 import type { FieldInfo, MessageType } from "@etcd-ts/proto";
 import { joined } from "../../lib/bytes.ts";
@@ -54,7 +54,7 @@ export class JsonTranscoder {
     return this.#out.take();
   }
 
-  /** Writes or enters the field at `start`, and returns the next position; undefined if more bytes are needed. */
+  /** Writes the field at `start`, or opens it if it is a large message. Returns the next position; undefined if bytes are missing. */
   #readField(frame: Frame, input: Uint8Array, start: number): number | undefined {
     const tag = varintAt(input, start);
     const number = tag && varintAt(input, tag.end);

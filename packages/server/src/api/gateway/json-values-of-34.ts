@@ -4,7 +4,7 @@
  */
 import { JsonSyntaxError } from "./json-values.ts";
 
-/** A value whose literals are as they were written, strings with their quotes. */
+/** A parsed JSON value whose literals keep their source text, including the quotes of strings. */
 export type RawValue = RawObject | RawArray | RawLiteral;
 
 interface RawObject {
@@ -51,7 +51,7 @@ class Scanner {
   readonly #endText: string;
   #at = 0;
 
-  /** `endText` is the error of a text that ends too early. */
+  /** `endText` is the error message to use if the text ends too early. */
   constructor(text: string, endText: string) {
     this.#text = text;
     this.#endText = endText;
@@ -127,7 +127,7 @@ class Scanner {
     return { kind, text: this.#text.slice(start, this.#at) };
   }
 
-  /** The name of the next field of an object, and the colon. */
+  /** Reads the name of an object's next field and the colon after it, and returns the name. */
   #name(): string {
     this.#skip(space);
     const start = this.#at;
@@ -197,7 +197,7 @@ const escapes: Readonly<Record<string, string>> = {
   "'": "\\'",
 };
 
-/** Quotes a character as Go does, which sees only the first byte of a multi-byte one. */
+/** Quotes a character as Go's error messages do. They show only the first byte of a multi-byte character. */
 function quoted(code: number): string {
   const byte = new TextEncoder().encode(String.fromCodePoint(code))[0]!;
   const char = String.fromCharCode(byte);

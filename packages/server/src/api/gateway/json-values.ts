@@ -23,7 +23,7 @@ export function* jsonValues(text: string, countMax: number): Generator<unknown, 
   }
 }
 
-/** The next value from an offset on, with long integers marked; undefined when only space is left. */
+/** Returns the text and end offset of the next JSON value, with long integers marked; undefined when only whitespace is left. */
 function nextValue(text: string, from: number): { text: string; end: number } | undefined {
   const start = from + (/^[ \t\r\n]*/.exec(text.slice(from))?.[0].length ?? 0);
   if (start === text.length) return undefined;

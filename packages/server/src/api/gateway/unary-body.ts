@@ -1,7 +1,7 @@
 /**
  * Makes a unary call for the gateway. A response that the handler writes in pieces is converted and sent piece by piece, with
  * backpressure, so a large range neither blocks the event loop nor is buffered whole. The conversion runs inside the handler's
- * slice, which the scheduler accounts for.
+ * time slice, so the scheduler accounts for its cost.
  */
 import type { MethodInfo } from "@etcd-ts/proto";
 import type { ReplyPieces } from "@etcd-ts/wire";
@@ -20,7 +20,7 @@ export interface UnaryJsonCall {
   readonly form: BytesForm;
 }
 
-/** Resolves with the JSON body once the response starts, or rejects with the call's error. A later error ends the body with it. */
+/** Resolves with the JSON body once the response starts, or rejects with the call's error. After the start, the body throws it. */
 export function unaryBody(
   method: MethodInfo<unknown, unknown>,
   { calls, caller, request, form }: UnaryJsonCall,
@@ -45,7 +45,7 @@ export function unaryBody(
   });
 }
 
-/** Short responses are sent whole with their length; long ones are streamed. */
+/** Returns a body of one buffer, which is sent with its length, if there is only one piece; otherwise a stream of the pieces. */
 function wholeOrPieces(pieces: Generator<Uint8Array, void, undefined>): HttpResponse["body"] {
   const first = pieces.next();
   const second = pieces.next();

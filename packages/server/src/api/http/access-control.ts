@@ -1,7 +1,7 @@
 /**
  * The checks that every HTTP request passes before its handler: the host whitelist (against DNS rebinding, CVE-2018-5702; only
  * without TLS), the refusal of certificate identities on the gateway (CVE-2018-16886), CORS headers, and OPTIONS.
- * Texts and order are etcd's.
+ * The error messages and the order of the checks are the same as in etcd.
  */
 import type { HttpHandler, HttpRequest, HttpResponse, HttpTls } from "../../ports/index.ts";
 import { isForeign } from "./foreign-sites.ts";
@@ -9,7 +9,7 @@ import { plainError } from "./responses.ts";
 
 /** The flag `--host-whitelist`, and the logger for refusals. */
 export interface HostWhitelistOptions {
-  /** Empty or with `*`: every host. */
+  /** The allowed values of the Host header, without a port. An empty list, or one that contains `*`, allows every host. */
   readonly hostWhitelist: readonly string[];
   readonly onRefusedHost?: (host: string) => void;
 }
@@ -18,7 +18,7 @@ export interface HostWhitelistOptions {
 export interface AccessControlOptions extends HostWhitelistOptions {
   /** The allowed origins. `*` allows all, and an empty list allows only pages from this machine. */
   readonly cors: readonly string[];
-  /** Whether the gateway rejects this certificate if it has a common name, which its client might expect to be a login. */
+  /** Returns whether the gateway must reject this certificate, which has a common name that its client may expect to log it in. */
   readonly refusesCommonNames: (tls: HttpTls) => boolean;
 }
 
@@ -95,7 +95,7 @@ function corsHeaders(origin: string): Headers {
   };
 }
 
-/** Runs for every request. The headers stay separate, because merging them would double the cost of the response head. */
+/** Returns the response with the CORS headers in `commonHeaders`. Merging them into `headers` would double the cost of its head. */
 function addHeaders(response: HttpResponse, commonHeaders: Headers | undefined): HttpResponse {
   const { status, headers, body, isAscii = false } = response;
   return { status, headers, commonHeaders, body, isAscii };

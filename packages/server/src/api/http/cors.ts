@@ -1,16 +1,16 @@
 /**
- * Cross-origin headers as releases before 3.0 send them: only where origins are configured, and each release a few more
- * than the one before. OPTIONS is served for every path, for any origin.
+ * CORS headers as releases before 3.0 send them. They are sent only if origins are configured, and each release sends more of them
+ * than the one before. From 0.3 on, OPTIONS is served for every path, for any origin.
  */
 import type { HttpHandler } from "../../ports/index.ts";
 
 /** The cross-origin headers of one release. */
 export interface CorsForm {
-  /** Sent with the allowed origin. */
+  /** The headers that are sent in addition to `Access-Control-Allow-Origin`. */
   readonly others: Readonly<Record<string, string>>;
   /** Whether OPTIONS is served at all; 0.2 did not support it. */
   readonly servesOptions: boolean;
-  /** Whether 404 responses omit the header, as in 0.2. */
+  /** Whether 404 responses omit the CORS headers, as in 0.2. */
   readonly skipsNotFound: boolean;
 }
 

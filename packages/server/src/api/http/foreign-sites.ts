@@ -16,7 +16,7 @@ export interface ForeignSitesOptions {
   readonly cors: readonly string[];
   /** Whether any host name is accepted here, because `--host-whitelist` is set and checks names itself. */
   readonly takesAllHosts: boolean;
-  /** Whether members are reached by this name. */
+  /** Returns whether `host` is a name by which clients reach a member of this cluster. */
   isKnownHost(host: string): boolean;
   /** Called for each refusal, with the site that was refused. */
   onRefused(site: string): void;

@@ -58,8 +58,8 @@ function addPair(pair: string, values: Map<string, string>): string | undefined 
 }
 
 /**
- * Returns a copy of a value. V8 keeps a substring as a view of the whole string, so a short value stored in the tree
- * would retain a long body. Unescaping already copies.
+ * Returns `value`, copied if it is shorter than half of `text`. V8 keeps a substring as a view of the whole string, so a short value
+ * stored in the v2 tree would otherwise retain a long body.
  */
 function onItsOwn(value: string, text: string): string {
   return 2 * value.length >= text.length ? value : decoder.decode(encoder.encode(value));
@@ -86,7 +86,7 @@ const token = "[!#$%&'*+\\-.^_`|~0-9A-Za-z]";
 const tokenPattern = new RegExp(`^${token}*`);
 const parameterPattern = new RegExp(`^\\s*;\\s*${token}+\\s*=\\s*(?:${token}+|"(?:[^"\\\\]|\\\\.)*")`);
 
-/** Returns the media type in lower case, and the error that Go's parser has for it. */
+/** Returns the media type in lower case, and the error message that Go's parser would report, if any. */
 export function parseMediaType(declared: string): { type: string; error: string | undefined } {
   const at = declared.indexOf(";");
   const type = (at < 0 ? declared : declared.slice(0, at)).trim().toLowerCase();

@@ -35,7 +35,7 @@ export function decodeBytes(text: string): string {
   return new TextDecoder().decode(Uint8Array.from(bytes));
 }
 
-/** Returns the path without `.`, `..` and empty names; a slash at the end stays. */
+/** Returns the path with `.` and `..` resolved and empty segments removed. A trailing slash is kept. */
 export function cleanUrlPath(path: string): string {
   if (!/\/\.{0,2}\/|\/\.{1,2}$/.test(path)) return path;
 
@@ -50,7 +50,7 @@ export function cleanUrlPath(path: string): string {
   return `/${kept.join("/")}${slash}`;
 }
 
-/** Returns a path as Go writes it into a URL. */
+/** Percent-encodes a path as Go does when it writes a URL. */
 export function escapePath(path: string): string {
   return encodeURIComponent(path).replace(/%(24|26|2B|2C|2F|3A|3B|3D|40)|[!'()*]/g, (found) =>
     found.length > 1 ? decodeURIComponent(found) : `%${found.charCodeAt(0).toString(16).toUpperCase()}`,

@@ -1,5 +1,5 @@
 /**
- * Bounds of paths on every API before v3. The tree keeps a node for each name of a path, and a snapshot stores each node with its
+ * Limits on key paths in every API before v3. The v2 tree keeps a node for each path segment, and a snapshot stores each node with its
  * whole path, so one long and deep path would cost far more than the request that names it.
  */
 
@@ -11,7 +11,7 @@ const pathCharsMax = 16_384;
 /** Returns the error for a path that is too large; undefined if it is acceptable. */
 export function pathProblem(path: string): string | undefined {
   if (path.length > pathCharsMax) return "path is too long";
-  // A shorter path cannot have that many segments.
+  // Check the length first to avoid the split: a short path cannot have too many segments.
   return path.length >= pathNamesMax && path.split("/").length > pathNamesMax
     ? "path has too many segments"
     : undefined;

@@ -18,7 +18,7 @@ export function pageNotFound(): HttpResponse {
   return plainError(404, "404 page not found");
 }
 
-/** Returns the error response for a method that is not in `allowed`, which it lists in order; otherwise undefined. */
+/** Returns a 405 response with an `Allow` header if `method` is not in `allowed`; otherwise undefined. */
 export function refuseMethod(method: string, allowed: readonly string[]): HttpResponse | undefined {
   if (allowed.includes(method)) return undefined;
   return plainError(405, "Method Not Allowed", { Allow: allowed.join(",") });

@@ -23,11 +23,11 @@ export interface RouteRule {
   /** The rule for all other methods. */
   readonly write: AccessRule;
   /**
-   * Set where the method does not determine the effect. `reads`: no method changes anything. `replicated`: every method may propose a
+   * The effect of a request, if its HTTP method does not imply it. `reads`: nothing changes. `replicated`: every method may propose a
    * change. `local`: changes affect only this process, and work without a quorum.
    */
   readonly effect?: "reads" | "replicated" | "local";
-  /** Whether errors carry a numeric `errorCode`, as those of keys do. */
+  /** Whether errors carry a numeric `errorCode`, as errors of `/v2/keys` do. */
   readonly hasErrorCodes?: true;
 }
 
@@ -41,7 +41,7 @@ const clusterPages = ["/v1", "/v2"].flatMap((api) =>
   ["leader", "machines", "peers", "stats"].map((name) => `${api}/${name}`),
 );
 
-/** The routes of client listeners, in every dialect. The first row that matches counts. */
+/** The routes of client listeners, in every dialect. The first matching row applies. */
 export const clientRouteRules: readonly RouteRule[] = [
   ...rows(["/v2/keys", "/v1/keys", "/mod/v2/lock", "/mod/v2/leader"], { ...ofV2, hasErrorCodes: true }),
   ...rows(["/v3", "/v3beta", "/dashboard"], { read: "v3", write: "v3" }),

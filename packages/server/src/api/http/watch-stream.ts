@@ -23,7 +23,7 @@ export function encodesOnce(format: (event: V2Event) => string): (event: V2Event
   };
 }
 
-/** Returns a response body for a watcher. The watcher is closed when the body ends in any way, or if the client disconnects before it starts. */
+/** Returns a response body that streams a watcher's events. The watcher is closed when the body ends or the client disconnects. */
 export function eventStream(watcher: V2Watcher, options: EventStreamOptions): AsyncIterable<Uint8Array> {
   return new EventStream(watcher, options);
 }
@@ -65,7 +65,7 @@ class EventStream implements AsyncIterableIterator<Uint8Array> {
   }
 }
 
-/** Closes the watcher when the client disconnects. Returns the function to call when done with it. */
+/** Closes the watcher when the client disconnects. Returns a function that closes the watcher and removes the abort listener. */
 export function closeOnAbort(watcher: V2Watcher, signal: ClientSignal): () => void {
   const close = (): void => watcher.close();
   if (signal.aborted) close();

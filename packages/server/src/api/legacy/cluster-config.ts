@@ -8,7 +8,7 @@ import type { V2Member } from "../v2/index.ts";
 
 /** The configuration of a 0.4 cluster; times in seconds. */
 export interface ClusterConfig {
-  /** Machines beyond this number become standbys. */
+  /** Maximum number of machines that take part in consensus. Further machines become standbys. */
   readonly activeSize: number;
   /** How long a machine may be unreachable before it is removed. */
   readonly removeDelay: number;
@@ -25,7 +25,7 @@ export function readClusterConfig(member: V2Member): ClusterConfig {
   return changedConfig(defaults, fields ?? {});
 }
 
-/** Returns the configuration with those fields of a JSON object that are numbers. */
+/** Returns `config` updated with the numeric values in `fields`. A value below its minimum is raised to the minimum. */
 export function changedConfig(config: ClusterConfig, fields: Readonly<Record<string, unknown>>): ClusterConfig {
   const field = (name: keyof ClusterConfig): number => {
     const value = fields[name];
@@ -43,7 +43,7 @@ export function recordClusterConfig(config: ClusterConfig): Request {
   return Request.create({ method: "PUT", path: clusterConfigPath, val: JSON.stringify(config) });
 }
 
-/** Returns the request for the configuration that a new cluster begins with. */
+/** Returns the request that stores a new cluster's initial configuration, with defaults for omitted fields. */
 export function recordFirstClusterConfig(config: Partial<ClusterConfig> = {}): Request {
   return recordClusterConfig(changedConfig(defaults, { ...config }));
 }

@@ -10,31 +10,31 @@ export type LegacyDialect = "0.2" | "0.3" | "0.4";
 export interface LegacyTraits {
   /** The text of the page `/version`. */
   readonly version: string;
-  /** HEAD is served like GET, but without body and mostly without headers. */
+  /** Whether HEAD is supported. It is served like GET, but without a body and mostly without headers. */
   readonly servesHead: boolean;
   /** The content type of events; `errorType` is that of errors. Early releases did not set it, so Go detected it. */
   readonly eventType: string | undefined;
   readonly errorType: string;
-  /** Uses the error texts and statuses from before the final 0.2 release. */
+  /** Whether errors have the messages and HTTP statuses that etcd used before the final 0.2 release. */
   readonly firstTexts: boolean;
-  /** Events are flat, without a node inside. */
+  /** Whether events have the node's fields at the top level, instead of in a nested `node` object. */
   readonly flatEvents: boolean;
-  /** Booleans are case-insensitive, and every value that spells one is converted to lower case. */
+  /** Whether booleans are case-insensitive. If so, every parameter value that spells `true` or `false` is converted to lower case. */
   readonly foldsBooleans: boolean;
   /** Whether `dir=true`, compare-and-delete and `stream=true` are supported. */
   readonly knowsDirectories: boolean;
   /** Whether `quorum=true` is supported, which reads through the log. */
   readonly knowsQuorum: boolean;
-  /** Headers of a watch are sent before there is an event. */
+  /** Whether a watch sends its response headers before its first event. */
   readonly watchSendsHeaders: boolean;
   /** Whether a failed comparison reports both value and index, even if only one was compared. */
   readonly reportsWholeComparison: boolean;
-  /** Files without a value show an empty one. */
+  /** Whether responses include the `value` field of a file whose value is empty. */
   readonly showsEmptyValues: boolean;
   /** Whether the event of an updated directory marks it as a directory. */
   readonly marksUpdatedDirectories: boolean;
   readonly watchRules: WatchRules;
-  /** `/v2/peers` and `/v1/peers` are served. */
+  /** Whether `/v2/peers` and `/v1/peers` are served. */
   readonly servesPeers: boolean;
 }
 
@@ -93,13 +93,13 @@ export const legacyTraits: Readonly<Record<LegacyDialect, LegacyTraits>> = {
 /** The member, its guard, and the release to emulate. */
 export interface LegacyParts {
   readonly member: V2Member;
-  /** These releases had no users, but v2's access rules apply on every listener. */
+  /** Checks v2's users and roles. Releases before 2.0 had no users, but v2's access rules apply on every listener. */
   readonly guard: V2AuthGuard;
   readonly dialect: LegacyDialect;
   readonly traits: LegacyTraits;
 }
 
-/** One request with its parameters and its key, namespace included. */
+/** A request to the keys API, with its parameters and its key's path, which includes the namespace. */
 export interface KeysCall extends LegacyParts {
   readonly request: HttpRequest;
   readonly values: ReadonlyMap<string, string>;

@@ -41,7 +41,7 @@ const handlers: Handlers<KeysCall> = new Map([
   ["DELETE", remove],
 ]);
 
-/** Returns the parameters; broken ones are left out without an error. */
+/** Returns a request's query and form parameters. Malformed ones are silently skipped. */
 export function legacyValues(request: HttpRequest, { traits }: LegacyParts): ReadonlyMap<string, string> {
   const values = traits.firstTexts && request.method === "POST" ? anyFormValues(request) : parseForm(request).values;
   if (!traits.foldsBooleans) return values;
@@ -151,7 +151,7 @@ export function expirationOf({ values, member }: Pick<KeysCall, "values" | "memb
   return expirationAfter(ttl, member.nowMs());
 }
 
-/** Returns a request for the log. It names the release only if the effect on the tree depends on it. */
+/** Returns the v2 request to propose. Its `dialect` field is set only if its effect on the tree depends on the release. */
 export function inTheirWay(init: Partial<Request>, { dialect }: LegacyParts): Request {
   const leavesTtl = init.method !== v2Methods.post && init.expiration === 0n && dialect !== "0.4";
   const leavesValue = init.prevExist === true && init.val === "" && dialect === "0.2";
@@ -159,7 +159,7 @@ export function inTheirWay(init: Partial<Request>, { dialect }: LegacyParts): Re
   return Request.create(isParticular ? { ...init, dialect } : init);
 }
 
-/** Proposes a request on the leader, and resolves with the response. */
+/** Proposes a request and resolves with the HTTP response, or redirects the client if this member is not the leader. */
 async function dispatch(request: Request, call: KeysCall & { makesNode: boolean }): Promise<HttpResponse> {
   const redirect = redirectToLeader(call.request, call);
   if (redirect !== undefined) return redirect;
@@ -183,7 +183,7 @@ async function dispatch(request: Request, call: KeysCall & { makesNode: boolean 
   return writeError(asSent(problem, call), call);
 }
 
-/** Returns the failure with the index as the client sent it, if that is too large for the log to store exactly. */
+/** Returns the failure, with the client's original `prevIndex` restored in it if that was too large for the log to store exactly. */
 function asSent(failure: V2Failure, { values }: KeysCall): V2Failure {
   const text = values.get("prevIndex");
   if (failure.mismatch === undefined || text === undefined || failure.mismatch.wantedIndex < Number.MAX_SAFE_INTEGER)

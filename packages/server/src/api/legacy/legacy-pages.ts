@@ -8,13 +8,13 @@ import { type ClusterMember, formatFollower, timeText, transferStats } from "../
 import type { LegacyParts } from "./legacy-dialect.ts";
 import { parameterError, textResponse } from "./legacy-responses.ts";
 
-/** Returns the peer URL of the leader; an error during an election. */
+/** Responds with the leader's peer URL, or with an error if there is no leader. */
 export function showLeader(parts: LegacyParts): HttpResponse {
   const leader = leaderOf(parts);
   return leader === undefined ? parameterError(301, "", parts) : textResponse(leader.peerUrls[0] ?? "");
 }
 
-/** Returns every member's client URL as one text, the leader's first. */
+/** Responds with a comma-separated list of the members' client URLs, the leader's first. */
 export function showMachines(parts: LegacyParts): HttpResponse {
   return textResponse(machineUrls(parts).join(", "));
 }
@@ -30,14 +30,14 @@ export function machineUrls(parts: LegacyParts): string[] {
   return all.flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
 }
 
-/** Returns the operation counts. 0.2 had no compare-and-delete. */
+/** Responds with the store's operation counts. For 0.2, which had no compare-and-delete, the counts of that operation are omitted. */
 export function showStoreStats(parts: LegacyParts): HttpResponse {
   const { compareAndDeleteSuccess, compareAndDeleteFail, expireCount, watchers, ...counts } = parts.member.storeStats();
   const added = parts.traits.knowsDirectories ? { compareAndDeleteSuccess, compareAndDeleteFail } : {};
   return statsResponse(JSON.stringify({ ...counts, ...added, expireCount, watchers }), parts);
 }
 
-/** Returns this member's statistics. A standalone server never changed its role, so it reported no role. */
+/** Responds with this member's statistics. As in those old releases, `state` is empty in a cluster of one member. */
 export function showSelfStats(parts: LegacyParts): HttpResponse {
   const { member, traits } = parts;
   const stats = member.selfStats();

@@ -1,5 +1,5 @@
 /**
- * The pages that releases before 2.0 show on their peer port besides the traffic of members: names, versions, and in 0.4 the
+ * The pages that releases before 2.0 serve on their peer port in addition to Raft traffic: names, versions, and in 0.4 the
  * administration of configuration and machines.
  */
 
@@ -30,7 +30,7 @@ export interface LegacyPeerOptions extends Pick<LegacyOptions, "member" | "diale
   readonly activeSize: number;
 }
 
-/** The handler of a peer port. */
+/** Returns the HTTP handler of a 0.x peer port. */
 export function createLegacyPeerHandler({
   member,
   dialect,
@@ -45,7 +45,7 @@ export function createLegacyPeerHandler({
 
     const removed = /^\/remove\/(.+)$/.exec(path)?.[1];
     if (removed !== undefined) {
-      // The way to remove a machine before 0.4 added its admin API.
+      // `DELETE /remove/NAME` was how a machine was removed before 0.4 added the admin API.
       if (request.method !== "DELETE") return { status: 405, headers: {}, body: "" };
       const remove = () => removeMachine(request, { ...parts, path, machine: machineNamed(removed, parts) });
       return whenAllowed(guard.mayAdminister(request), { serve: remove, refuse: () => accessError(parts) });
@@ -77,7 +77,7 @@ function showPeerPage(path: string, { member }: LegacyParts): HttpResponse | und
   }
 }
 
-/** A machine's request to join the cluster. */
+/** Handles a machine's request to join the cluster, or redirects it to the leader. */
 function join(
   request: HttpRequest,
   call: LegacyParts & { readonly activeSize: number },

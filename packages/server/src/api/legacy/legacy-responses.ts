@@ -10,7 +10,7 @@ export function textResponse(body: string, headers: Readonly<Record<string, stri
   return { status: 200, headers: body === "" ? headers : { "Content-Type": guessedType, ...headers }, body };
 }
 
-/** Returns the headers of a response on keys. */
+/** Returns the headers of a keys API response: the content type, the v2 index, and the Raft index and term. */
 export function keysHeaders({ member, traits }: LegacyParts, index: number): Record<string, string> {
   return {
     "Content-Type": traits.eventType ?? guessedType,
@@ -33,18 +33,18 @@ export function treeError(failure: V2Failure, parts: LegacyParts): HttpResponse 
   return numberedError(inWordsOf({ ...failure, cause: shown }, parts), parts);
 }
 
-/** Returns the failure of a write. 0.2 names the directory that contains the conflicting file. */
+/** Returns the error response for a failed write. For error 104 (not a directory), 0.2 names the parent of the conflicting file. */
 export function writeError(failure: V2Failure, parts: LegacyParts & { makesNode: boolean }): HttpResponse {
   const blamesParent = failure.code === 104 && parts.makesNode && parts.traits.firstTexts;
   return treeError(blamesParent ? { ...failure, cause: parentPath(failure.cause) } : failure, parts);
 }
 
-/** Returns the refusal of access to a key, in the form of this release. */
+/** Returns the "Insufficient credentials" error response, in the format of the emulated release. */
 export function accessError(parts: LegacyParts): HttpResponse {
   return numberedError({ code: 110, cause: "Insufficient credentials", index: 0 }, parts);
 }
 
-/** Serves a request once the guard has authorized it: at once when no password must be checked. */
+/** Calls `serve` if `allowed` is or resolves to true, and otherwise `refuse`. The call is synchronous if `allowed` is a boolean. */
 export function whenAllowed(
   allowed: boolean | Promise<boolean>,
   { serve, refuse }: { serve: () => Answer; refuse: () => HttpResponse },
@@ -109,5 +109,5 @@ export function redirectTo(url: string, request: HttpRequest): HttpResponse {
   return { status: 307, headers: { "Content-Type": "text/html; charset=utf-8", Location: location }, body: page };
 }
 
-/** The redirect of the old router, without a body or a content type. */
+/** Returns a 301 redirect as the 0.x router sent it, without a body or a content type. */
 export const bareRedirect: RedirectForm = (location) => ({ status: 301, headers: { Location: location }, body: "" });

@@ -29,9 +29,9 @@ export interface LegacyOptions {
   readonly guard: V2AuthGuard;
   /** Origins allowed by CORS; empty for none. */
   readonly cors: readonly string[];
-  /** Further pages, tried after the API's own. */
+  /** Additional routes, which are tried after the built-in ones. */
   readonly others?: readonly LegacyRoute[];
-  /** Wraps all routes in authentication. It sees only canonical paths, and its responses get the CORS headers. */
+  /** Wraps all routes in authentication. The wrapper sees only canonical paths, and its responses get the CORS headers. */
   readonly protect?: (routes: HttpHandler) => HttpHandler;
 }
 

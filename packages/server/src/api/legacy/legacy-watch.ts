@@ -62,7 +62,8 @@ async function* continued(
 }
 
 /**
- * Returns the rules of a watch. 0.2 matches a path as a string prefix, which with auth enabled would reveal keys that the guard has not authorized.
+ * Returns the release whose rules decide which events a watch matches. With authentication enabled, 0.4's rules replace 0.2's,
+ * because 0.2 matches a path as a string prefix, which would reveal keys that the client may not read.
  */
 export function watchRulesOf({ guard, traits }: LegacyParts): WatchRules {
   return guard.isEnabled && traits.watchRules === "0.2" ? "0.4" : traits.watchRules;

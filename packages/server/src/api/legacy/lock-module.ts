@@ -20,7 +20,7 @@ import { guessedType } from "./legacy-dialect.ts";
 import { textResponse } from "./legacy-responses.ts";
 import { anyFormValues } from "./multipart-form.ts";
 
-/** The keys of all locks, as clients of the tree see them. */
+/** The directory that holds the keys of all locks, as a v2 client names it (without the namespace). */
 export const lockKeys = "/_etcd/mod/lock";
 const prefix = `${namespaces.keys}${lockKeys}`;
 /** The release whose in-order key numbering the module uses. */
@@ -78,12 +78,12 @@ export class LockModule {
     }
   }
 
-  /** Removes all waiters from the queue and responds with 401: they would go on writing without a login. */
+  /** Fails all waiting acquire requests with 401. Otherwise they would keep renewing their keys without being authenticated. */
   dismissWaiters(): void {
     for (const waiter of this.#waiters) waiter.abort();
   }
 
-  /** Returns the holder of a lock, by value or index; an empty text when it is free. */
+  /** Responds with the lock holder's value or index, as `field` selects. The body is empty if the lock's queue is empty. */
   show(key: string, field: string): HttpResponse {
     const places = this.#places(lockPath(key));
     if ("code" in places) return failureText(places);
@@ -149,7 +149,7 @@ export class LockModule {
     return failure === undefined ? textResponse("") : failureText(failure);
   }
 
-  /** Returns the queue position with an index or a value. */
+  /** Returns the path and value of the queue entry that `index` or else `value` identifies, or an error response. */
   #place(
     directory: string,
     { index, value, cause }: { index: string; value: string; cause: string },
@@ -203,7 +203,7 @@ export class LockModule {
     return propose(Request.create({ method: v2Methods.delete, path, time }), this.#member);
   }
 
-  /** A TTL of 0 means no expiry, as the module's original client assumed. */
+  /** Returns the `time` and `expiration` fields of a request. A TTL of 0 means no expiry, as the module's original client assumed. */
   #times(ttl: bigint): { time: bigint; expiration: bigint } {
     const nowMs = this.#member.nowMs();
     return { time: nanosOf(nowMs), expiration: ttl <= 0n ? 0n : expirationAfter(ttl, nowMs) };
@@ -239,7 +239,7 @@ export class LockModule {
     }
   }
 
-  /** Returns the path of the queue entry just before `path`; undefined if `path` no longer exists. */
+  /** Returns the path of the queue entry just before `path`, "none" if `path` is first, and undefined if `path` no longer exists. */
   #before(directory: string, path: string): string | "none" | undefined {
     const places = this.#places(directory);
     const at = "code" in places ? -1 : places.findIndex(({ key }) => key === path);
@@ -300,7 +300,7 @@ interface KeepAlive {
 }
 
 const leastRenewalMs = 250;
-/** Timer delays are limited to 31 bits of milliseconds. */
+/** Maximum interval between renewals, because timer delays are limited to 31 bits of milliseconds. */
 const longestRenewalMs = 2_000_000_000;
 
 /** Returns an error that originates in the lock module itself. */
@@ -310,7 +310,7 @@ export function moduleError(code: V2ErrorCode, cause: string): HttpResponse {
   return { status: http, headers, body: failureBody({ code, cause, index: 0 }, message) };
 }
 
-/** Returns a tree failure in the wording that the module's original client passed on. */
+/** Returns a plain-text 500 response for a failure of the v2 tree, worded as by the original lock module. */
 function failureText({ code, cause, index }: V2Failure): HttpResponse {
   const shown = cause.startsWith(namespaces.keys) ? cause.slice(namespaces.keys.length) : cause;
   return plainError(500, `${code}: ${v2Errors[code].message} (${shown}) [${index}]`);

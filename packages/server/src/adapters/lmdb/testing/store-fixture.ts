@@ -17,7 +17,7 @@ export function changeAtRandom(store: Pick<Backend, "put" | "delete">, random: R
   }
 }
 
-/** Makes a store of any size behave like a large one. */
+/** Thresholds that make a store of any size behave like a large one. */
 export const alwaysLarge = { largeFromBytes: 0, compressionFromBytes: 0 } as const;
 
 /** Returns a hash of all records; throws unless `get` finds each of them too. */

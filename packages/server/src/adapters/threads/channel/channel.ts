@@ -1,5 +1,5 @@
 /**
- * The ordered records between the main thread and one I/O thread: a ring for each direction. A thread reads one batch per event loop
+ * Carries records in order between the main thread and one I/O thread, in one ring per direction. A thread reads one batch per event loop
  * turn, and is notified only when it has run out of records.
  */
 import { setImmediate } from "../../os/real-timers.ts";
@@ -15,11 +15,11 @@ export interface ChannelMemory {
 /** The codecs and callbacks of one end of a channel. */
 export interface ChannelParts<Incoming, Outgoing> {
   readonly decoder: { decode(record: RingRecord): Incoming };
-  /** Must return records with positive codes. */
+  /** Encodes outgoing records. Their codes must be positive, because 0 marks a fragment. */
   readonly encoder: { encode(record: Outgoing): RingRecord };
-  /** The payload is valid only during the call, unless it is passed to `kept`. */
+  /** Called for each received record. Its payload is valid only during the call; use `kept` to get a lasting copy. */
   onRecord(record: Incoming): void;
-  /** Must make the other end call `poll`. */
+  /** Wakes the other thread, which must then call `poll` on its end of the channel. */
   notify(): void;
 }
 
@@ -56,12 +56,12 @@ export class Channel<Incoming, Outgoing> {
     return encoded.payload.length;
   }
 
-  /** Sends a record whose payload the caller will reuse. */
+  /** Sends a record whose payload buffer the caller may overwrite as soon as this call returns. */
   sendLent(record: Outgoing): void {
     this.#send(this.#parts.encoder.encode(record), true);
   }
 
-  /** Handles a notification: reads a batch now, and another in each turn until there is none. */
+  /** Handles a notification: reads a batch now, and another in each event loop turn until the ring is empty. */
   poll(): void {
     if (this.#isPolling) return;
     this.#isPolling = true;
@@ -117,7 +117,7 @@ export class Channel<Incoming, Outgoing> {
     process.nextTick(this.#notifyReader);
   }
 
-  /** Writes a record to the ring, unless it is full or earlier records are waiting. */
+  /** Writes a record to the ring, and returns true. Returns false if the ring is full or earlier records are waiting. */
   #tryWrite(record: RingRecord): boolean {
     return this.#backlog.length === 0 && this.#outgoing.write(record);
   }

@@ -3,7 +3,7 @@
  * small view of a large buffer, such as Node's pool of 64 KiB: the view would keep the whole buffer alive.
  */
 
-/** The requests of unary calls share buffers of this size, which is about the memory that a call uses anyway. */
+/** Size of a slab, the buffer that small unary requests share. It is about as much memory as a call uses anyway. */
 const slabBytes = 2048;
 let slab = allocateExactly(slabBytes);
 let slabUsedBytes = 0;
@@ -24,8 +24,8 @@ export function kept(payload: Uint8Array): Uint8Array {
 }
 
 /**
- * Returns the request of a unary call in memory that may be held for any time. Small ones share a slab, because an allocation each would
- * add a tenth to the main thread's time for a get. Not for queues that count only bytes: a request may keep `slabBytes` alive.
+ * Returns the request of a unary call in memory that may be held for any time. Small requests share a slab: separate allocations would
+ * add a tenth to the main thread's time for a get. A request may keep a whole slab alive, so do not use it for queues limited by bytes.
  */
 export function keptRequest(payload: Uint8Array): Uint8Array {
   if (payload.length > slabBytes / 2) return kept(payload);
@@ -40,7 +40,7 @@ export function keptRequest(payload: Uint8Array): Uint8Array {
   return copyInto(slab.subarray(start, slabUsedBytes), payload);
 }
 
-/** Returns the payload in Node's pool. That is faster than `kept`, but only for payloads that never wait for a client or a handler. */
+/** Copies a payload into Node's Buffer pool. Faster than `kept`, but use it only for payloads that never wait for a client or handler. */
 export function keptBriefly(payload: Uint8Array): Uint8Array {
   return isInRing(payload) ? copyInto(plainArrayOf(Buffer.allocUnsafe(payload.length)), payload) : payload;
 }
@@ -50,7 +50,7 @@ export function pinsLargerBuffer(view: Uint8Array): boolean {
   return view.buffer.byteLength > 2 * view.length;
 }
 
-/** A payload that was assembled from fragments is not in the ring, and already has memory of its own. */
+/** Returns whether a payload is a view of the ring. A payload assembled from fragments is not: it has its own memory. */
 function isInRing(payload: Uint8Array): boolean {
   return payload.buffer instanceof SharedArrayBuffer;
 }
@@ -60,7 +60,7 @@ function copyInto(target: Uint8Array, source: Uint8Array): Uint8Array {
   return target;
 }
 
-/** Handlers always get a plain array, so that the code that reads it stays monomorphic. */
+/** Returns a plain `Uint8Array` view of a `Buffer`, so that handlers always see one class and their code stays monomorphic. */
 function plainArrayOf({ buffer, byteOffset, length }: Buffer): Uint8Array {
   return new Uint8Array(buffer, byteOffset, length);
 }

@@ -10,7 +10,7 @@ export interface Layout<Fields> {
   readonly payload: "none" | "bytes" | "json";
   /** The names of the fields that are stored in the header, as 32-bit integers. */
   readonly integers: readonly string[];
-  /** Never set: it only carries the type. */
+  /** A phantom property that carries the `Fields` type. It is never set at run time. */
   readonly fields?: Fields;
 }
 
@@ -49,7 +49,7 @@ export function json<Fields>(): Layout<Readonly<Fields>> {
   return { payload: "json", integers: [] };
 }
 
-/** A row of the table, and its numeric code in a ring. */
+/** One layout of a `Protocol`, with its scope, its kind, and the numeric code that identifies it in a ring. */
 interface Entry extends Layout<unknown> {
   readonly code: number;
   readonly scope: string;
@@ -87,7 +87,7 @@ export class RecordCodec<Table extends Protocol> {
     }
   }
 
-  /** Returns the ring record for a tagged record. It shares the payload. */
+  /** Returns the ring record for a tagged record. A byte payload is not copied. */
   encode(typed: RecordOf<Table>): RingRecord {
     const record = typed as unknown as AnyRecord;
     const entry = this.#byName.get(record.scope)?.get(record.kind);
@@ -97,7 +97,7 @@ export class RecordCodec<Table extends Protocol> {
     return { code: entry.code, id: record.id, payload: payloadOf(record, entry), args };
   }
 
-  /** Returns the tagged record for a ring record. It shares the payload. */
+  /** Returns the tagged record for a ring record. A byte payload is not copied. */
   decode({ code, id, payload, args }: RingRecord): RecordOf<Table> {
     const entry = this.#byCode.get(code);
     assert(entry !== undefined, "a record is not in the thread protocol");

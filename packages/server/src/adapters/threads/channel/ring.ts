@@ -12,14 +12,14 @@ const readerWaitsWord = 32;
 const writerWaitsWord = 33;
 const controlWords = 48;
 
-/** Records begin at multiples of this, so that a header always fits before the end. */
+/** Size of a record's header. Records begin at multiples of this size, so that a header always fits before the end of the ring. */
 const headerBytes = 32;
 /** Positions of the words in a header, after the code. */
 const idWord = 1;
 const sizeWord = 2;
 const argumentWord = 3;
 
-/** The code of a record that fills the rest of the ring. */
+/** The code of a padding record, which fills the end of the ring when the next record does not fit there. */
 const paddingCode = -1;
 
 /** The number of integer arguments that fit into a record's header. */
@@ -31,7 +31,7 @@ export interface RingRecord {
   readonly code: number;
   readonly id: number;
   readonly payload: Uint8Array;
-  /** 32-bit integers. A reader always gets three, of which those that the writer omitted are arbitrary. */
+  /** Up to three 32-bit integer arguments. A reader always gets three; any that the writer omitted have arbitrary values. */
   readonly args: readonly number[];
 }
 
@@ -92,7 +92,7 @@ export class Ring {
     return true;
   }
 
-  /** Reads the records that are written now; later ones are left for the next call. A payload is valid only during its callback. */
+  /** Calls `onRecord` for each record that was written before this call. A payload is valid only during its callback. */
   read(onRecord: (record: RingRecord) => void): void {
     const end = Atomics.load(this.#control, writtenWord);
 
@@ -106,7 +106,7 @@ export class Ring {
     }
   }
 
-  /** For the reader: returns true if the ring is empty, and the writer's next `wakesReader` will return true. */
+  /** Returns whether the ring is empty, and if so marks the reader as waiting, so that the writer's next `wakesReader` returns true. */
   waitIfEmpty(): boolean {
     if (this.usedBytes > 0) return false;
 

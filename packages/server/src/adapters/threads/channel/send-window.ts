@@ -1,4 +1,4 @@
-/** Flow control for the records of one connection or call. On request, the receiver confirms that it has passed the earlier ones on. */
+/** Flow control for the records of one connection or call. When asked, the receiver confirms that it has handled all earlier records. */
 import { assert } from "../../../lib/assert.ts";
 import type { Channel } from "./channel.ts";
 
@@ -12,7 +12,7 @@ export class SendWindow<Outgoing> {
   #sentBytes = 0;
   #confirmedBytes = 0;
 
-  /** `confirm` is the record that asks for a confirmation. It is sent when half of the window is used. */
+  /** `confirm` is the record that asks for a confirmation. It is sent after every half window of bytes, and on backpressure. */
   constructor(
     channel: Pick<Channel<never, Outgoing>, "send" | "isCongested">,
     { confirm, sizeBytes }: { confirm: NoInfer<Outgoing>; sizeBytes: number },

@@ -21,7 +21,7 @@ const drainSlackMs = 100;
 /** The handlers of a listener for everything but gRPC calls. */
 export interface HttpTargets {
   readonly onHttp1: (socket: Socket) => void;
-  /** Undefined if HTTP/2 connections serve only gRPC. */
+  /** The handler of HTTP/2 requests other than gRPC. Undefined if HTTP/2 connections serve only gRPC. */
   readonly http2?: HttpService | undefined;
 }
 
@@ -36,7 +36,7 @@ export interface ThreadedListener {
 /** The server behind a thread: its handlers, and callbacks for the thread's events. */
 export interface ThreadHost extends RequestHandlers {
   readonly log: Logger;
-  /** Undefined if connections are never moved. */
+  /** Tracks the connections that can be moved between threads. Undefined if connections are never moved. */
   readonly traffic: ClientTraffic | undefined;
   start(data: ThreadData): ThreadHandle;
   /** Called after each record from the thread has been handled. */
@@ -45,7 +45,7 @@ export interface ThreadHost extends RequestHandlers {
   onEnded(thread: IoThread): void;
 }
 
-/** A listener, and the certificates that the thread has for it. */
+/** A listener that was announced to the thread, and the TLS context that was last sent for it. */
 interface KnownListener {
   readonly id: number;
   readonly listener: ThreadedListener;
@@ -108,7 +108,7 @@ export class IoThread {
     });
   }
 
-  /** Whether the thread has loaded its program. A socket that it got earlier would be lost if that failed. */
+  /** Whether the thread has loaded its program. It gets no sockets before that, because they would be lost if loading failed. */
   get hasStarted(): boolean {
     return this.#hasStarted;
   }
@@ -157,7 +157,7 @@ export class IoThread {
     this.#channel.send({ scope: "thread", kind: "collectGarbage", id: 0 });
   }
 
-  /** Makes the thread end after its last connection. Until then it serves them as before, and `reinstate` undoes this. */
+  /** Makes the thread end when its last connection closes. Until then it keeps serving its connections, and `reinstate` can undo this. */
   retire(): void {
     this.#isRetiring = true;
     if (this.#connections.size === 0) this.close();
@@ -168,7 +168,7 @@ export class IoThread {
     this.#isRetiring = false;
   }
 
-  /** Shuts the HTTP/2 connections down as `GrpcServer.drain` does. Resolves in time even if the thread hangs. */
+  /** Shuts the HTTP/2 connections down as `GrpcServer.drain` does. Resolves shortly after `timeoutMs` even if the thread hangs. */
   drain(timeoutMs: number): Promise<void> {
     this.#channel.send({ scope: "thread", kind: "drain", id: 0, timeoutMs });
 
@@ -197,8 +197,8 @@ export class IoThread {
   }
 
   /**
-   * Sends the listener's current certificates, unless the thread has them. Only the main thread reads their files,
-   * so all threads use the same ones.
+   * Sends the listener's settings and current certificates to the thread, unless it has them. Only the main thread reads the files,
+   * so all threads use the same certificates.
    */
   #announce(listener: ThreadedListener): KnownListener {
     const context = listener.tls?.current();
@@ -317,7 +317,7 @@ export class IoThread {
       this.#host.traffic?.add({ peer, expiresMs, tls: listener.tls, thread: this, goAway });
     }
 
-    // The handshake ended after the listener had closed.
+    // Close a connection whose handshake completed after its listener was closed.
     if (isClosed) this.#channel.send({ scope: protocol, kind: "close", id });
   }
 

@@ -4,7 +4,7 @@ import type { PeerInfo } from "@etcd-ts/wire";
 import { kept } from "../channel/payloads.ts";
 import type { MainChannel, ToMain } from "../protocol.ts";
 
-/** The other side of an `Http1Relay`. As on a socket, a write is complete when the kernel has it. */
+/** The main thread's counterpart of an `Http1Relay`. As on a socket, a write completes when the kernel has accepted its bytes. */
 export class RelayedSocket extends Duplex {
   readonly peer: PeerInfo;
   readonly #channel: MainChannel;

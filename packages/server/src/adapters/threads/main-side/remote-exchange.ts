@@ -25,7 +25,7 @@ export class RemoteExchange extends RemoteRequest implements HttpExchange {
     this.body = request.body;
   }
 
-  /** Also wakes a handler that waits for room, so that it notices the cancellation. */
+  /** Cancels the exchange, and wakes a handler that is blocked by backpressure, so that it notices the cancellation. */
   override cancel(code: number): void {
     super.cancel(code);
     this.wakeWriter();

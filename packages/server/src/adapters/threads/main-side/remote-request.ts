@@ -7,11 +7,11 @@ import { assert } from "../../../lib/assert.ts";
 import { SendWindow } from "../channel/send-window.ts";
 import type { MainChannel, SentStatus, ToMain, ToThread } from "../protocol.ts";
 
-/** Bytes that a handler may send beyond the call's own queue on the I/O thread. */
+/** Default send window of a request: the maximum bytes that a handler may send before the I/O thread confirms them. */
 const streamWindowBytes = 128 * 1024;
-/** The send window shared by a thread's requests, with a minimum for each. It bounds the buffers of clients that do not read. */
+/** The total send window of a thread's requests, and each request's minimum share. It bounds buffering for clients that do not read. */
 const sharedWindow = { bytes: 4 * 1024 * 1024, bytesEachMin: 16 * 1024 } as const;
-/** Messages are encoded here, and then copied into the ring. */
+/** A reusable buffer in which a message is encoded before it is copied into the ring. */
 const scratch = new Uint8Array(1024 * 1024);
 
 /** The state that the requests of one I/O thread share. */
@@ -31,7 +31,7 @@ export abstract class RemoteRequest {
   protected isOver = false;
   #onCancel: (() => void) | undefined;
   #onWritable: (() => void) | undefined;
-  /** Created on first use: most calls send one response, and need none. */
+  /** The request's send window. It is created on first use, because most calls send a single response and need no window. */
   #window: SendWindow<ToThread> | undefined;
   #needsDrain = false;
 

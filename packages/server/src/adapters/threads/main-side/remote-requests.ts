@@ -17,7 +17,7 @@ import type { CallHead, RemoteRequest, RequestOwner } from "./remote-request.ts"
 import { RemoteStreamCall } from "./remote-stream-call.ts";
 import { RemoteUnaryCall } from "./remote-unary-call.ts";
 
-/** A registered method. Its position in the list of routes is its number in records. */
+/** A registered gRPC method with its path. Records refer to it by its index in the list of routes. */
 export type NamedRoute = Route & { readonly path: string };
 
 /** The server that handles the requests. */
@@ -30,7 +30,7 @@ export interface RequestHandlers {
 /** The state of an HTTP/2 connection that its next request depends on. */
 export interface Http2State {
   readonly peer: PeerInfo;
-  /** Undefined if the connection serves only gRPC. */
+  /** The handler of requests other than gRPC. Undefined if the connection serves only gRPC. */
   readonly http: HttpService | undefined;
   metadata: Metadata;
   nextHead: HttpHead | undefined;
@@ -51,7 +51,7 @@ export class RemoteRequests implements RequestOwner {
     this.#handlers = handlers;
   }
 
-  /** Starts a request of this connection. */
+  /** Handles the first record of a request: passes the request to its handler, or only counts it if the thread has rejected it. */
   onArrival(record: ToMain<"arrival">, connection: Http2State): void {
     switch (record.kind) {
       case "call":

@@ -119,7 +119,7 @@ export class RemoteStreamCall extends RemoteCall implements StreamCall {
     while (this.#queued.length > 0 && this.#canDeliver) this.#onMessage?.(this.#queued.shift()!);
     this.#isDelivering = false;
 
-    // The thread is paused only once a message is queued, so a short pause costs no records.
+    // Ask the I/O thread to pause only once a message is queued here, so that a short pause sends no records.
     const hasQueued = this.#queued.length > 0;
     if (this.#isThreadPaused !== hasQueued) {
       this.#isThreadPaused = hasQueued;

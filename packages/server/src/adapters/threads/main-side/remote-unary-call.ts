@@ -13,7 +13,7 @@ import { keptRequest } from "../channel/payloads.ts";
 import { kvsFailed, type ToMain } from "../protocol.ts";
 import { type CallHead, RemoteCall, type RequestOwner, sentStatusOf } from "./remote-request.ts";
 
-/** The send window of a response in pieces. It may buffer as much for its client as a response that is sent whole. */
+/** The send window of a response that is sent with `replyInPieces`. It may buffer as much as a response that is sent whole. */
 const piecesWindowBytes = 1024 * 1024;
 
 /** A unary call whose connection is on an I/O thread. That thread can also collect the key-values of its response. */
@@ -21,7 +21,7 @@ export class RemoteUnaryCall extends RemoteCall implements UnaryCall, MaybeThrea
   readonly message: Uint8Array;
   observedAs: string | undefined = undefined;
   #isInPieces = false;
-  /** The bytes that a response in pieces still lacks. */
+  /** The number of bytes that remain to be sent after `replyInPieces`. */
   #missingBytes = 0;
   /** The size of the key-values that the thread has collected. */
   #kvsBytes = 0;
@@ -114,7 +114,7 @@ export class RemoteUnaryCall extends RemoteCall implements UnaryCall, MaybeThrea
     return isComplete || this.spend(payload.length, piecesWindowBytes);
   }
 
-  /** Counts bytes of a response in pieces, and returns whether it is complete. */
+  /** Counts the bytes of one sent piece, and returns whether the response is now complete. */
   #countPiece(sizeBytes: number): boolean {
     assert(sizeBytes <= this.#missingBytes, "a reply is longer than announced");
 

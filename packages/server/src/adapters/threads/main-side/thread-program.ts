@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { MessageChannel, Worker } from "node:worker_threads";
 import type { ThreadCommand, ThreadData, ThreadMessage } from "../thread-messages.ts";
 
-/** The part of a `Worker` that is used. */
+/** The subset of Node's `Worker` API that `IoThread` uses, so that tests can replace it. */
 export interface ThreadHandle {
   readonly performance?: { eventLoopUtilization(): { readonly active: number } };
   postMessage(command: ThreadCommand, transfer?: never[]): void;
@@ -22,10 +22,10 @@ export interface ThreadHandle {
 /** Starts one thread. May throw; a later failure is an `error` event, followed by `exit`. */
 export type StartThread = (data: ThreadData) => ThreadHandle;
 
-/** A thread's objects live for one request, so a small young generation is enough. */
+/** The `Worker` options of an I/O thread. Its objects live for only one request, so a small young generation is enough. */
 const workerOptions = { execArgv: [], resourceLimits: { maxYoungGenerationSizeMb: 12 } };
 
-/** The only package that the bundle of a thread loads. It needs only the functions of the package's addon. */
+/** The only package that an I/O thread's bundle loads. The bundle needs only its native addon, not its JavaScript. */
 const checksumPackage = "@node-rs/crc32";
 const openFiles = "/proc/self/fd";
 
@@ -59,7 +59,7 @@ export function loadThreadProgram(): StartThread {
   return (data) => new Worker(bootstrap, { ...workerOptions, eval: true, workerData: { data, program } });
 }
 
-/** Returns whether Node can transfer sockets to threads: if so, an unconnected socket is rejected for its state, not its type. */
+/** Returns whether Node can transfer sockets to threads. If it can, it rejects an unconnected socket for its state, not for its type. */
 export function canTransferSockets(): boolean {
   const socket = new Socket();
   const { port1 } = new MessageChannel();

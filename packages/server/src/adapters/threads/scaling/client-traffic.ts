@@ -10,9 +10,9 @@ import type { Clock } from "../../../ports/index.ts";
 
 /** The weight of a call, in addition to its size. A call costs about as much as encrypting and sending this many bytes. */
 const callBytes = 16 * 1024;
-/** A client is not moved this close to the expiry of a certificate, because its clock may be ahead. */
+/** Minimum remaining validity of a connection's certificates for its client to be moved. The client's clock may be ahead. */
 const expiryMarginMs = 10 * 60_000;
-/** The first release of grpc-go that is moved: that of etcd 3.4's client. It retries calls that race with a GOAWAY. */
+/** Minimum grpc-go 1.x version whose clients are moved. etcd 3.4's client uses it, and it retries calls that race with a GOAWAY. */
 const grpcGoMinorMin = 23;
 
 /** An HTTP/2 connection over TCP. */
@@ -55,7 +55,7 @@ export class ClientTraffic {
     this.#clock = clock;
   }
 
-  /** Returns an observer that counts the traffic, and passes all events on. */
+  /** Returns an observer that counts the traffic, and forwards all events to `next`. */
   around(next: WireObserver): WireObserver {
     return {
       onCallStarted: (path, metadata) => next.onCallStarted(path, metadata),

@@ -1,4 +1,4 @@
-/** Finds out how long the certificates of a connection stay valid. A connection outlives them, but its client could not open another. */
+/** Finds out how long the certificates of a connection stay valid. After they expire it stays open, but its client cannot reconnect. */
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 

@@ -23,16 +23,16 @@ export interface ThreadLoad {
   readonly countMax: number;
 }
 
-/** The number of consecutive samples that start threads, and that retire them. */
+/** The number of consecutive samples of high load needed to start threads, and of low load needed to retire them. */
 export const samplesTo = { grow: 3, shrink: 60 } as const;
 
 /** The number of threads to start first. A single thread would only become the bottleneck in place of the main thread. */
 const firstCount = 2;
-/** A thread counts as overloaded if its event loop is active for at least this share of the time. */
+/** Event loop utilization from which a thread counts as overloaded. */
 const busyShare = 0.7;
-/** Threads retire if those that remain would stay below this share. */
+/** Event loop utilization that the remaining threads must stay below for other threads to be retired. */
 const relaxedShare = 0.35;
-/** With less traffic than either of these, the main thread is busy with work that threads cannot take, or the machine is overloaded. */
+/** Minimum rates that count as heavy traffic; one of them must be reached. Load with less traffic has causes that threads do not fix. */
 const trafficMin = { messagesPerSecond: 1000, bytesPerSecond: 4 * 1024 * 1024 } as const;
 
 /** Returns the number of threads that should be active. It doubles or halves, and is never 1 unless `countMax` is. */
@@ -54,7 +54,7 @@ export function isMainOverloaded(sample: LoadSample): boolean {
   return hasHeavyTraffic(sample) && sample.mainShare >= busyShare;
 }
 
-/** Once threads run, more of them help only if they are busy themselves. */
+/** Returns whether more threads would help: traffic is heavy, and the I/O threads (or, without any, the main thread) are overloaded. */
 function needsMore(sample: LoadSample, count: number): boolean {
   if (count === 0) return isMainOverloaded(sample);
 

@@ -5,20 +5,20 @@ import { descriptorLimit } from "../../net/connection-limit.ts";
 import { containerCores } from "../../os/container-limits.ts";
 import { canTransferSockets } from "../main-side/thread-program.ts";
 
-/** With less than this, `auto` starts no threads. Their event loops take file descriptors from the reserve for files. */
+/** Minimum resources for `auto` to start any threads. Descriptors count because each event loop takes some from the reserve for files. */
 const autoFrom = { cores: 4, memoryBytes: 1024 ** 3, descriptors: 1024 } as const;
 const autoCountMax = 8;
-/** `auto` allows one thread for this much of the memory limit, of which the thread uses about a tenth. */
+/** Bytes of the memory limit that `auto` requires per thread. A thread uses about a tenth of this amount. */
 const limitBytesEach = 512 * 1024 ** 2;
 
-/** The resources of a process. `cores` and `descriptors` default to those of this one. */
+/** The resources of a process. `cores` and `descriptors` default to those of the current process. */
 interface Resources {
   readonly memoryBytes: number;
   readonly cores?: number;
   readonly descriptors?: number;
 }
 
-/** Returns the most threads for a value of `--io-threads`, and logs the reason if Node allows none. */
+/** Returns the maximum thread count for a value of `--io-threads`. Returns 0, and logs why, if Node cannot transfer sockets. */
 export function ioThreadLimit(wanted: number | "auto", { log, ...resources }: Resources & { log: Logger }): number {
   const count = wanted === "auto" ? fittingCount(resources) : wanted;
   if (count === 0 || canTransferSockets()) return count;

@@ -1,4 +1,4 @@
-/** Runs `--io-threads auto`: samples the load once a second, starts and retires threads, and moves clients to where they belong. */
+/** Runs `--io-threads auto`: samples the load every second, starts and retires threads, and moves clients off busy or retiring threads. */
 import { performance } from "node:perf_hooks";
 import type { Clock, Logger, Timer } from "../../../ports/index.ts";
 import { freeDescriptors } from "../../os/spare-descriptors.ts";
@@ -10,9 +10,9 @@ import { decideThreadCount, isMainOverloaded, type LoadSample, samplesTo } from 
 const sampleMs = 1000;
 /** The time for which no thread starts after one has failed, or could not start. */
 const backoffMs = 60_000;
-/** Bounds the TLS handshakes that the moves of one sample cause. */
+/** Maximum number of clients that are moved per sample. It bounds the TLS handshakes that their reconnections cause. */
 const movesPerSampleMax = 64;
-/** Threads start and clients move only while this many descriptors are free: for eight event loops, the moves and the member's files. */
+/** Minimum free file descriptors to start threads or move clients: enough for eight event loops, the moves and the member's files. */
 const freeDescriptorsMin = 192;
 
 /** The threads to scale, and the sources of the load. */
@@ -28,7 +28,7 @@ export interface ThreadScalerParts {
   throttledMs(): number;
   /** Returns the total time for which the main thread has been active. Default: that of this thread's event loop. */
   readonly mainActiveMs?: () => number;
-  /** Default: the free file descriptors of this process. */
+  /** Returns the number of free file descriptors. Default: those of this process. */
   readonly freeDescriptors?: () => number;
 }
 
@@ -50,7 +50,7 @@ export class ThreadScaler {
   #count = 0;
   #backoffEndMs = Number.NEGATIVE_INFINITY;
   #isStarting = false;
-  /** The threads that were active before the last growth, until they have given up a part of their clients. */
+  /** The threads that were active before the last growth, until some of their clients have been asked to move. */
   #overloaded: readonly IoThread[] = [];
 
   constructor(parts: ThreadScalerParts) {
@@ -74,7 +74,7 @@ export class ThreadScaler {
     this.#noticeFailures();
     this.#resize();
 
-    // A client that reconnected earlier would miss the threads that are still starting.
+    // Move clients only when all threads are ready, because a thread that is still starting gets no new connections.
     if (this.#areThreadsReady()) this.#moveClients(sample, traffic.busiest);
   };
 
@@ -102,7 +102,7 @@ export class ThreadScaler {
     };
   }
 
-  /** Starts the backoff if a thread has failed, so that a lasting fault does not crash one every few seconds. */
+  /** Starts the backoff if a thread has failed, so that a persistent fault does not crash a new thread every few seconds. */
   #noticeFailures(): void {
     const count = this.#parts.threads.active.length;
     if (count === this.#count) return;
@@ -152,7 +152,7 @@ export class ThreadScaler {
     this.#overloaded = [];
     if (candidates.length === 0 || !this.#hasDescriptors()) return;
 
-    // A moved client may keep its old connection. Half of the room is left for new clients.
+    // A moved client may keep its old connection open, so use at most half of the free connection slots and leave the rest to new clients.
     const moved = candidates.slice(0, Math.min(movesPerSampleMax, Math.floor(freeConnections() / 2)));
     for (const connection of moved) traffic.move(connection);
     if (moved.length > 0) log.info("asked clients to reconnect, to move them between threads", { count: moved.length });
@@ -164,7 +164,7 @@ export class ThreadScaler {
     const busiestOf = (thread: IoThread | undefined) => busiest.filter((one) => one.thread === thread);
 
     const fromMain = threads.active.length > 0 && isMainOverloaded(sample) ? busiestOf(undefined) : [];
-    // Every second client leaves, so that a thread with only one keeps it.
+    // Move every second client of an overloaded thread, starting with the second, so that a thread with only one client keeps it.
     const fromOverloaded = this.#overloaded.flatMap((thread) => busiestOf(thread).filter((_, rank) => rank % 2 === 1));
     const fromRetiring = threads.retiring.flatMap((thread) => traffic.connectionsOf(thread));
     return [...fromMain, ...fromOverloaded, ...fromRetiring];

@@ -26,7 +26,7 @@ export abstract class Forwarded {
   isAnswered = false;
   readonly #channel: ThreadChannel;
   #isBlocked = false;
-  /** The number of confirmations to send once there is room. */
+  /** The number of `confirmed` records that are withheld until the client's backpressure ends. */
   #owedCount = 0;
 
   constructor(channel: ThreadChannel, id: number) {
@@ -34,7 +34,7 @@ export abstract class Forwarded {
     this.id = id;
   }
 
-  /** Handles a request for confirmation: responds now, or once there is room. */
+  /** Handles a `confirm` record: responds with `confirmed` now, or when the client's backpressure ends. */
   onConfirm(): void {
     this.#owedCount++;
     this.noteRoom(!this.#isBlocked);
@@ -56,7 +56,7 @@ export class ForwardedUnary extends Forwarded {
   waitingBytes = 0;
   readonly #call: UnaryCall;
   readonly #reads: ThreadReads;
-  /** Sources of pieces that wait for room, in recycled memory. The call's own queue would allocate for each. */
+  /** Iterators over the unwritten response pieces. They use pooled memory; the call's own queue would allocate per piece. */
   readonly #waiting: Iterator<Uint8Array>[] = [];
   #trailers: Metadata | undefined;
   #pieces: ReplyPieces | undefined;
@@ -98,7 +98,7 @@ export class ForwardedUnary extends Forwarded {
     this.#kvs.onRecord(record);
   }
 
-  /** Passes the waiting pieces to the call: while it has room and the thread has time, or all of them if `isForced`. */
+  /** Writes waiting pieces to the call until there is backpressure or the time slice ends. With `isForced`, writes all of them. */
   resume({ isForced = false } = {}): void {
     while (this.#waiting.length > 0 && (this.#hasRoom || isForced)) {
       if (!isForced && !this.#reads.hasTime()) {

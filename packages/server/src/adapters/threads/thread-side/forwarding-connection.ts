@@ -3,9 +3,9 @@ import type { ByteListener, ByteStream, Metadata, PeerInfo } from "@etcd-ts/wire
 import { SendWindow } from "../channel/send-window.ts";
 import type { ThreadChannel, ToMain } from "../protocol.ts";
 
-/** A connection is not read while this many of its bytes wait for the main thread, so that it cannot delay the others for long. */
+/** Maximum bytes of one connection that may wait for the main thread before reading pauses, so that it cannot delay other connections. */
 const windowBytes = 512 * 1024;
-/** The weight of a request in that window, in addition to its size. */
+/** Number of bytes that each forwarded record counts toward `windowBytes`, in addition to its size. */
 const requestBytes = 1024;
 
 /** An HTTP/2 connection, which stops reading while the main thread is behind. */
@@ -16,9 +16,9 @@ export class ForwardingConnection implements ByteStream {
   readonly #stream: ByteStream;
   readonly #window: SendWindow<ToMain>;
   readonly #onClosed: () => void;
-  /** The metadata that the main thread has for this connection. */
+  /** The call metadata that was last sent to the main thread for this connection. */
   #metadata: Metadata | undefined;
-  /** Reading stops for two independent reasons: the gRPC server has paused it, or the window is full. */
+  /** Whether the gRPC server has paused reading. Independently of this flag, reading also stops while `#isWindowFull` is set. */
   #isPaused = false;
   #isWindowFull = false;
 
@@ -38,7 +38,7 @@ export class ForwardingConnection implements ByteStream {
     return this.#stream.bufferedBytes ?? 1;
   }
 
-  /** Sends a record that the client has caused, and stops reading if the window is full. */
+  /** Sends a record of the client's input to the main thread, and pauses the connection if the send window is full. */
   forward(record: ToMain): void {
     const sizeBytes = this.#channel.send(record);
     if (this.#window.spend(requestBytes + sizeBytes)) return;

@@ -5,7 +5,7 @@ import { kept } from "../channel/payloads.ts";
 import { SendWindow } from "../channel/send-window.ts";
 import type { ThreadChannel, ToMain, ToThread } from "../protocol.ts";
 
-/** The socket is not read while this many of its bytes wait for the HTTP server. */
+/** Maximum number of received bytes that may wait for the main thread's HTTP server before the socket is paused. */
 const windowBytes = 128 * 1024;
 
 /** The connection of a relay. `stream` reads from `socket`. */
@@ -33,7 +33,7 @@ export class Http1Relay {
   /** Starts reading, and calls `onClosed` when the socket has closed. */
   start(onClosed: () => void): void {
     const { id, socket, stream } = this.#connection;
-    // The main thread decides what follows the end of the input.
+    // When the client half-closes, keep the socket open: the main thread decides when to close it.
     socket.allowHalfOpen = true;
 
     stream.attach({

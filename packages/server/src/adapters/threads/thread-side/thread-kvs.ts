@@ -6,7 +6,7 @@ import { FileRecords } from "../../lmdb/file-records.ts";
 import { copyBytes, keptBriefly } from "../channel/payloads.ts";
 import { kvsFailed, type ThreadChannel, type ToThread } from "../protocol.ts";
 
-/** A thread reads and sends large responses for this long, and then turns to other calls. */
+/** Length of a time slice: the maximum time per event loop turn that a thread spends on reading and sending large responses. */
 const sliceMs = 0.25;
 
 /** Work that continues in a later slice. */
@@ -14,14 +14,14 @@ interface Resumable {
   resume(): void;
 }
 
-/** The time and memory that the ranges of one thread share. */
+/** The time slices and the memory budget that all Range responses on one I/O thread share. */
 export class ThreadReads {
   readonly memory: KvsMemory;
   readonly channel: ThreadChannel;
   readonly #clock: Clock;
   /** The work that is waiting for a time slice, in FIFO order. */
   readonly #waiting = new Set<Resumable>();
-  /** The end of this turn's slice, once it has begun. */
+  /** The time at which the current time slice ends; undefined if none has begun in this event loop turn. */
   #endMs: number | undefined;
 
   constructor(channel: ThreadChannel, { clock, responseBytes }: { clock: Clock; responseBytes: number }) {
@@ -30,7 +30,7 @@ export class ThreadReads {
     this.#clock = clock;
   }
 
-  /** Returns whether a record may be read or a piece sent in this turn. */
+  /** Returns whether this event loop turn's time slice has time left. The first call in a turn starts the slice. */
   hasTime(): boolean {
     const nowMs = this.#clock.nowMs();
     if (this.#endMs !== undefined) return nowMs < this.#endMs;
@@ -59,7 +59,7 @@ export class ThreadReads {
 export class ThreadKvs {
   readonly buffer: KvsBuffer;
   readonly #reads: ThreadReads;
-  /** Records from `#nextIndex` on wait for time to read. They never wait for the client. */
+  /** Queued records. Those from `#nextIndex` on are waiting for a time slice; they never wait for the client. */
   #pending: ToThread<"kvs">[] = [];
   #nextIndex = 0;
   #file: FileRecords | undefined;
@@ -69,7 +69,7 @@ export class ThreadKvs {
     this.#reads = reads;
   }
 
-  /** Handles a record now, or queues it behind those that wait for time. */
+  /** Handles a record now, or queues it if it or an earlier record must wait for a time slice. */
   onRecord(record: ToThread<"kvs">): void {
     if (this.#pending.length === 0 && this.#handle(record)) return;
 
@@ -96,7 +96,7 @@ export class ThreadKvs {
     this.#nextIndex = 0;
   }
 
-  /** Returns false if the record must wait. */
+  /** Handles a record and returns true, or returns false if it must wait for the next time slice. */
   #handle(record: ToThread<"kvs">): boolean {
     switch (record.kind) {
       case "begin":

@@ -23,7 +23,7 @@ import { type Forwarded, ForwardedExchange, ForwardedStream, ForwardedUnary } fr
 import type { ForwardingConnection } from "./forwarding-connection.ts";
 import { ThreadReads } from "./thread-kvs.ts";
 
-/** Traffic is reported and buffers are counted after this time, or sooner after this much output. */
+/** The delay, and the amount of output, after which `#check` reports traffic and enforces the buffer budget, whichever comes first. */
 const checkAfter = { ms: 50, bytes: 8 * 1024 * 1024 } as const;
 const int32Max = 2 ** 31 - 1;
 const noBytes = new Uint8Array(0);
@@ -161,7 +161,7 @@ export class ThreadServer {
     connection.forward({ scope: "arrival", kind: "call", id, payload, connectionId: connection.id, route, timeoutMs });
   }
 
-  /** The clocks of two threads have different origins, so a deadline is sent as the time that is left. */
+  /** Returns the milliseconds until a call's deadline, or `noTimeout`. The deadline itself is not sent: each thread has its own clock. */
   #timeoutOf({ deadlineMs }: ServerCall): number {
     if (deadlineMs === undefined) return noTimeout;
 
@@ -228,7 +228,7 @@ export class ThreadServer {
     this.#checkLater();
   }
 
-  /** Collects freed buffers early. V8 would let each thread accumulate more garbage than a small memory limit allows. */
+  /** Runs a young-generation collection after enough traffic. V8 would let more garbage accumulate than a small memory limit allows. */
   #collectIfDue(): void {
     if (this.#uncollectedBytes < this.#settings.budgets.connectionBytes / 4 / this.#shared.threadCount) return;
 
@@ -266,7 +266,7 @@ export class ThreadServer {
     shared.setHeldBytes(slot, heldBytes);
     if (heldBytes > 0) this.#checkLater();
 
-    // A thread may use its equal share, or whatever the others leave.
+    // A thread may use an equal share of the budget, or all that the other threads leave unused, whichever is more.
     const othersBytes = shared.heldBytesExcept(slot);
     const shareOf = (totalBytes: number) => Math.max(totalBytes - othersBytes, totalBytes / shared.threadCount);
     const tightBytes = shareOf(budgets.connectionBytes / (shared.isUnderPressure ? 4 : 1));
