@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { LatencyHistogram } from "./latency-histogram.ts";
 
-test("percentileMs() is within 1 % above the exact percentile", () => {
+test("percentileMs() is never below the exact percentile, and at most 1 % above it", () => {
   const samples = fc.array(fc.double({ min: 0.002, max: 60_000, noNaN: true }), { minLength: 1, maxLength: 200 });
   fc.assert(
     fc.property(samples, fc.double({ min: 0.01, max: 1, noNaN: true }), (latencies, share) => {
@@ -17,7 +17,7 @@ test("percentileMs() is within 1 % above the exact percentile", () => {
   );
 });
 
-test("percentileMs() of an empty histogram is 0, and clear() empties it", () => {
+test("percentileMs() returns 0 for a new histogram, and again after clear()", () => {
   const histogram = new LatencyHistogram();
   assert.equal(histogram.percentileMs(0.5), 0);
   histogram.record(5);
@@ -26,7 +26,7 @@ test("percentileMs() of an empty histogram is 0, and clear() empties it", () => 
   assert.equal(histogram.count, 0);
 });
 
-test("record() keeps extremes within the first and last bucket", () => {
+test("record() counts a latency outside the histogram's range in the first or last bucket", () => {
   const histogram = new LatencyHistogram();
   histogram.record(0);
   histogram.record(1e12);

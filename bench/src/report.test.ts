@@ -5,13 +5,13 @@ import { rowOf, tableLine } from "./report.ts";
 
 const round = (throughput: number, generatorBusy = 0.5) => ({ figures: { throughput, p50Ms: 1 }, generatorBusy });
 
-test("median() returns the middle value, and no value for an empty list", () => {
+test("median() returns the middle value or the mean of the two middle values, and undefined for an empty list", () => {
   assert.equal(median([3, 1, 2]), 2);
   assert.equal(median([4, 1, 2, 3]), 2.5);
   assert.equal(median([]), undefined);
 });
 
-test("rowOf() takes medians of the rounds and divides ours by etcd's", () => {
+test("rowOf() takes each server's median over the rounds, and the ratio of etcd-ts to Go etcd", () => {
   const row = rowOf("put-1", { ours: [round(10), round(30), round(20)], etcd: [round(10), round(5), round(90)] });
   assert.equal(row.ours.throughput, 20);
   assert.equal(row.etcd.throughput, 10);
@@ -24,7 +24,7 @@ test("rowOf() lists the servers whose results were limited by a saturated load g
   assert.deepEqual(row.generatorBound, ["ours"]);
 });
 
-test("tableLine() shows a missing server as dashes", () => {
+test("tableLine() prints a dash for each figure that was not measured", () => {
   const row = rowOf("put-1", { ours: [], etcd: [round(1234.5)] });
   assert.equal(tableLine(row), "| put-1 | – / 1,235 | – / 1.00 | – / – | – / – | – / – |");
 });

@@ -5,7 +5,7 @@ import { scanWatchResponse } from "./watch-scan.ts";
 
 const header = ResponseHeader.create({ clusterId: 2n ** 64n - 1n, memberId: 2n ** 63n, revision: 5, raftTerm: 2 });
 
-test("scanWatchResponse() reads id, creation and number of events", () => {
+test("scanWatchResponse() returns the watch ID, the `created` flag and the number of events", () => {
   const kv = KeyValue.create({ key: new Uint8Array(300), value: new Uint8Array(20_000) });
   for (const count of [0, 1, 7]) {
     const events = Array.from({ length: count }, () => Event.create({ kv }));

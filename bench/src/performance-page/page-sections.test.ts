@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { replaceSection } from "./page-sections.ts";
 import { sections } from "./sections.ts";
 
-test("only the named section is replaced, and replacing it again changes nothing", () => {
+test("replaceSection() replaces only the named section, and is idempotent", () => {
   const page = "a\n<!-- begin x -->\nold\n<!-- end x -->\nb\n<!-- begin y -->\nkept\n<!-- end y -->\n";
   const section = { name: "x", content: "new" };
 

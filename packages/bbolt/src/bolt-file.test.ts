@@ -24,7 +24,7 @@ test("a snapshot of etcd 3.4 is read bucket by bucket, ignoring its trailing che
   assert.ok(lines.includes("cluster/clusterVersion=3.4.0"));
 });
 
-test("get() finds a key on any page, and returns nothing for a missing key or a bucket", async () => {
+test("get() finds a key on any page, and returns undefined for a missing key or a nested bucket", async () => {
   const file = await BoltFile.open(sourceOf(recordedFile("bbolt-1.4.3-pages-1k")));
   const many = await file.bucket("many");
   const get = async (key: string) => {
@@ -47,7 +47,7 @@ test("bucket() opens nested buckets, and returns undefined for a plain or missin
   assert.equal(await file.bucket("none"), undefined);
 });
 
-test("open() takes the newer of two meta pages, and the other when that one is damaged", async () => {
+test("open() uses the newer of the two meta pages, and falls back to the older if the newer is corrupt", async () => {
   const bytes = recordedFile("bbolt-1.4.3-pages-4k");
   // The last transaction is the fourth. Its number is even, so it is in the first meta page.
   bytes[100] = 0;
@@ -59,7 +59,7 @@ test("open() takes the newer of two meta pages, and the other when that one is d
   assert.equal(await round(older), "value 0 of round 1");
 });
 
-/** Returns the lines that the generating program wrote into the files. */
+/** Returns the buckets and keys of the recorded bbolt files, as `readWhole` lists them. */
 function expectedLines(): string[] {
   const numbered = (count: number, digits: number) =>
     Array.from({ length: count }, (_, i) => `${i}`.padStart(digits, "0"));

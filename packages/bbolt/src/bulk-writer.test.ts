@@ -42,7 +42,7 @@ function sorted<Value>(record: Readonly<Record<string, Value>>): [string, Value]
   return Object.entries(record).sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-test("written records are read back complete and in order, for any sizes", async () => {
+test("encodeFile() and BoltFile round-trip buckets and keys in order, for any key, value and page size", async () => {
   await fc.assert(
     fc.asyncProperty(files, fc.constantFrom(1024, 4096, 65_536), async (content, pageSizeBytes) => {
       const file = await BoltFile.open(sourceOf(await encode(slicesOf(content), pageSizeBytes)));
@@ -56,7 +56,7 @@ test("written records are read back complete and in order, for any sizes", async
   );
 });
 
-test("a file whose size was measured first is streamed sequentially, with identical content", async () => {
+test("given a layout from measureFile(), encodeFile() writes sequentially and produces the same bytes as without one", async () => {
   await fc.assert(
     fc.asyncProperty(files, async (content) => {
       const layout = await measureFile(slicesOf(content));
@@ -96,7 +96,7 @@ test("BulkWriter writes chunks of at most 32 KiB, even for a 5 MB value and 10,0
   assert.ok(longest <= 32 * 1024, `${longest} bytes`);
 });
 
-test("the writer rejects input that would produce an invalid file", () => {
+test("BulkWriter rejects a key outside any bucket, an empty or oversized key, and keys or buckets out of order", () => {
   const writer = () => {
     const made = new BulkWriter({ write: () => {} });
     made.bucket(bytesOf("m"));
@@ -113,7 +113,7 @@ test("the writer rejects input that would produce an invalid file", () => {
   }, /not in order/);
 });
 
-test("a file that differs from the measured one is rejected when it is finished", async () => {
+test("encodeFile() fails if the content does not match the layout from measureFile()", async () => {
   const entry = (size: number) => [
     { bucket: bytesOf("b"), entries: [{ key: bytesOf("k"), value: new Uint8Array(size) }] },
   ];

@@ -59,7 +59,7 @@ test("a file in another format is rejected with the expected value, the actual v
   );
 });
 
-test("a cycle of pages anywhere in a tree fails the read", async () => {
+test("reading fails with BoltCorruptionError if a branch page points to itself or to the root of its bucket", async () => {
   const pageSizeBytes = 1024;
   const entries = Array.from({ length: 1500 }, (_, i) => ({
     key: bytesOf(`key-${`${i}`.padStart(5, "0")}`),

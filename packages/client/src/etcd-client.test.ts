@@ -62,7 +62,7 @@ test("a call fails with deadlineExceeded on a timeout, canceled on abort or clos
   abort.abort("enough");
   await assert.rejects(aborted, { code: "canceled", cause: "enough" });
   members.remove("one");
-  // In flight when the connection breaks: the outcome is unknown, so the put is not retried.
+  // This put is in flight when the connection breaks. Its outcome is unknown, so it is not retried.
   await assert.rejects(client.call(KV.Put, { key }), { code: "unavailable" });
   await assert.rejects(client.call(KV.Put, { key }), (error: EtcdError) => {
     assert.equal(error.code, "unavailable");
@@ -76,7 +76,7 @@ test("a call fails with deadlineExceeded on a timeout, canceled on abort or clos
   await assert.rejects(client.call(KV.Put, { key }), { code: "canceled" });
 });
 
-test("a call that times out reports why the members were unreachable, even while it waited for a token", async () => {
+test("a call that times out has the connection error as its cause, even if it was still waiting for a login", async () => {
   const auth = { username: "ann", password: "secret" };
   for (const options of [{}, { auth }]) {
     const client = createClient(new FakeMembers(), options);

@@ -1,4 +1,4 @@
-/** A client whose cluster is restored or replaced, compared with one whose member only lags. */
+/** Tests that the client detects a restored or replaced cluster, and does not mistake a lagging member for one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -27,7 +27,7 @@ class FakeCluster {
   readonly members = new FakeMembers();
   clusterId = 1n;
   revision = 30;
-  /** How far watches and serializable reads are behind. */
+  /** Number of revisions by which the response headers of watches and serializable reads lag. */
   lag = 0;
   stored = { value: "lost", modRevision: 30 };
   raftIndex = 100;
@@ -47,7 +47,7 @@ class FakeCluster {
     return new EtcdClient({ endpoints: "one", ports: this.members.ports, ...options });
   }
 
-  /** Closes all connections, and continues with another state. */
+  /** Closes all connections, and overwrites the cluster's fields with `state`. */
   restart(state: Partial<FakeCluster>): void {
     this.members.cut("one");
     this.#notify = [];
@@ -85,7 +85,7 @@ class FakeCluster {
     server.unary(KV.Put.path, (call) => {
       if (this.#hangs(call.metadata)) return;
       this.counts.puts++;
-      // Slower than a login.
+      // Delay the response, so that a put takes longer than a login.
       this.members.clock.setTimer(20, () => call.reply(PutResponse.encode(PutResponse.create())));
     });
     server.unary(KV.Range.path, (call) => {
@@ -126,7 +126,7 @@ const restores: Record<string, Partial<FakeCluster>> = {
 };
 
 for (const [name, state] of Object.entries(restores)) {
-  test(`${name}: a watch fails with historyChanged, and a new one works`, async () => {
+  test(`after a restore with ${name}, a watch fails with historyChanged, and a new watch receives events`, async () => {
     const cluster = new FakeCluster();
     using client = cluster.client();
     const watcher = client.watch("k");
@@ -139,7 +139,7 @@ for (const [name, state] of Object.entries(restores)) {
     assert.equal((await next.next()).value?.value, "new");
   });
 
-  test(`${name}: a watch that continues a read from before the restore fails with historyChanged`, async () => {
+  test(`after a restore with ${name}, a watch that continues from an earlier read fails with historyChanged`, async () => {
     const cluster = new FakeCluster();
     using client = cluster.client();
     const { revision } = await client.getAll({ prefix: "k" });
@@ -147,7 +147,7 @@ for (const [name, state] of Object.entries(restores)) {
     await assert.rejects(client.watch("k", { startRevision: revision + 1 }).next(), { code: "historyChanged" });
   });
 
-  test(`${name}: a mirror reloads, and reports the difference`, async () => {
+  test(`after a restore with ${name}, a mirror reloads its keys and reports the changes`, async () => {
     const cluster = new FakeCluster();
     using client = cluster.client();
     const mirror = await client.mirror({ prefix: "k" });
@@ -159,7 +159,7 @@ for (const [name, state] of Object.entries(restores)) {
     assert.equal(mirror.revision, cluster.revision);
   });
 
-  test(`${name}: a mirror's sync() waits for a reload, even if its watch was not interrupted`, async () => {
+  test(`after a restore with ${name}, a mirror's sync() waits for a reload, even if its watch was not interrupted`, async () => {
     const cluster = new FakeCluster();
     using client = cluster.client();
     const mirror = await client.mirror({ prefix: "k" });
@@ -185,7 +185,7 @@ test("an older revision from a lagging member or a serializable read does not fa
   const watcher = client.watch("k");
   await watcher.started();
   cluster.restart({ lag: 20 });
-  // Both watches are created, confirmed by one read each, and created again.
+  // Each of the two watches is created three times: at first, after the reconnect, and after a read has ruled out a restore.
   await cluster.untilWatches(6);
   assert.equal((await client.getAll({ prefix: "k" }, { serializable: true })).revision, 10);
   cluster.put("new");

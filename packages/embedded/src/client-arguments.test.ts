@@ -1,4 +1,4 @@
-/** Every argument of the client has an effect, is refused, or causes a warning. */
+/** Tests that the client never silently ignores an argument: each one has an effect, is rejected, or causes a warning. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdClient, op, services } from "@etcd-ts/client";
@@ -37,7 +37,7 @@ test("entries() applies a limit, and delete() and count() reject limits and filt
   assert.equal((await client.delete(all, { limit: 0 } as never)).deletedCount, 2);
 });
 
-test("an option without effect causes one warning, and a correct call none", async () => {
+test("an unknown option causes one warning even if it is repeated, and no warning if its value is undefined", async () => {
   await using server = await EtcdServer.start();
   const calls: ((client: EtcdClient, options: object) => unknown)[] = [
     (client, options) => client.put("a", "1", options),
@@ -83,7 +83,7 @@ test("an option without effect causes one warning, and a correct call none", asy
   }
 });
 
-test("writes that are not part of the committed transaction cause a warning", async () => {
+test("the client warns if the result of do() is discarded, or a write is made after the transact() callback has returned", async () => {
   await using server = await EtcdServer.start();
   const warnings: string[] = [];
   const client = server.client({ onWarning: (message) => warnings.push(message) });
@@ -96,7 +96,7 @@ test("writes that are not part of the committed transaction cause a warning", as
   assert.match(warnings.join(), /result was not used.*is an await missing/);
 });
 
-test("TLS settings without effect cause a process warning", (t) => {
+test("TLS options cause a process warning if an endpoint is http://, if cert is set without key, or if an option is unknown", (t) => {
   const { mock } = t.mock.method(process, "emitWarning", () => {});
   const warningsOf = (endpoints: string, tls: object): string => {
     mock.resetCalls();

@@ -1,4 +1,4 @@
-/** The client on an embedded server: closing, printing, stack traces, clock jumps and changes of endpoints. */
+/** Tests the client against an embedded server: closing, printing, stack traces, clock jumps and changes of endpoints. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspect } from "node:util";
@@ -120,7 +120,7 @@ test("entries, events, locks and registrations keep their properties when they a
   }
 });
 
-test("administrative and raw results can be converted to JSON", async () => {
+test("JSON.stringify() works on the results of status(), members.list() and call(), with IDs as strings and bytes as Base64", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
   await client.put("a", "1");

@@ -1,4 +1,4 @@
-/** Locks and elections on an embedded server: failed releases, namespaces, foreign keys and vacancies. */
+/** Tests locks and elections on an embedded server: failed releases, namespaces, unrelated keys under a lock's prefix, and no leader. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdServer } from "./index.ts";
@@ -17,7 +17,7 @@ test("a failure to release a lock or lease causes a warning, and does not mask t
     await using _registration = await client.register("e", "");
     await client.put("f", "", { lease });
 
-    // From here on, the member refuses this client's revocations.
+    // Once authentication is enabled, the member rejects this client's LeaseRevoke requests.
     await client.access.enable();
     throw new Error("card declined");
   };
@@ -46,7 +46,7 @@ test("a guard or an entry used as a condition refers to the same key, whatever t
   for (const transaction of transactions) assert.equal((await transaction.commit()).succeeded, false);
 });
 
-test("a key without a lease that blocks a lock or a campaign is named in an error", async () => {
+test("lock(), tryLock() and campaign() fail with an error that names the key, if a key without a lease blocks them", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
   await client.put("jobs/1", "");
@@ -86,7 +86,7 @@ test("a leased key that blocks a lock is named in a warning and in the cause of 
   assert.deepEqual(warnings, [error.cause.message]);
 });
 
-test("an observer that asks for vacancies is notified when there is no leader", async () => {
+test("observe() with wantsVacancies yields undefined whenever the election has no leader", async () => {
   await using server = await EtcdServer.start();
   const election = server.client().election("e");
   const observer = election.observe({ wantsVacancies: true });

@@ -1,4 +1,4 @@
-/** JSON values, mirrors and registrations on an embedded server. */
+/** Tests JSON values, mirrors and registrations on an embedded server. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
@@ -6,7 +6,7 @@ import { inspect } from "node:util";
 import { InvalidValueError, type Mirror, op, type StandardSchema, services } from "@etcd-ts/client";
 import { EtcdServer } from "./index.ts";
 
-/** Accepts `{ port }`, and adds a host. It is asynchronous, as schemas may be. */
+/** A schema that accepts `{ port }` and adds a host. It validates asynchronously, which Standard Schema allows. */
 const address: StandardSchema<{ port: number }, { host: string; port: number }> = {
   "~standard": {
     version: 1,

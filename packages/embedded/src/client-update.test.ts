@@ -1,4 +1,4 @@
-/** `json(schema).update` on an embedded server: what stays as stored, what is written, and what is refused. */
+/** Tests `json(schema).update` on an embedded server: which fields it preserves, which it writes, and which updates it rejects. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { StandardSchema } from "@etcd-ts/client";
@@ -23,7 +23,7 @@ async function fixture() {
   const warnings: string[] = [];
   const client = server.client({ onWarning: (message) => warnings.push(message) });
 
-  /** Returns a function that stores `stored`, updates it, and resolves to what is stored then. */
+  /** Returns a function that puts `stored`, updates it with `change` through the schema `read`, and resolves to the new value. */
   const updater =
     <Output>(stored: unknown, read: (stored: never) => Output) =>
     async (change: (current: Output) => unknown) => {
@@ -48,7 +48,7 @@ test("an update leaves transformed, unknown and defaulted fields as they are sto
   assert.deepEqual(parts.warnings, []);
 });
 
-test("a changed number is stored as returned, with a warning if the schema converts it", async () => {
+test("an update stores a changed number as the callback returned it, and warns if the schema converts that field", async () => {
   await using parts = await fixture();
 
   assert.deepEqual(await parts.updater(a, readJob)((job) => ({ ...job, timeout: 60 })), { ...a, timeout: 60 });
@@ -99,7 +99,7 @@ test("an update is rejected if a copied element cannot be matched to a stored on
   assert.deepEqual((await parts.client.get("k"))?.json(), [a, b]);
 });
 
-test("a schema that sorts an array does not make an update hit the wrong element", async () => {
+test("if the schema sorts an array, an update either changes the intended element or is rejected", async () => {
   await using parts = await fixture();
   const updateNames = parts.updater(["b", "a"], (names: string[]) => names.toSorted());
   assert.deepEqual(await updateNames((names) => names.slice(1)), ["b"]);
@@ -153,7 +153,7 @@ test("an update stores a schema default that differs on each read, such as a gen
   assert.deepEqual(await update((value) => value), { id: 1 });
 });
 
-test("without a schema, an update stores what is returned and keeps the digits of long numbers", async () => {
+test("without a schema, an update stores the callback's result, and preserves the exact text of unchanged numbers", async () => {
   await using parts = await fixture();
   const { client } = parts;
 

@@ -152,7 +152,7 @@ test("the flag data-dir keeps the data on disk, as dataDir does", async (t) => {
   assert.equal(await valueAt(second.client(), "a"), "1");
 });
 
-test("options and flags without effect cause warnings", async () => {
+test("EtcdServer.start() and client() warn about each option or flag that they ignore", async () => {
   const warnings: string[] = [];
   const onWarning = (message: string) => warnings.push(message.replace(/:.*/, ""));
   const options = { datadir: "x", flags: { name: "a", "wal-dir": "x" }, onWarning };

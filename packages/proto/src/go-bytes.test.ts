@@ -1,4 +1,4 @@
-// Bytes that etcd 3.4.23 wrote decode, and encode to the same bytes again.
+// Tests that files written by etcd 3.4.23 can be decoded, and then encode to the same bytes.
 //
 // The files are the used part of a WAL segment and a snapshot file of a single member that was sent a mix of v3, v2, auth, lease
 // and membership calls.
@@ -20,7 +20,7 @@ import {
 
 const testdata = new URL("../src/testdata/", import.meta.url);
 
-/** Cuts a segment into records: a little-endian 64-bit length whose top byte holds the padding, then the record. */
+/** Splits a WAL segment into records. Each is preceded by a little-endian 64-bit length whose top byte holds the padding size. */
 function recordsOf(segment: Buffer): Uint8Array[] {
   const records: Uint8Array[] = [];
   for (let offset = 0; offset < segment.length; ) {
@@ -50,7 +50,7 @@ test("WAL records of every type encode as Go wrote them", () => {
   assert.deepEqual([...seen].sort(), [1, 2, 3, 4, 5]);
 });
 
-test("WAL metadata, hard states and snapshot marks encode as Go wrote them", () => {
+test("WAL metadata, hard states and snapshot records encode as Go wrote them", () => {
   for (const data of recordsOfType(recordTypes.metadata)) assert.ok(assertSameAgain(Metadata, data).clusterId > 0n);
   const states = recordsOfType(recordTypes.state).map((data) => assertSameAgain(raftpb.HardState, data));
   assert.ok(states.at(-1)!.commit > 30);
@@ -72,7 +72,7 @@ test("WAL entries and their payloads encode to the same bytes as in Go", () => {
   assert.deepEqual([...kinds].sort(), expected.sort());
 });
 
-/** Decodes as a server does on replay: data that is not an InternalRaftRequest is a v2 request. */
+/** Asserts that an entry's data round-trips, and returns its InternalRaftRequest field name, or "v2" for a v2 request. */
 function sameNormalEntry(data: Uint8Array): string {
   if (isV2(data)) {
     const { method, path } = assertSameAgain(Request, data);

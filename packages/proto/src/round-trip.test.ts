@@ -69,7 +69,7 @@ for (const type of messageTypes) {
   });
 }
 
-/** Whatever decodes must also encode. */
+/** Asserts that decoding `bytes` either throws a DecodeError, or returns a message that round-trips. */
 function decodeOrRefuse(type: (typeof messageTypes)[number], bytes: Uint8Array): void {
   let message: unknown;
   try {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseProxyFlags } from "./proxy-config.ts";
 
-test("flags are read as etcd's own proxy reads them", () => {
+test("parseProxyFlags() parses list, string and boolean flags as etcd's grpc-proxy does, and returns help without arguments", () => {
   const parsed = parseProxyFlags(["start", "--endpoints=a:1,b:2", "--listen-addr", "c:3", "--debug", "--enable-pprof"]);
   assert.ok("flags" in parsed);
   const { endpoints, "listen-addr": address, debug, "max-send-bytes": size } = parsed.flags;

@@ -74,7 +74,7 @@ test("a node that restarts resumes from its storage", () => {
   assert.equal(second.basicStatus().applied, commit);
 });
 
-test("a bootstrapped group starts with its members as committed entries", () => {
+test("bootstrap() writes a committed entry for the initial member, which can then elect itself", () => {
   const storage = new MemoryStorage();
   const node = new RawNode(configOf(storage));
   node.bootstrap([{ id: 1n, context: bytes("first") }]);
@@ -104,7 +104,7 @@ test("a batch over the uncommitted size limit is dropped as a whole", () => {
   assert.equal(node.proposeBatch([bytes("1"), bytes("2")]), "accepted");
 });
 
-test("local messages and responses from unknown peers are rejected", () => {
+test("step() rejects a local message type such as MsgHup, and a response from an unknown peer", () => {
   const node = new RawNode(configOf(storageOf(1n, 2n)));
   assert.equal(node.step(messageFrom(2n, MessageType.hup)), "local-message");
   assert.equal(node.step(messageFrom(9n, MessageType.appResp, { term: 1 })), "unknown-peer");

@@ -6,7 +6,7 @@ import { maxUnconfirmedReads, ReadOnlyQueue } from "./read-only.ts";
 
 const read = (index: number) => ({ request: newMessage(MessageType.readIndex, 1n), index });
 
-test("a heartbeat response confirms every read up to its context, once", () => {
+test("a heartbeat response confirms the reads that were queued before its heartbeat, and each read is confirmed only once", () => {
   const queue = new ReadOnlyQueue();
   queue.add(read(5));
   queue.add(read(6));

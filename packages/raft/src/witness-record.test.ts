@@ -34,20 +34,20 @@ test("a held witness grants its vote only to a candidate that the holder voted f
   assert.equal(stepWitness(free, { ...vote, type: "preVote" }), undefined);
 });
 
-test("a term has one writer, and a leader of a later term takes over", () => {
+test("the witness refuses an earlier term and a second writer in the same term, but grants a hold from a later term", () => {
   assert.ok(!grants(free, { ...vote, term: 5, sequence: 9 }));
   assert.ok(!grants(free, { ...hold, term: 4, sequence: 9 }));
   assert.ok(grants(held, { ...hold, from: 2n, term: 6 }));
 });
 
-test("a delayed write changes nothing, and a repeated one is recognized", () => {
+test("the witness ignores a request with an older sequence number, and grants a repeated request without another write", () => {
   assert.equal(stepWitness(held, { ...hold, type: "release", sequence: 1 }), undefined);
   assert.ok(!grants(free, hold));
   assert.equal(stepWitness(held, hold), undefined);
   assert.ok(grants(held, hold));
 });
 
-test("an earlier epoch is rejected at any term, and a later epoch starts without a holder", () => {
+test("the witness refuses a request from an earlier epoch at any term, and grants a vote in a later epoch even while it is held", () => {
   assert.ok(!grants(free, { ...vote, epoch: 6, term: 99 }));
   assert.ok(grants(held, { ...vote, epoch: 8 }));
 });

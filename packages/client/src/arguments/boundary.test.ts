@@ -9,7 +9,7 @@ import { FakeMembers } from "../testing/index.ts";
 const { KV, Watch } = services;
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-/** A member that records every request and refuses it, unless `range` gives a response. */
+/** Returns a client whose fake member records and rejects every request. If `range` is given, it supplies the Range responses. */
 function fixture(range?: () => Partial<RangeResponse>) {
   const members = new FakeMembers();
   const requests: Record<string, unknown>[] = [];
@@ -28,7 +28,7 @@ function fixture(range?: () => Partial<RangeResponse>) {
     }
   });
   const client = new EtcdClient({ endpoints: "one", ports: members.ports });
-  /** Returns the requests that some code sends. */
+  /** Calls `run`, and returns the requests that it sent. */
   const sent = async (run: () => unknown): Promise<Record<string, unknown>[]> => {
     await assert.rejects(async () => run(), { message: "recorded" });
     return requests.splice(0);
@@ -84,7 +84,7 @@ type Use = (client: EtcdClient, value: never) => unknown;
 const create = (options: object) => new EtcdClient({ endpoints: "one", ...options });
 const counts = ["revision", "limit", "minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"];
 
-/** Every use of an argument, grouped by the expected kind of value. */
+/** Calls that pass the value `v` as one argument of the client API, grouped by the kind of value that the argument expects. */
 const uses: Record<keyof typeof wrong, Use[]> = {
   bytes: [
     (c, v) => c.put(v, "1"),
@@ -255,7 +255,7 @@ test("misnamed, conflicting or mistyped options, such as a ttl for put(), are re
   assert.throws(() => client.stream(Watch.Watch).send({ createRequest: { key: "a" } } as never), TypeError);
 });
 
-test("unambiguous alternative argument forms send the same request as the typed form", async () => {
+test("a loosely typed but unambiguous argument, such as a lease ID as a string, sends the same request as the declared type", async () => {
   using parts = fixture();
   const { client, sent } = parts;
   const big = 2n ** 62n + 1n;

@@ -15,7 +15,7 @@ test("a lease that is granted after a long outage stays alive", async () => {
   members.add("one", (server) => {
     server.unary(LeaseGrant.path, (call) => {
       if (++attemptCount === 3) return call.reply(grant);
-      // Longer than the TTL of the lease.
+      // Each failed attempt takes longer than the TTL of the lease.
       passedMs += 1_500;
       call.fail({ code: 14, message: "etcdserver: no leader" });
     });

@@ -38,7 +38,7 @@ test("lock() with a timeout retries while the cluster has no leader, and without
       call.reply(TxnResponse.encode(TxnResponse.create({ header, succeeded: true, responses })));
     });
   });
-  // Without a deadline, a call is not retried.
+  // With a `retryTimeoutMs` of 0, only calls that have their own timeout are retried.
   using client = new EtcdClient({ endpoints: "one", ports: members.ports, retryTimeoutMs: 0 });
   failures = 3;
   const lock = await client.lock("a", { timeoutMs: 60_000 });
@@ -48,7 +48,7 @@ test("lock() with a timeout retries while the cluster has no leader, and without
   await assert.rejects(client.lock("a"), { code: "noLeader" });
 });
 
-test("a campaign rejects the lock option excludesEtcd3 before it sends anything", async () => {
+test("campaign() rejects the lock option excludesEtcd3 before it sends a request", async () => {
   const members = new FakeMembers();
   using client = new EtcdClient({ endpoints: "one", ports: members.ports });
   const options = { ttlSeconds: 5, excludesEtcd3: true };

@@ -5,7 +5,7 @@ import { Metadata } from "@etcd-ts/wire";
 import { FakeMembers } from "../testing/index.ts";
 import { Caller, type CallerOptions } from "./caller.ts";
 
-/** A caller whose member rejects the first two puts with these trailers. */
+/** Returns a `Caller` whose fake member rejects the first two puts with the given gRPC trailers. */
 function fixture(trailers: readonly (readonly [string, string])[]) {
   const members = new FakeMembers();
   const arrivalsMs: number[] = [];
@@ -20,7 +20,7 @@ function fixture(trailers: readonly (readonly [string, string])[]) {
   return { caller, arrivalsMs };
 }
 
-test("a write is sent again after the delay that the member asked for", async (t) => {
+test("a rejected write is retried after the delay in the grpc-retry-pushback-ms trailer", async (t) => {
   const { caller, arrivalsMs } = fixture([["grpc-retry-pushback-ms", "40"]]);
   t.after(() => caller.close());
   await caller.call(services.KV.Put, {});

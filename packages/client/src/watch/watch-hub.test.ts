@@ -116,7 +116,7 @@ test("a watch with a slow reader is cancelled at the member, and resumes without
   assert.equal((await next).value?.revision, last + 1);
 });
 
-test("an idle watch tracks its progress revision, and resumes from there", async () => {
+test("after a reconnect, an idle watch resumes just past the revision of its last progress notification", async () => {
   const member = new WatchMember();
   const { ports } = member.members;
   const { clock } = ports;

@@ -3,7 +3,7 @@ import { PassThrough } from "node:stream";
 import { test } from "node:test";
 import { Input } from "./input.ts";
 
-test("readSecret() turns off echo before it prompts, and reads two passwords that arrive together separately", async (t) => {
+test("readSecret() turns off echo before it prompts, and returns one password per call even if two arrive together", async (t) => {
   const events: string[] = [];
   const stdin = Object.assign(new PassThrough(), {
     isTTY: true,

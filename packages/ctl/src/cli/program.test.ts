@@ -127,7 +127,7 @@ test("an unknown command is rejected with suggestions", async () => {
   assert.equal(code, 1);
 });
 
-test("a prefix that two commands share is an unknown command", async () => {
+test("an abbreviation that matches two commands is rejected as an unknown command", async () => {
   assert.match((await run("me")).err, /^Error: unknown command "me"/);
 });
 

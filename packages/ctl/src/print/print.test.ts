@@ -24,8 +24,8 @@ function show(format: Format, options: { isHex?: boolean; valuesOnly?: boolean }
 test("the simple format prints raw keys and values", () => assert.equal(show("simple"), "a\n\n\udcff\n"));
 test("--hex escapes each byte of a key or value", () =>
   assert.equal(show("simple", { isHex: true }), "\\x61\\x0a\n\\xff\n"));
-test("valuesOnly omits the keys of a range", () => assert.equal(show("simple", { valuesOnly: true }), "\udcff\n"));
-test("a range rejects the table format", () => assert.equal(show("table"), "table not supported as output format"));
+test("the valuesOnly option prints the values of a Range response without their keys", () => assert.equal(show("simple", { valuesOnly: true }), "\udcff\n"));
+test("the table format is rejected for a Range response", () => assert.equal(show("table"), "table not supported as output format"));
 
 test("the fields format quotes binary data", () => {
   const top = '"ClusterID" : 10\n"MemberID" : 11\n"Revision" : 3\n"RaftTerm" : 2\n';
@@ -40,7 +40,7 @@ test("the JSON format omits zero values", () => {
   assert.equal(show("json"), `{"header":${top},"kvs":[${key}],"count":1}\n`);
 });
 
-test("an alarm is printed with its member", () => {
+test("an alarm is printed with its member ID", () => {
   const alarms = AlarmResponse.create({ alarms: [{ memberId: 5n, alarm: 1 }] });
   assert.deepEqual([...alarmView(alarms).simple({ isHex: false, valuesOnly: false })], ["memberID:5 alarm:NOSPACE\n"]);
 });

@@ -22,10 +22,10 @@ for (const [line, expected] of [
   ["--ttl", "flag needs an argument: -ttl"],
   ["--ttl soon", 'invalid value "soon" for flag -ttl: parse error'],
 ] as const) {
-  test(`parseV2Flags() reads ${line}`, () => assert.deepEqual(read(line), expected));
+  test(`parseV2Flags() returns the expected flags or error for ${line}`, () => assert.deepEqual(read(line), expected));
 }
 
-test("global flags end at the command's name", () => {
+test("parseV2Flags() with isLeading stops parsing flags at the command's name", () => {
   assert.deepEqual(read("-o json ls -r /a", true), ["ls -r /a", "json", false, 0]);
 });
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { ExitError, type Shell } from "../ports/index.ts";
 import { runEtcdctl } from "./etcdctl.ts";
 
-// Not a unit test: it connects to a socket.
+// Not a unit test: the client really tries to connect, to a Unix socket that cannot exist.
 
 test("a watch reports once that no member is reachable, and keeps retrying", async () => {
   const complaints: string[] = [];

@@ -7,7 +7,7 @@ import { countWatchers } from "./watched-keys.ts";
 const watch = (key: string, rangeEnd: string, watchers: number) =>
   inspectpb.WatchedKeys.create({ key: bytesOf(key), rangeEnd: bytesOf(rangeEnd), watchers });
 
-test("watchers are counted for each key that they cover: single keys, prefixes and open-ended ranges", () => {
+test("countWatchers() counts the watchers of single keys, prefixes and open-ended ranges that overlap a given range", () => {
   const watched = [watch("a/1", "", 1), watch("a/", "a0", 10), watch("b", "\0", 100), watch("\0", "\0", 1000)];
   const counts = [
     ["a/", "a0"],

@@ -23,7 +23,7 @@ function memberThatSays(status: number, value: object | string, lines: readonly 
   return { connection: new Connection({ sendRequest, readLines }), requests };
 }
 
-test("every request has the dashboard's header, and the token after a login", async () => {
+test("every request carries the X-Etcd-Dashboard header, and after a login also the token in Authorization", async () => {
   const { connection, requests } = memberThatSays(200, {});
   await connection.ask("api/cluster");
   connection.authorization = "token";
@@ -58,7 +58,7 @@ for (const [status, value, failure, words] of refusals)
     assert.match(explain(error), words);
   });
 
-test("a put sends the last seen revision, and reports a concurrent change", async () => {
+test("put() is conditional on the key's last seen mod revision, and returns the current key if another client changed it", async () => {
   const kv = {
     key: btoa("a"),
     value: btoa("theirs"),
@@ -81,7 +81,7 @@ test("a put sends the last seen revision, and reports a concurrent change", asyn
   assert.deepEqual(success, [{ request_put: { key: btoa("a"), value: btoa("mine"), ignore_lease: true } }]);
 });
 
-test("IDs are parsed and formatted as in etcd, including those with the high bit set", () => {
+test("hexId() and decimalId() convert between signed decimal and unsigned hexadecimal IDs, even with the high bit set", () => {
   for (const [decimal, hex] of [
     ["7587869", "73c81d"],
     ["-2", "fffffffffffffffe"],
@@ -110,7 +110,7 @@ test("followChanges() decodes keys and values from Base64, and reports when chan
   assert.equal(requests[0]!.path, "api/changes?prefix=%2B%2B8%3D&from=3");
 });
 
-test("permissions cover single keys, ranges and open-ended ranges", () => {
+test("Permissions derives the writable keys and readable ranges from a user's grants, and lets root write any key", () => {
   const granted = [
     { kind: "readwrite", key: "app/", rangeEnd: "app0" },
     { kind: "write", key: "one", rangeEnd: "" },

@@ -6,7 +6,7 @@ import { FigureWindow, timesOfAll } from "./figure-window.ts";
 const answer = (startMs: number, stepMs: number, put: readonly (number | null)[]) =>
   ({ startMs, stepMs, series: { put, range: put.map(() => 1) } }) as unknown as HistoryReport;
 
-test("overlapping responses are merged without a gap, and the newer one wins", () => {
+test("FigureWindow prefers the newer response where two overlap, and fills a gap between responses with null", () => {
   const window = new FigureWindow("live");
   window.add(answer(10_000, 1000, [1, 2, 3]));
   window.add(answer(12_000, 1000, [30, 4]));
@@ -17,14 +17,14 @@ test("overlapping responses are merged without a gap, and the newer one wins", (
   assert.equal(window.nextMs(20_000), 16_000);
 });
 
-test("a coarse sample fills every second that it covers", () => {
+test("in a live window, a 5-second sample fills each of the five seconds that it covers", () => {
   const window = new FigureWindow("live");
   window.add(answer(10_000, 5000, [7]));
   window.add(answer(15_000, 1000, [8]));
   assert.deepEqual(window.sum(["put"]), [7, 7, 7, 7, 7, 8]);
 });
 
-test("a one-hour window requests only coarse samples, and keeps an hour of them", () => {
+test("a one-hour window requests only 5-second samples, and keeps an hour of them", () => {
   const window = new FigureWindow("hour");
   assert.equal(window.nextMs(5_000_000), undefined);
   window.add(answer(0, 5000, Array(720).fill(1)));
@@ -35,7 +35,7 @@ test("a one-hour window requests only coarse samples, and keeps an hour of them"
   assert.equal(window.sum(["put"]).at(-1), 2);
 });
 
-test("a backward clock jump starts a new window", () => {
+test("FigureWindow discards its samples when the member's clock jumps backward", () => {
   const window = new FigureWindow("live");
   window.add(answer(100_000, 1000, [1, 2]));
   window.add(answer(5_000, 1000, [3]));

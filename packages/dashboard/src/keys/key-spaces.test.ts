@@ -9,7 +9,7 @@ import { keySpace3 } from "./key-space-3.ts";
 /** Fake responses, keyed by the end of a path; `status` defaults to 200. */
 type Answers = Readonly<Record<string, { readonly status?: number; readonly json: object }>>;
 
-/** Returns a fake member that responds by the last part of the path, and records the requests. */
+/** Returns a fake member that picks each response by the end of the request's path, and records the requests. */
 function memberWith(responses: Answers) {
   const requests: { readonly path: string; readonly method: string; readonly body: string | undefined }[] = [];
   const sendRequest = async ({ path, method, body }: HttpRequest): Promise<HttpReply> => {
@@ -148,7 +148,7 @@ test("a v2 write sends prevIndex and the remaining TTL for an existing key, and 
     seen: { ...seen, expiresMs: Date.now() + 60_000 },
     lifetime: "keep",
   } as const;
-  // The following read gets the same error response, so it finds no key.
+  // After the failed comparison, `write` reads the key. That read gets the same error response, so `write` rejects.
   await assert.rejects(space.write(writing));
   const form = new URLSearchParams(changed.requests[0]!.body);
   assert.deepEqual([form.get("value"), form.get("prevIndex"), form.get("ttl")], ["é", "7", "60"]);

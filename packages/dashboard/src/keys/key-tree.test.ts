@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { type Child, sliceLength } from "./child-list.ts";
 import { KeyTree, type LoadChildren } from "./key-tree.ts";
 
-/** All names below a prefix, found by looking at every key. */
+/** Returns the direct children of a prefix with their key counts, computed by scanning every key. */
 function naiveChildren(keys: readonly string[], prefix: string): Child[] {
   const counts = new Map<string, number>();
   for (const key of keys) {
@@ -119,7 +119,7 @@ test("folders expand and collapse in place", async () => {
   assert.deepEqual(await readAll(tree), ["a 1", "b/ 3", "c 1"]);
 });
 
-test("a tree that replaces another keeps the same folders open", async () => {
+test("a KeyTree created with another tree's `open` list expands the same folders", async () => {
   const keys = ["a", "b/1", "b/2/x", "c/3"];
   const { load } = memberWith(keys);
   const before = treeOf(keys, load);

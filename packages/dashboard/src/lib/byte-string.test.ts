@@ -9,13 +9,13 @@ test("a byte string round-trips through an array", () => {
   );
 });
 
-test("text round-trips through UTF-8, and invalid UTF-8 is not text", () => {
+test("utf8Bytes() and utf8Text() round-trip any text, and utf8Text() returns undefined for invalid UTF-8", () => {
   fc.assert(fc.property(fc.string({ unit: "binary" }), (text) => assert.equal(utf8Text(utf8Bytes(text)), text)));
   assert.equal(utf8Text("\xff\xfe"), undefined);
   assert.equal(utf8Bytes("é"), "\xc3\xa9");
 });
 
-test("endOfPrefix() sorts after every key with the prefix, and before all later keys", () => {
+test("endOfPrefix() sorts after every key with the prefix, and not after any greater key without the prefix", () => {
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 3 }).map(fromArray);
   fc.assert(
     fc.property(bytes, bytes, (prefix, key) => {

@@ -17,11 +17,11 @@ const cases = [
 for (const [text, shown] of cases)
   test(`${JSON.stringify(text)} is shown as ${shown}`, () => assert.equal(shownText(utf8Bytes(text)), shown));
 
-test("invalid UTF-8 bytes are shown individually, between the valid characters", () => {
+test("shownText() escapes each invalid UTF-8 byte, and keeps the valid characters around it", () => {
   assert.equal(shownText("a\xffb\xc3\xa9\xc3"), "a\\xffbé\\xc3");
 });
 
-test("the displayed text identifies any byte string unambiguously", () => {
+test("shownText() and bytesOfShown() round-trip any byte string", () => {
   const bytes = fc.oneof(fc.uint8Array({ maxLength: 40 }).map(fromArray), fc.string({ unit: "binary" }).map(utf8Bytes));
   fc.assert(fc.property(bytes, (key) => assert.equal(bytesOfShown(shownText(key)), key)));
 });
@@ -30,6 +30,6 @@ test("bytesOfShown() treats a backslash that starts no escape as a literal", () 
   assert.equal(bytesOfShown("a\\q\\u{110000}"), "a\\q\\u{110000}");
 });
 
-test("shownLines() keeps line breaks and joiners, and escapes bidirectional control characters", () => {
+test("shownLines() keeps line breaks and zero-width joiners, and escapes bidirectional control characters", () => {
   assert.equal(shownLines(utf8Bytes("a\n\tb\\ 👩‍💻 \u202e\x07")), "a\n\tb\\ 👩‍💻 \\u{202e}\\x07");
 });

@@ -1,4 +1,4 @@
-/** The export format is lossless. */
+/** Property test that the export format is lossless. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

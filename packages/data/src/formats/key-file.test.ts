@@ -1,4 +1,4 @@
-/** Each import format gives the keys that were typed, or an error with the line and the cause. */
+/** Tests that a file in each import format yields its keys and values as written, or an error with the line number and cause. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { openKeyFile } from "./key-file.ts";
@@ -54,7 +54,7 @@ test("YAML and JSON scalars such as 007, no and 1.10 are imported as their liter
   assert.deepEqual(await pairsOf(json), ["__proto__=true", "a=1.10", "b=12345678901234567890"]);
 });
 
-test("a bad file is rejected with its line and the cause", async () => {
+test("openKeyFile() rejects an invalid file with the line number and the cause", async () => {
   const cases: [string | Uint8Array, RegExp][] = [
     ["\n", /line 1: the file is empty/],
     ["```yaml\na: 1\n```", /line 1: the file is a Markdown code block/],
@@ -92,7 +92,7 @@ test("an export that is cut off at any byte is reported as cut off", async () =>
     await assert.rejects(open(whole.subarray(0, length)), /cut off/);
 });
 
-test("missing keys and dropped flags give a warning", async () => {
+test("openKeyFile() warns if a file lacks some of its keys, or has Consul flags, which are not imported", async () => {
   assert.match((await open(exportOf(lineA))).warnings[0]!, /written with 2 keys, and now has 1/);
   assert.match((await open('{"kvs":[{"key":"YQ==","value":"YQ=="}],"more":true}')).warnings[0]!, /only 1 of the keys/);
   assert.match((await open('[{"key":"a","flags":42,"value":""}]')).warnings[0]!, /flags/);

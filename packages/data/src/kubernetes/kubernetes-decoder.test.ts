@@ -50,7 +50,7 @@ test("zero values are omitted as in Kubernetes' JSON, except those that were set
   );
 });
 
-test("inlined messages, quantities, ports and precise times have their JSON form", () => {
+test("inlined messages, Quantity, IntOrString and MicroTime fields are decoded to the same form as in Kubernetes' JSON", () => {
   const { spec } = objectOf("v1 Pod", { 2: { 1: { 1: "tmp", 2: { 2: { 2: { 1: "1Gi" } } } }, 25: -5n } });
   assert.deepEqual(spec, { volumes: [{ name: "tmp", emptyDir: { sizeLimit: "1Gi" } }], priority: -5 });
 
@@ -66,7 +66,7 @@ test("large integers are not rounded", () => {
   assert.match(textOf(Buffer.from('{"apiVersion":"a/v1","kind":"A","n":9007199254740993}')), /9007199254740993/);
 });
 
-test("unknown fields, fields of another type and unknown kinds are shown by number", () => {
+test("unknown fields, fields with an unexpected wire type, and the fields of an unknown kind are shown by field number", () => {
   const { spec } = objectOf("v1 Pod", { 2: { 1: { 2: { 99: 1n }, 99: 2n }, 3: 7n, 900: ["a", Buffer.from([255])] } });
   assert.deepEqual(spec, { volumes: [{ "#2.99": 1, "#99": 2 }], "#3": 7, "#900": ["a", { base64: "/w==" }] });
 
@@ -117,7 +117,7 @@ test("control characters are escaped, and parse back to themselves", () => {
   assert.deepEqual(Object.entries(JSON.parse(text).data), [["__proto__", data]]);
 });
 
-test("any well-formed message gives an object without control characters", () => {
+test("any well-formed protobuf message decodes to valid JSON with no control characters except newlines", () => {
   const { fields } = fc.letrec<{ fields: Fields; value: Value }>((tie) => ({
     fields: fc.dictionary(fc.integer({ min: 1, max: 12 }).map(String), fc.array(tie("value"), { maxLength: 2 }), {
       maxKeys: 4,

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { jsonLines } from "./json-lines.ts";
 
-test("jsonLines() puts each member on its own line and preserves the text of numbers", () => {
+test("jsonLines() puts each property and array element on its own line, and preserves the text of numbers", () => {
   const text = '{"id":12345678901234567890,"a":[1.0,2],"b":{},"c":[ ],"d":"x, {y}: \\" z"}';
   const expected = `{
   "id": 12345678901234567890,

@@ -11,7 +11,7 @@ test("compareLines() lists removed lines before added lines", () => {
   assert.deepEqual(shown("a\nb\nc\nd", "b\nc\ne\nd"), ["ra", "sb", "sc", "ae", "sd"]);
 });
 
-test("compareLines() reproduces both texts, with no more changes than a naive search finds", () => {
+test("both texts can be rebuilt from the diff of compareLines(), whose unchanged lines are a longest common subsequence", () => {
   const text = fc.array(fc.constantFrom("a", "b", "c"), { maxLength: 8 }).map((lines) => lines.join("\n"));
   const common = (old: readonly string[], fresh: readonly string[]): number => {
     if (old.length === 0 || fresh.length === 0) return 0;

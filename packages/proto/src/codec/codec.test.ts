@@ -28,7 +28,7 @@ function assertRefused<T>(type: MessageType<T>, bytes: Uint8Array, message: stri
   assert.throws(() => type.decode(bytes), new DecodeError(message));
 }
 
-// The errors that etcd 3.4.23 returned for these bodies, after the prefix `grpc: error unmarshalling request: `.
+// Malformed RangeRequests in hex, each with the error from etcd 3.4.23, without the prefix `grpc: error unmarshalling request: `.
 const refusedRanges: readonly [string, string][] = [
   ["0a0561", "unexpected EOF"],
   ["ffffff", "unexpected EOF"],
@@ -63,7 +63,7 @@ test("corruption in a nested message is rejected with etcd's error message", () 
   assertRefused(TxnRequest, hex("0a0108"), "unexpected EOF");
 });
 
-test("unknown fields of every wire type, groups too, are skipped", () => {
+test("decoding skips unknown fields of every wire type, including groups", () => {
   for (const unknown of ["f80f05", "f90f0102030405060708", "fa0f026869", "fb0ffb0ff80f01fc0ffc0f", "fd0f01020304"]) {
     assert.deepEqual(
       RangeRequest.decode(hex(`0a0161${unknown}2001`)),
@@ -83,7 +83,7 @@ test("an unknown enum value round-trips", () => {
   assert.deepEqual(RangeRequest.encode(message), hex("2807"));
 });
 
-test("API integers beyond 2^53-1 saturate", () => {
+test("64-bit integers in API messages are clamped to ±(2^53-1) when they are decoded", () => {
   const tag = 4 * 8;
   const revisionOf = (value: bigint) => RangeRequest.decode(Uint8Array.from([tag, ...varint(value)])).revision;
   for (const value of [2n ** 53n, 2n ** 63n - 1n]) {
@@ -114,7 +114,7 @@ test("ids keep all 64 bits, signed or unsigned", () => {
   assert.deepEqual(ResponseHeader.decode(ResponseHeader.encode(header)), header);
 });
 
-test("the last member of a oneof wins; pieces of the same member are merged", () => {
+test("decoding keeps only the last field of a oneof, but merges repeated occurrences of the same field", () => {
   const both = RequestOp.decode(hex("0a030a016112030a0162"));
   assert.deepEqual([both.requestRange, both.requestPut?.key], [undefined, hex("62")]);
   const merged = RequestOp.decode(hex("12030a01611203120162"));
@@ -157,7 +157,7 @@ test("a lone surrogate is written as U+FFFD", () => {
   assert.deepEqual(AuthRoleAddRequest.encode({ name: "\ud800x" }), hex("0a04efbfbd78"));
 });
 
-test("stored messages keep their unknown fields, also between known ones", () => {
+test("a message that is stored on disk, such as authpb.User, keeps its unknown fields when it is decoded and encoded again", () => {
   const bytes = hex("0a0161f80f051204deadbeeffa0f0268691a0172");
   const user = authpb.User.decode(bytes);
   assert.deepEqual(user.unknownFields, hex("f80f05fa0f026869"));
@@ -175,7 +175,7 @@ test("nesting depth is limited before the stack overflows", () => {
   assertRefused(TxnRequest, nested(depthMax + 2), "proto: exceeded maximum recursion depth");
 });
 
-test("the number of nested messages is limited", () => {
+test("decoding fails if a message has more nested messages or repeated keys than messagesMax", () => {
   const operations = new Uint8Array(2 * 200_000);
   for (let i = 0; i < operations.length; i += 2) operations[i] = 0x12;
   assertRefused(TxnRequest, operations, "proto: too many messages");
@@ -185,7 +185,7 @@ test("the number of nested messages is limited", () => {
   assertRefused(LeaseTimeToLiveResponse, keys, "proto: too many messages");
 });
 
-test("decoded bytes are views into the input, absent ones the shared empty array", () => {
+test("a decoded bytes field is a view into the input, and an absent one is the shared emptyBytes array", () => {
   const input = Buffer.from("0a0161", "hex");
   const { key, value } = PutRequest.decode(input);
   assert.equal(key.buffer, input.buffer);

@@ -17,7 +17,7 @@ import {
 const golden = new URL("../../src/errors/testdata/errors.txt", import.meta.url);
 const codes = Object.keys(wireErrors) as EtcdErrorCode[];
 
-test("every code, status and text matches the golden file", () => {
+test("the gRPC code, HTTP status and text of every error match the golden file", () => {
   const rows = codes.map((code) => {
     const { grpc, http, text } = wireErrors[code];
     return `${code} ${grpcCodeNames[grpc]} ${http} ${text}`;

@@ -86,12 +86,12 @@ test("peekInternalRequest() returns an undefined field for a request from a late
   });
 });
 
-test("peekInternalRequest() uses the entry's own ID if it has one", () => {
+test("peekInternalRequest() returns the top-level ID of an InternalRaftRequest that has no header", () => {
   const entry = InternalRaftRequest.encode(InternalRaftRequest.create({ id: 3n, authEnable: {} }));
   assert.equal(peekInternalRequest(entry).id, 3n);
 });
 
-test("peekInternalRequest() refuses damaged entries", () => {
+test("peekInternalRequest() throws a DecodeError for a truncated entry", () => {
   assert.throws(() => peekInternalRequest(Uint8Array.of(0x22, 0x05, 0x01)), new DecodeError("unexpected EOF"));
 });
 

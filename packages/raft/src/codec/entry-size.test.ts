@@ -38,7 +38,7 @@ test("the size of a varint is the length of its encoding, including at size boun
   }
 });
 
-test("unsigned 64-bit integers survive a round trip", () => {
+test("writeVarint() and VarintReader round-trip any unsigned 64-bit integer", () => {
   fc.assert(
     fc.property(fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), (value) => {
       const out: number[] = [];

@@ -31,7 +31,7 @@ test("ConfChange and ConfChangeV2 round-trip through their encoding", () => {
   fc.assert(fc.property(v2, (change) => assert.deepEqual(decodeConfChangeV2(encodeConfChangeV2(change)), change)));
 });
 
-test("the encoding matches raftpb", () => {
+test("ConfChange and ConfChangeV2 encode to the same bytes as in Go's raftpb", () => {
   const none = new Uint8Array(0);
   assert.deepEqual([...encodeConfChange({ id: 0n, type: 0, nodeId: 2n, context: none })], [0x10, 0, 0x18, 2]);
   assert.deepEqual(
@@ -46,7 +46,7 @@ test("empty data decodes as a ConfChangeV2 without changes, which is the request
   assert.deepEqual(decodeConfChangeV2(new Uint8Array(0)), { transition: 0, changes: [], context: new Uint8Array(0) });
 });
 
-test("arbitrary bytes are decoded or rejected, and never throw", () => {
+test("decodeConfChange() and decodeConfChangeV2() never throw on arbitrary bytes", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       for (const decoded of [decodeConfChange(bytes), decodeConfChangeV2(bytes)]) {
@@ -56,7 +56,7 @@ test("arbitrary bytes are decoded or rejected, and never throw", () => {
   );
 });
 
-test("unknown fields are skipped, unknown kinds of change are refused", () => {
+test("decoding a ConfChange skips unknown fields, and returns undefined for an unknown change type or transition", () => {
   assert.equal(decodeConfChange(Uint8Array.of(0x18, 2, 0x7a, 1, 9))?.nodeId, 2n);
   assert.equal(decodeConfChange(Uint8Array.of(0x10, 4)), undefined);
   assert.equal(decodeConfChangeV2(Uint8Array.of(0x08, 3)), undefined);
@@ -99,7 +99,7 @@ test("every sequence of valid changes produces only consistent memberships", () 
   );
 });
 
-test("an inconsistent membership is rejected", () => {
+test("restoreMembership() rejects a voter that is also a learner, and learnersNext or autoLeave outside a joint configuration", () => {
   const base = { ...emptyConfState(), voters: [1n] };
   for (const wrong of [{ learners: [1n] }, { learnersNext: [1n] }, { autoLeave: true }]) {
     assert.equal(restoreMembership({ ...base, ...wrong }).ok, false);

@@ -1,4 +1,4 @@
-// Statements of the Raft paper (extended version) and thesis, each as one test, in their order.
+// One test for each statement of the Raft paper (extended version) and Ongaro's thesis. Titles begin with the section number.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConfChangeType } from "../conf-change/index.ts";
@@ -14,7 +14,7 @@ const message = (type: MessageType, more: Partial<Message>): Message => ({
   ...more,
 });
 
-test("5.1: a node that sees a higher term becomes a follower in that term", () => {
+test("paper 5.1: a node that sees a higher term becomes a follower in that term", () => {
   const group = new Group({ voters: 3 });
   group.elect(1);
   group.node(1).step(message(MessageType.app, { term: 9, index: 1, logTerm: 1 }));
@@ -22,7 +22,7 @@ test("5.1: a node that sees a higher term becomes a follower in that term", () =
   assert.deepEqual([role, term, leader], [Role.follower, 9, 2n]);
 });
 
-test("5.1: a request of an old term changes nothing", () => {
+test("paper 5.1: a node ignores a request from an earlier term", () => {
   const group = new Group({ voters: 3 });
   group.elect(1);
   const before = group.node(1).basicStatus();
@@ -30,11 +30,11 @@ test("5.1: a request of an old term changes nothing", () => {
   assert.deepEqual(group.node(1).basicStatus(), before);
 });
 
-test("5.2: nodes start as followers", () => {
+test("paper 5.2: nodes start as followers", () => {
   for (const node of new Group({ voters: 3 }).nodes) assert.equal(node.basicStatus().role, Role.follower);
 });
 
-test("5.2: a follower starts an election after an election timeout without a leader", () => {
+test("paper 5.2: a follower starts an election after an election timeout without a leader", () => {
   const group = new Group({ voters: 3 });
   group.node(1).pinElectionTimeout(12);
   for (let i = 0; i < 11; i++) group.node(1).tick();
@@ -44,7 +44,7 @@ test("5.2: a follower starts an election after an election timeout without a lea
   assert.deepEqual([role, term, vote], [Role.candidate, 2, 1n]);
 });
 
-test("5.2: a leader sends heartbeats, and they keep followers from standing for election", () => {
+test("paper 5.2: a leader sends heartbeats, and they keep followers from standing for election", () => {
   const group = new Group({ voters: 3 });
   group.elect(1);
   group.tickAll(100);
@@ -52,7 +52,7 @@ test("5.2: a leader sends heartbeats, and they keep followers from standing for 
   assert.ok(typesSent(group).includes(MessageType.heartbeat));
 });
 
-test("5.2: a candidate becomes leader exactly if a majority votes for it", () => {
+test("paper 5.2: a candidate becomes leader if and only if a majority votes for it", () => {
   const won = new Group({ voters: 5 });
   won.cut(4, 5);
   won.elect(1);
@@ -63,7 +63,7 @@ test("5.2: a candidate becomes leader exactly if a majority votes for it", () =>
   assert.equal(pending.node(1).basicStatus().role, Role.candidate);
 });
 
-test("5.2: a node votes for the first candidate of a term, and repeats that vote if asked again", () => {
+test("paper 5.2: a node votes for the first candidate of a term, and repeats that vote if asked again", () => {
   const group = new Group({ voters: 3 });
   const voter = group.node(1);
   const ask = (from: bigint) => {
@@ -75,7 +75,7 @@ test("5.2: a node votes for the first candidate of a term, and repeats that vote
   assert.deepEqual([ask(2n), ask(3n), ask(2n)], [false, true, false]);
 });
 
-test("5.2: a candidate yields to a leader of its own term", () => {
+test("paper 5.2: a candidate yields to a leader of its own term", () => {
   const group = new Group({ voters: 3 });
   group.node(1).campaign();
   group.node(1).step(message(MessageType.heartbeat, { term: 2 }));
@@ -83,7 +83,7 @@ test("5.2: a candidate yields to a leader of its own term", () => {
   assert.deepEqual([role, leader], [Role.follower, 2n]);
 });
 
-test("5.2: the election timeout is randomized again for every election", () => {
+test("paper 5.2: the election timeout is randomized again for every election", () => {
   const group = new Group({ voters: 3 });
   const waits = new Set<number>();
   for (let i = 0; i < 200; i++) {
@@ -101,7 +101,7 @@ test("5.2: the election timeout is randomized again for every election", () => {
   );
 });
 
-test("5.3: an entry is committed once a majority holds it, and applied in order", () => {
+test("paper 5.3: an entry is committed once a majority holds it, and applied in order", () => {
   const group = new Group({ voters: 3 });
   group.elect(1);
   group.cut(3);
@@ -114,7 +114,7 @@ test("5.3: an entry is committed once a majority holds it, and applied in order"
   assert.deepEqual(group.applied[1], group.applied[0]);
 });
 
-test("5.3: an entry that no majority holds is not committed", () => {
+test("paper 5.3: an entry that no majority holds is not committed", () => {
   const group = new Group({ voters: 3 });
   group.elect(1);
   const { commit } = group.node(1).basicStatus();
@@ -124,7 +124,7 @@ test("5.3: an entry that no majority holds is not committed", () => {
   assert.equal(group.node(1).basicStatus().commit, commit);
 });
 
-test("5.3: a follower without the preceding entry rejects the append, with a hint where the logs may match", () => {
+test("paper 5.3: a follower without the preceding entry rejects the append, with a hint where the logs may match", () => {
   const group = new Group({ voters: 3, logs: [[1, 1]] });
   group.node(1).step(message(MessageType.app, { term: 3, index: 7, logTerm: 2 }));
   const [response] = group.node(1).ready().messages;
@@ -142,10 +142,10 @@ const figure7 = [
 ];
 
 for (const follower of figure7) {
-  test(`5.3, figure 7: a leader makes the log ${follower.join(" ")} the same as its own`, () => {
+  test(`paper 5.3, figure 7: a leader makes the log ${follower.join(" ")} the same as its own`, () => {
     const leader = [1, 1, 4, 4, 5, 5, 6, 6, 6];
     const group = new Group({ voters: 3, logs: [leader, follower] });
-    // The third node is there to vote; the term must be newer than any in the logs.
+    // Move node 1 to term 7, so that it campaigns in a term above every term in the logs. Node 3 supplies the second vote.
     group.node(1).step(message(MessageType.heartbeat, { term: 7, from: 3n }));
     group.settle();
     group.elect(1);
@@ -155,7 +155,7 @@ for (const follower of figure7) {
   });
 }
 
-test("5.4.1: a node refuses its vote to a candidate whose log is older than its own", () => {
+test("paper 5.4.1: a node refuses its vote to a candidate whose log is older than its own", () => {
   const table: [readonly number[], { index: number; logTerm: number }, boolean][] = [
     [[1, 2], { index: 9, logTerm: 1 }, true],
     [[1, 2], { index: 2, logTerm: 2 }, true],
@@ -169,7 +169,7 @@ test("5.4.1: a node refuses its vote to a candidate whose log is older than its 
   }
 });
 
-test("5.4.2: entries of earlier terms are committed only through an entry of the current term, not by counting replicas", () => {
+test("paper 5.4.2: entries of earlier terms are committed only through an entry of the current term, not by counting replicas", () => {
   const group = new Group({ voters: 3, logs: [[1, 2]] });
   group.node(1).campaign();
   group.work(group.node(1));
@@ -181,7 +181,7 @@ test("5.4.2: entries of earlier terms are committed only through an entry of the
   assert.equal(group.node(1).basicStatus().commit, 4);
 });
 
-test("6, 7: a follower that needs compacted entries gets a snapshot", () => {
+test("paper 6, 7: a follower that needs compacted entries gets a snapshot", () => {
   const group = new Group({ voters: 3 });
   group.cut(3);
   group.elect(1);
@@ -196,7 +196,7 @@ test("6, 7: a follower that needs compacted entries gets a snapshot", () => {
   assert.equal(group.node(3).basicStatus().commit, commit);
 });
 
-test("8: a leader commits an empty entry at the start of its term", () => {
+test("paper 8: a leader commits an empty entry at the start of its term", () => {
   const group = new Group({ voters: 3 });
   group.elect(2);
   assert.deepEqual(
@@ -219,7 +219,7 @@ test("thesis 3.8: a vote response is sent only after the vote has been persisted
   );
 });
 
-test("thesis 3.10: leadership goes to a follower that is up to date, and proposals are dropped meanwhile", () => {
+test("thesis 3.10: transferLeader() makes an up-to-date follower the leader, and proposals are dropped during the transfer", () => {
   const group = new Group({ voters: 3 });
   group.elect(1);
   group.node(1).transferLeader(2n);
@@ -293,7 +293,7 @@ test("thesis 6.4: followers serve reads with their leader's read index", () => {
   assert.deepEqual(group.readStates[1], [{ index: 2, context: bytes("r") }]);
 });
 
-/** Returns the types of the messages that a read causes in a group of three with a stable leader. */
+/** Returns the types of the messages that are sent for one read index request on node `id`. */
 function messagesOfRead(group: Group, id: number): number[] {
   group.tickAll(1);
   const before = group.sent.length;
@@ -308,7 +308,7 @@ test("the deprecated tellsTermWithReads still enables forwardsTermWithReads", ()
   assert.deepEqual(messagesOfRead(group, 2), [MessageType.readIndex, MessageType.readIndexResp]);
 });
 
-test("a follower that forwards its term with a read forms a quorum with the leader of three", () => {
+test("with forwardsTermWithReads, a follower's read needs no heartbeat round in a group of three, but does in a group of five", () => {
   const config = { forwardsTermWithReads: true };
   const [three, five] = [3, 5].map((voters) => new Group({ voters, config }));
   for (const group of [three!, five!]) group.elect(1);
@@ -318,7 +318,7 @@ test("a follower that forwards its term with a read forms a quorum with the lead
   assert.deepEqual(five!.readStates[1], [{ index: 2, context: bytes("r") }]);
 });
 
-test("a read request does not confirm leadership if its term differs or it was forwarded", () => {
+test("a read request does not count as confirming the leader if it carries another term, or was relayed by a second follower", () => {
   const group = new Group({ voters: 3, config: { forwardsTermWithReads: true } });
   group.elect(1);
   const leader = group.node(1);
@@ -376,7 +376,7 @@ test("thesis 6.4: reads that wait for the leader's first commit are served when 
   leader.readIndex(bytes("r"));
   group.settle();
   assert.deepEqual(group.readStates[0], []);
-  // A change of an earlier term, committed and applied only now.
+  // Simulate a membership change that was committed in an earlier term, and is applied only now.
   leader.applyConfChange({ id: 0n, type: ConfChangeType.removeNode, nodeId: 2n, context: noBytes });
   group.settle();
   assert.deepEqual(group.readStates[0], [{ index: 2, context: bytes("r") }]);

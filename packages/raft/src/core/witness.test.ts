@@ -51,7 +51,7 @@ function writes(group: Group): string[] {
   return group.witnessRequests.filter(({ type }) => type !== "preVote").map(({ type, from }) => `${type} ${from}`);
 }
 
-test("a leader holds the witness before an announced departure, and commits without a pause", () => {
+test("after announceDeparture(), a leader holds the witness in advance, so it commits without a pause when the follower leaves", () => {
   const group = witnessed(2);
   assert.equal(group.node(1).announceDeparture(2n), false);
 
@@ -65,14 +65,14 @@ test("a leader holds the witness before an announced departure, and commits with
   assert.deepEqual(writes(group), ["release 1", "hold 1"]);
 });
 
-test("an announced departure expires if the follower stays", () => {
+test("a leader releases the witness again if a follower that announced its departure does not leave", () => {
   const group = witnessed(2);
   group.node(1).announceDeparture(2n);
   group.tickAll(25);
   assert.deepEqual(writes(group), ["release 1", "hold 1", "release 1"]);
 });
 
-test("of four voters, only the second departure needs the witness", () => {
+test("with four voters, the leader holds the witness only when a second follower announces its departure", () => {
   const group = witnessed(4);
   assert.equal(group.node(1).announceDeparture(4n), true);
   group.tickAll(1);
@@ -119,7 +119,7 @@ test("a node that missed commits is not elected, and does not raise its term", (
   assert.deepEqual([role, term], [Role.preCandidate, 2]);
 });
 
-test("without the witness a majority keeps committing, and half of the voters cannot", () => {
+test("while the witness is down, a majority keeps committing, but half of the voters have no leader until it is back", () => {
   const group = witnessed(2);
   group.isWitnessUp = false;
   group.tickAll(50);
@@ -149,7 +149,7 @@ test("if four voters split into two halves, either half can commit with the witn
   }
 });
 
-test("one of four voters is less than half, and does not contact the witness", () => {
+test("an isolated voter in a group of four does not write to the witness, because it is less than half of the group", () => {
   const group = witnessed(4);
   group.cut(1);
   tickOnly(group, 1);
@@ -206,7 +206,7 @@ test("a candidate queries the witness once per term, so that it keeps campaignin
   assert.deepEqual(terms, [...new Set(terms)]);
 });
 
-test("a witness does not count with an odd number of voters", () => {
+test("a group with an odd number of voters never contacts its witness", () => {
   const group = new Group({ voters: 3 });
   for (const node of group.nodes) node.setWitness(1);
   group.cut(1, 2);

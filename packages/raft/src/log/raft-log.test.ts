@@ -20,7 +20,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   fc.constant<Step>({ compact: true }),
 );
 
-/** A leader of a new term replaces everything from `back` entries before the end. */
+/** Appends `count` entries of a new `term` to the log and the model, replacing up to `back` uncommitted entries at the end. */
 function append(
   log: RaftLog,
   model: Entry[],
@@ -98,7 +98,7 @@ test("appending entries that already exist does not truncate later ones", () => 
   assert.equal(log.committed, 1);
 });
 
-test("a committed entry is never replaced", () => {
+test("maybeAppend() throws rather than replace a committed entry", () => {
   const log = logOf([1, 1]);
   log.commitTo(2);
   const request = { prevIndex: 1, prevTerm: 1, entries: entriesOf(2, [2]), commit: 2 };
@@ -113,7 +113,7 @@ test("commitTo() ignores a lower index, and throws for an index beyond the log",
   assert.throws(() => log.commitTo(4), /commit 4 lies beyond the last index 3/);
 });
 
-test("the conflict hint is the last position whose term is not higher", () => {
+test("findConflict() returns the last entry at or before the given index whose term is at most the given term", () => {
   const log = logOf([1, 3, 3, 5]);
   assert.deepEqual(log.findConflict(4, 4), { index: 3, term: 3 });
   assert.deepEqual(log.findConflict(3, 2), { index: 1, term: 1 });
@@ -131,7 +131,7 @@ test("a write that completes after its entries were replaced does not mark the n
   assert.equal(log.unstable.hasNextEntries, true);
 });
 
-test("the size of entries handed out for applying is limited across batches", () => {
+test("RaftLog limits the total size of committed entries that are being applied, and returns more only after appliedTo()", () => {
   const storage = new MemoryStorage();
   storage.append(entriesOf(1, [1, 1, 1]));
   const log = new RaftLog(storage, 8);

@@ -6,7 +6,7 @@ import { committedIndex, jointCommittedIndex, jointVoteResult, type Tally, VoteR
 
 const acked = fc.array(fc.nat({ max: 20 }), { maxLength: 9 });
 
-/** The highest index that more than half of the voters have reached, found by counting for every index. */
+/** Returns the highest index that more than half of the voters have reached, found by counting for every index. */
 function countedIndex(indexes: readonly number[]): number {
   let highest = 0;
   for (const candidate of indexes) {
@@ -16,7 +16,7 @@ function countedIndex(indexes: readonly number[]): number {
   return indexes.length === 0 ? Number.POSITIVE_INFINITY : highest;
 }
 
-test("the committed index is the highest that more than half have reached", () => {
+test("committedIndex() returns the highest index that more than half of the voters have reached", () => {
   fc.assert(fc.property(acked, (indexes) => assert.equal(committedIndex(indexes), countedIndex(indexes))));
 });
 

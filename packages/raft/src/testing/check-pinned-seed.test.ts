@@ -14,7 +14,7 @@ async function checkSeedTwo(showingSeed: number) {
   return { tried, printed };
 }
 
-test("checkPinnedSeed() tries no other seed if the pinned seed shows the effect", async () => {
+test("checkPinnedSeed() tries no other seed if shows() is true for the pinned seed", async () => {
   assert.deepEqual(await checkSeedTwo(2), { tried: [2], printed: [] });
 });
 
@@ -25,6 +25,6 @@ test("checkPinnedSeed() searches for another seed if the pinned seed is stale, a
   });
 });
 
-test("the check fails if no seed shows the effect", async () => {
+test("checkPinnedSeed() fails if shows() is false for every seed up to seedsMax", async () => {
   await assert.rejects(checkSeedTwo(6), /nor any seed up to 5/);
 });

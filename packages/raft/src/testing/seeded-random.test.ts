@@ -18,7 +18,7 @@ test("the first numbers of seed 1 never change, so that recorded seeds stay repr
   assert.deepEqual([random.below(1000), random.below(1000), random.uint64()], [163, 863, 1162553306725681610n]);
 });
 
-test("below() stays under its bound", () => {
+test("below() returns a non-negative integer less than its bound", () => {
   fc.assert(
     fc.property(fc.integer(), fc.integer({ min: 1, max: 2 ** 32 }), (seed, bound) => {
       const drawn = new SeededRandom(seed).below(bound);

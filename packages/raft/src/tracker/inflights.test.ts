@@ -38,7 +38,7 @@ test("Inflights matches an array model in its message count, and in when it reac
   );
 });
 
-test("nothing may be added to a full window", () => {
+test("Inflights.add() throws if the window is full", () => {
   const window = new Inflights(1, Number.POSITIVE_INFINITY);
   window.add(1, 1);
   assert.throws(() => window.add(2, 1), /inflights are full: 1 messages/);

@@ -1,4 +1,4 @@
-// How a leader's view of a follower moves between probing, replicating and sending a snapshot.
+// Tests how a follower's Progress moves between the probe, replicate and snapshot states.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Progress, ProgressState } from "./index.ts";
@@ -10,7 +10,7 @@ function progressAt(match: number, next: number): Progress {
   return progress;
 }
 
-test("a probe pauses after one append with entries, an empty one does not pause it", () => {
+test("in the probe state, Progress pauses after one append with entries, but not after an empty append", () => {
   const progress = progressAt(3, 5);
   progress.sentEntries(0, 0);
   assert.equal(progress.paused, false);
@@ -19,7 +19,7 @@ test("a probe pauses after one append with entries, an empty one does not pause 
   assert.equal(progress.next, 5);
 });
 
-test("replication sends ahead until the window is full, and an acknowledgement makes room", () => {
+test("in the replicate state, Progress pauses when the in-flight window is full, and resumes after an acknowledgement", () => {
   const progress = progressAt(3, 4);
   progress.becomeReplicate();
   progress.sentEntries(2, 10);
@@ -36,7 +36,7 @@ test("an acknowledgement of an index that already matches does not change the ne
   assert.equal(progress.next, 5);
 });
 
-test("a rejection moves a probe back to the hint, but not below the match", () => {
+test("in the probe state, a rejection lowers the next index to just after the hint, but keeps it above the match index", () => {
   const progress = progressAt(3, 10);
   assert.equal(progress.maybeDecrease(9, 6), true);
   assert.equal(progress.next, 7);
@@ -44,7 +44,7 @@ test("a rejection moves a probe back to the hint, but not below the match", () =
   assert.equal(progress.next, 4);
 });
 
-test("a rejection of an append that was acknowledged since is stale", () => {
+test("maybeDecrease() ignores a stale rejection, in both the probe and the replicate state", () => {
   const probing = progressAt(3, 10);
   assert.equal(probing.maybeDecrease(5, 4), false);
   const replicating = progressAt(5, 6);
@@ -62,7 +62,7 @@ test("after a snapshot the follower is probed from the index after it", () => {
   assert.equal(progress.next, 9);
 });
 
-test("a commit index is sent only if it can advance the follower's", () => {
+test("canBumpCommit() is true only if sending the commit index can advance the follower's commit index", () => {
   const progress = progressAt(5, 6);
   assert.equal(progress.canBumpCommit(5), true);
   progress.sentCommit = 5;

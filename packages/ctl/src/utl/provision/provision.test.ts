@@ -1,4 +1,4 @@
-/** `etcdutl init` and `etcdutl cert` on real folders, without a server. `test/src/provision` runs the clusters that they write. */
+/** Tests `etcdutl init` and `etcdutl cert` on real folders, without a server. `test/src/provision` starts the generated clusters. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
@@ -25,7 +25,7 @@ const dayMs = 86_400_000;
 const serverAuth = "1.3.6.1.5.5.7.3.1";
 const clientAuth = "1.3.6.1.5.5.7.3.2";
 
-/** A cluster's folder, and a clock that the test sets. */
+/** Runs etcdutl on a temporary cluster folder, with a clock that the test sets through `nowMs`. */
 class Site {
   readonly parent = mkdtempSync(join(tmpdir(), "provision-"));
   readonly dir = join(this.parent, "my cluster");
@@ -66,13 +66,13 @@ class Site {
     return new X509Certificate(this.read(path));
   }
 
-  /** Returns the content of every file, and "" for every folder. */
+  /** Returns a map from each path in the cluster folder to its content, which is "" for a folder. */
   contents(): Map<string, string> {
     const paths = existsSync(this.dir) ? readdirSync(this.dir, { recursive: true, encoding: "utf8" }) : [];
     return new Map(paths.map((path) => [path, statSync(join(this.dir, path)).isFile() ? this.read(path) : ""]));
   }
 
-  /** Returns whether a certificate's serial number is in one of m1's revocation lists. */
+  /** Returns whether a certificate's serial number is in m1's revocation list with the file name `list`. */
   isRevoked({ serialNumber }: X509Certificate, list: string): boolean {
     const der = Buffer.from(this.read(`m1/tls/${list}`).replace(/-----.*/g, ""), "base64");
     return der.includes(Buffer.from(serialNumber, "hex"));
@@ -94,7 +94,7 @@ test("only the owner can read what init writes, and the CAs' keys are only in ca
   assert.match(site.read("m2/etcd.yaml"), /^witness-url: "file:\/\/\/mnt\/witness"$/m);
 });
 
-test("each certificate has only the issuer, usages and names that it needs", async (t) => {
+test("each certificate has only the issuer, key usages and subject alternative names that it needs", async (t) => {
   const site = new Site(t);
   await site.run("init DIR root=Etcd.Example.com. m2=[2001:DB8:0::1] --san lb.example.com");
   await site.run("cert issue DIR zoë+1@example.com");
@@ -126,7 +126,7 @@ test("each certificate has only the issuer, usages and names that it needs", asy
   assert.match(site.read("m2/etcd.yaml"), /^listen-peer-urls: "https:\/\/\[2001:db8::1\]:2380"$/m);
 });
 
-test("members on one host get distinct ports, and adding one changes no existing folder", async (t) => {
+test("members on one host get distinct ports, and adding a member changes no existing file except ca/cluster.json", async (t) => {
   const site = new Site(t);
   await site.run("init DIR m1=10.0.0.1 m2=10.0.0.1 m3=10.0.0.2");
   const before = site.contents();
@@ -150,7 +150,7 @@ test("members on one host get distinct ports, and adding one changes no existing
   assert.match(output, /join: "https:\/\/10.0.0.1:2380,.*,https:\/\/10.0.0.1:2400"/);
 });
 
-test("bad arguments are refused before anything is written", async (t) => {
+test("init and cert reject invalid arguments before they write any file", async (t) => {
   const site = new Site(t);
   const cases: [string, RegExp][] = [
     ["m1", /expected NAME=HOST/],
@@ -199,12 +199,12 @@ test("init and cert reject names that are taken, ambiguous or unknown, and chang
   await site.refuses("cert renew DIR m9", /choose one of m1, admin, users\/m1/);
 });
 
-test("the next command discards an uncommitted change, and completes a committed one", async (t) => {
+test("after a command was killed, the next command discards its files in ca/staging, and moves those in ca/pending into place", async (t) => {
   const site = new Site(t);
   await site.run("init DIR m1=a");
   const complete = site.contents();
 
-  // The states in which a killed command leaves the folder, before and after its commit point.
+  // A command that is killed before its commit point leaves ca/staging, and one that is killed after it leaves ca/pending.
   mkdirSync(join(site.dir, "ca/staging/m2"), { recursive: true });
   writeFileSync(join(site.dir, "ca/staging/m2/etcd.yaml"), "name: ");
   mkdirSync(join(site.dir, "ca/pending/ca"), { recursive: true });
@@ -268,7 +268,7 @@ test("cert revoke also revokes a user's earlier certificates, stays in effect af
   assert.match(await site.run("cert list DIR"), /users\/alice\/tls\/client.crt.*revoked/);
 });
 
-test("a moved env file finds its certificates, from any working directory", async (t) => {
+test("the paths in the admin's env file stay valid after its folder is moved, and after the shell changes directory", async (t) => {
   const site = new Site(t);
   await site.run("init DIR m1=::1");
   const moved = join(site.parent, "it's $moved");

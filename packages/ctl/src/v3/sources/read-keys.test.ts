@@ -1,4 +1,4 @@
-/** Paged reads against models of etcd and of kine. */
+/** Tests paginated reads against fakes of etcd and kine. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { compareBytes, type KeyRecord } from "@etcd-ts/data";
@@ -12,7 +12,7 @@ import { readKeys } from "./read-keys.ts";
 import { isInRange, type KeyRange, prefixRange, type Source } from "./source.ts";
 
 const everything = prefixRange(new Uint8Array());
-/** A page holds only one such value, so few keys need many pages. */
+/** A value so large that a page holds only one, so that even a few keys need many pages. */
 const largeValue = new Uint8Array(4 * 1024 * 1024);
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => String(i).padStart(4, "0"));
 const pageOf = (found: KeyValue[], limit = 0) => ({
@@ -46,7 +46,7 @@ function fakeEtcd(keys: readonly Uint8Array[], value = largeValue) {
   return { source, find, work };
 }
 
-/** Kine 0.13 derives a folder from the range's end, and starts after the key. */
+/** Returns a fake of kine 0.13, which derives the folder to list from `rangeEnd`, and lists only the keys after `key`. */
 function fakeOldKine(kvs: readonly KeyValue[]): ReadPage {
   return async ({ key, rangeEnd, limit, keysOnly }) => {
     assert.ok(!keysOnly);
@@ -59,7 +59,7 @@ function fakeOldKine(kvs: readonly KeyValue[]): ReadPage {
   };
 }
 
-test("every key of any prefix is read once, in order", async () => {
+test("readKeys() returns every key under any prefix exactly once, in order", async () => {
   const bytes = (minLength: number, maxLength: number) =>
     fc.array(fc.constantFrom(0, 1, 0xfe, 0xff), { minLength, maxLength }).map((list) => Uint8Array.from(list));
   const keysOf = (records: readonly KeyRecord[]) => records.map(({ key }) => key);

@@ -15,7 +15,7 @@ function runSeed(seed: number): ReturnType<Simulation["run"]> {
   const simulation = new Simulation({ seed });
   try {
     const result = simulation.run(actions);
-    // Recovery takes longer than the schedule itself, so only a sample of seeds checks it.
+    // Checking recovery takes longer than the schedule itself, so it is done only for every tenth seed.
     if (seed % 10 === 0) assert.ok(simulation.recovers(100), "the group does not recover when all faults end");
     return result;
   } catch (error) {

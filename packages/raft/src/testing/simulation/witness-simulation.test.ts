@@ -1,4 +1,4 @@
-// Random schedules with a witness keep Raft's safety properties through crashes before an fsync, snapshots and membership changes.
+// Checks Raft's safety properties on random schedules with a witness, snapshots, membership changes and crashes before an fsync.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

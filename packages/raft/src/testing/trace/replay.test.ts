@@ -1,4 +1,4 @@
-// Replays the recorded traces in testdata/, and checks that a difference does not go unnoticed.
+// Replays the recorded traces in testdata/, and checks that the replay reports any difference from the recorded output.
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -41,7 +41,7 @@ test("a trace that cannot be run fails with the reason", () => {
   assert.equal(wrong?.actual, "thrown: there is no node 7");
 });
 
-test("an unknown command prints an error", () => {
+test("an unknown command in a trace produces the output `unknown command`", () => {
   assert.equal(replayTrace("wait 1\n----\nunknown command\n")[0]?.passed, true);
 });
 

@@ -1,4 +1,4 @@
-/** The folder store, the sealing of objects and key files. `npm run suite -- backup` runs the contract against a real S3 server too. */
+/** Tests FolderStore, SealedStore and key files. `npm run suite -- backup` also runs `objectStoreContract` against a real S3 server. */
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -72,7 +72,7 @@ test("a wrong, missing or unneeded encryption key fails with wrongKey, not as co
   await assert.rejects(new SealedStore(inner, { keys: [key] }).get("plain"), { failure, message: /is not encrypted/ });
 });
 
-test("a text key ignores line endings and a byte order mark, and a binary key is used unchanged", async (t) => {
+test("readKeyFile() strips the line ending and byte order mark of a text key, keeps a binary key as is, and rejects a short key", async (t) => {
   const path = join(scratch(t), "key");
   const read = async (bytes: string | Buffer) => {
     writeFileSync(path, bytes);
@@ -88,7 +88,7 @@ test("a text key ignores line endings and a byte order mark, and a binary key is
   await assert.rejects(readKeyFile(`${path}.missing`), /cannot read the backup key file: ENOENT/);
 });
 
-test("memory does not grow with the bytes that are sealed and opened", async () => {
+test("SealedStore does not leak memory when it repeatedly writes and reads a 1 MB object", async () => {
   const store = new SealedStore(new MemoryObjectStore(), { keys: [] });
   const megabyte = randomBytes(1_000_000);
   const rssAfter = async (count: number) => {
@@ -104,7 +104,7 @@ test("memory does not grow with the bytes that are sealed and opened", async () 
   assert.ok(grown < 100e6, `grew by ${grown} bytes`);
 });
 
-test("of several key files the first encrypts and all decrypt, and a reload keeps the keys if a file is gone", async (t) => {
+test("with several key files, the first key encrypts and any key decrypts, and a reload that misses a file keeps the old keys", async (t) => {
   const dir = scratch(t);
   const current = `${dir}/current.key`;
   const previous = `${dir}/previous.key`;

@@ -1,4 +1,4 @@
-/** The S3 client against a mock server and a mock proxy on loopback. `npm run suite -- backup` runs it against a real S3 server. */
+/** Tests S3Store against a mock server and a mock proxy on loopback. `npm run suite -- backup` tests it against a real S3 server. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -80,7 +80,7 @@ test("a download that is denied is not retried", async (t) => {
   assert.equal(requests.length, 1);
 });
 
-test("the region is that of the URL, the environment or the profile, also with a custom endpoint", async (t) => {
+test("S3Store takes its region from the URL, else the environment, else the AWS profile, even with a custom endpoint", async (t) => {
   const { address, requests } = await listen(t, createServer(whole));
   const regionWith = async (query = "") => {
     await read(await open(t, `endpoint=http://${address}${query}`));
@@ -126,7 +126,7 @@ test("a private CA is trusted through AWS_CA_BUNDLE or the profile", async (t) =
   await assert.rejects(download(), /cannot read the CA bundle/);
 });
 
-test("a proxy is used only if the URL says so, and gets its credentials", async (t) => {
+test("S3Store uses a proxy only if its URL has a proxy parameter, and sends the proxy's credentials in Proxy-Authorization", async (t) => {
   const direct = await listen(t, createServer(whole));
   const proxy = await listen(t, createServer(whole));
   process.env["http_proxy"] = `http://ann:p%40ss@${proxy.address}`;

@@ -21,7 +21,7 @@ function fileOf(name: string, content: string): string {
   return path;
 }
 
-/** New keys for a method, in files. */
+/** Writes new keys for a JWT signing method to files, and returns their paths. */
 function keysFor(method: string, name = method): { publicKeyFile: string; privateKeyFile: string } {
   if (method.startsWith("HS")) return { publicKeyFile: "", privateKeyFile: fileOf(`${name}.key`, "any text\n") };
   const { publicKey, privateKey } = pairFor(method);
@@ -98,7 +98,7 @@ test("missing or mismatched keys are rejected", async () => {
   await assert.rejects(open({ method: "RS256", ...none, privateKeyFile: join(dir, "nowhere") }), { code: "ENOENT" });
 });
 
-test("replaced keys take effect, and unreadable ones leave the old keys in use", async () => {
+test("refresh() loads replaced key files, and keeps the old keys while a file is invalid", async () => {
   const clock = new FakeClock();
   const keys = keysFor("ES256", "rotating");
   const signer = await open({ method: "ES256", ...keys }, clock);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { BuiltPage } from "./built-page.ts";
 
-test("a built page serves its files by path, with their compressed versions", (t) => {
+test("BuiltPage.find() returns a file with its Brotli and gzip versions, and undefined for any other path", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "built-page-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const write = (name: string, text: string) => writeFileSync(join(folder, name), text);
@@ -25,6 +25,6 @@ test("a built page serves its files by path, with their compressed versions", (t
   for (const path of ["assets/a.js.br", "assets", "../index.html", ""]) assert.equal(page.find(path), undefined, path);
 });
 
-test("a page that was not built has no files", () => {
+test("BuiltPage.find() returns undefined if none of the build folders exists", () => {
   assert.equal(new BuiltPage(["/nowhere"]).find("index.html"), undefined);
 });

@@ -24,7 +24,7 @@ after(() => {
 
 const autoTls: TlsConfig = { ...plainTls, autoTls: true, fixturesDir: dir };
 
-/** A listener on a free port that sends a greeting to HTTP/1.1 clients. */
+/** Opens a listener on a free port that sends a greeting to HTTP/1.1 clients. */
 async function open(options: { tls?: TlsMaterial | undefined; descriptors?: number; takesPlain?: boolean } = {}) {
   const { tls, descriptors = 1_000, takesPlain = false } = options;
   const onHttp1 = (socket: Socket) => void socket.write("hello");
@@ -45,7 +45,7 @@ function dial(port: number): Socket {
   return socket;
 }
 
-/** Resolves with the greeting, or with an empty string if the connection was closed. */
+/** Sends a request line, and resolves with the listener's greeting, or with an empty string if the connection was closed. */
 function greeting(socket: Socket): Promise<string> {
   socket.write("GET / HTTP/1.1\r\n");
   return new Promise((resolve) => {
@@ -54,7 +54,7 @@ function greeting(socket: Socket): Promise<string> {
   });
 }
 
-test("close() leaves a handed-over connection open, with or without TLS", async () => {
+test("close() leaves open a connection that was already passed to the HTTP server, with or without TLS", async () => {
   const tls = await openTlsMaterial({ config: autoTls, hosts: ["127.0.0.1"], clock, log });
   for (const material of [undefined, tls]) {
     const { listener, port } = await open({ tls: material });

@@ -17,7 +17,7 @@ function open(): HttpPeerConnector {
   return connector;
 }
 
-/** Returns the address of a foreign server, which is closed after the tests. */
+/** Makes `server` listen on a free port until the tests end, and returns its URL. */
 async function listening(server: Server): Promise<string> {
   const sockets = new Set<Socket>();
   server.on("connection", (socket: Socket) => {
@@ -36,7 +36,7 @@ async function listening(server: Server): Promise<string> {
 const asked = { path: "/raft/stream/message/1", headers: {}, silenceMs: 1_000 };
 
 for (const url of ["http://127.0.0.1:99999", " http://127.0.0.1:1", "nonsense"])
-  test(`a stream from the invalid URL ${JSON.stringify(url)} ends asynchronously and does not throw`, async () => {
+  test(`openStream() does not throw for the invalid URL ${JSON.stringify(url)}, but calls onEnd later with an error`, async () => {
     const connector = new HttpPeerConnector({ tls: undefined, connectTimeoutMs: 5_000 });
     let hasReturned = false;
     const ended = new Promise<Parameters<StreamEvents["onEnd"]>[0]>((resolve) => {
@@ -101,7 +101,7 @@ test("a request whose response trickles in forever times out", async () => {
   assert.equal(outcome, "no response within 1000 ms");
 });
 
-test("an unrequested protocol upgrade ends requests and streams, which would otherwise hang", async () => {
+test("an unrequested 101 Switching Protocols response fails a request or stream, instead of leaving it hanging", async () => {
   const url = await listening(
     createServer((socket) => {
       socket.once("data", () =>
@@ -123,7 +123,7 @@ test("an unrequested protocol upgrade ends requests and streams, which would oth
   assert.equal(await streamed, "the connection was closed without a response");
 });
 
-test("an upload under repeated backpressure leaks no listener", async () => {
+test("an upload under repeated backpressure leaks no event listener", async () => {
   const url = await listening(
     createHttpServer((request, response) => {
       request.resume();

@@ -153,7 +153,7 @@ const parts = [
   ],
 ];
 
-/** A mostly valid request with some parts mutated. */
+/** Generates a valid request with up to three random edits. */
 const requestText = fc
   .record({
     line: fc.constantFrom("GET /a HTTP/1.1\r\n", "PUT /a?b=c HTTP/1.1\r\n", "DELETE /%41 HTTP/1.1\r\n"),
@@ -170,12 +170,12 @@ const requestText = fc
     return text;
   });
 
-/** The same request without tabs after Content-Length, which RFC 9112 allows but Node's parser rejects. */
+/** Returns the request without whitespace after the Content-Length value. RFC 9112 allows a tab there, but Node's parser rejects it. */
 function withoutTabs(text: string): string {
   return text.replace(/^(content-length:[\t ]*\d+)[\t ]+\r$/im, "$1\r");
 }
 
-test("node:http parses every request that this reader accepts, with the same result", async () => {
+test("node:http parses every request that Http1PlainReader accepts, with the same result", async () => {
   let accepted = 0;
   await fc.assert(
     fc.asyncProperty(requestText, async (text) => {

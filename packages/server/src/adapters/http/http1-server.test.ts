@@ -12,14 +12,14 @@ afterEach(() => {
   for (const cleanup of cleanups.splice(0)) cleanup();
 });
 
-/** Time is fake, but the sockets and event loop turns are real. */
+/** A FakeClock that runs `endOfTurn` callbacks on the real event loop, so that it works with real sockets. */
 class SocketClock extends FakeClock {
   override endOfTurn(run: () => void): void {
     setImmediate(run);
   }
 }
 
-/** A server on a free port whose timeouts run on a fake clock. */
+/** Starts a server on a free port whose timeouts run on a fake clock. */
 async function start(handler: HttpHandler, limits: Partial<Http1Limits> = {}) {
   const clock = new SocketClock();
   const http = new Http1Server({ handler, clock, log: silentLogger, limits });
@@ -57,7 +57,7 @@ function send(
   });
 }
 
-/** A raw connection and everything the server sends on it until it closes. */
+/** Sends `bytes` on a new TCP connection. When the connection closes, `closed` resolves to everything that the server sent. */
 function raw(port: number, bytes: string): { socket: Socket; closed: Promise<string> } {
   const socket = connect(port, "127.0.0.1", () => socket.write(bytes));
   cleanups.push(() => socket.destroy());
@@ -78,7 +78,7 @@ const echo: HttpHandler = (request: HttpRequest) => ({
   body: `${request.method} ${request.path} ?${request.query} ${new TextDecoder().decode(request.body)}`,
 });
 
-test("a request is delivered complete, and its response has a length and a content type", async () => {
+test("the handler receives a request's method, path, query and body, and the response has Content-Length, Content-Type and Date", async () => {
   const server = await start(echo);
   const response = await send(server, { method: "PUT", path: "/v2/keys/a%20b?x=1&y", body: "value=1" });
   assert.equal(response.body, "PUT /v2/keys/a%20b ?x=1&y value=1");
@@ -212,7 +212,7 @@ test("a client disconnect aborts the request's signal and ends the stream", asyn
   await wasEnded;
 });
 
-test("a header timeout closes the connection", async () => {
+test("a connection is closed if its request headers are incomplete after headersTimeoutMs", async () => {
   const server = await start(echo, { headersTimeoutMs: 1000 });
   const { socket, closed } = raw(server.port, "GET / HTTP/1.1\r\nHost:");
   await untilConnected(server.http);
@@ -222,7 +222,7 @@ test("a header timeout closes the connection", async () => {
   assert.equal(await closed, "");
 });
 
-test("a body that takes too long ends the connection", async () => {
+test("a connection is closed if its request body is incomplete after bodyTimeoutMs", async () => {
   const server = await start(echo, { bodyTimeoutMs: 1000 });
   const { socket, closed } = raw(
     server.port,
@@ -243,7 +243,7 @@ test("an idle connection is closed after its timeout", async () => {
   assert.equal(server.clock.pendingTimers, 0);
 });
 
-test("a client that stops reading is dropped", async () => {
+test("a client that stops reading its response is disconnected after writeTimeoutMs", async () => {
   const server = await start(() => ({ status: 200, headers: text, body: new Uint8Array(64 * 1024 * 1024) }), {
     writeTimeoutMs: 1000,
   });
@@ -267,7 +267,7 @@ test("bodies over the size limit are rejected, with or without a declared length
   assert.equal((await send(server, { method: "PUT", body: "1234567890" })).status, 200);
 });
 
-test("oversized headers and malformed HTTP get Go's responses, and other protocols get none", async () => {
+test("oversized headers get 431 and malformed HTTP gets 400, as in Go, and a non-HTTP client is disconnected without a response", async () => {
   const server = await start(echo, { headersBytesMax: 1024 });
   assert.match(
     await raw(server.port, `GET / HTTP/1.1\r\nA: ${"x".repeat(2000)}\r\n\r\n`).closed,
@@ -347,7 +347,7 @@ test("one connection serves requests without a body, with Content-Length and wit
   ]);
 });
 
-/** Strips the head of the next response. */
+/** Returns a response body without the status line of the next response, which follows it on the same line. */
 function sentOnly(text: string): string {
   return text.replace(/HTTP.*/, "");
 }

@@ -69,7 +69,7 @@ test("redirects keep the method and the form, and a redirect loop fails after 10
   await assert.rejects(client.ask({ method: "GET", url: urlOf("/circle") }), { message: "stopped after 10 redirects" });
 });
 
-test("a timeout or a refused connection rejects the promise", async () => {
+test("ask() rejects on a timeout or a refused connection", async () => {
   const silent = client.ask({ method: "GET", url: urlOf("/silent"), timeoutMs: 50 });
   await assert.rejects(silent, { message: "no response within 50 ms" });
   await assert.rejects(client.ask({ method: "GET", url: "http://127.0.0.1:1/" }), /ECONNREFUSED/);

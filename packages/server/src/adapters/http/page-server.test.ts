@@ -14,7 +14,7 @@ afterEach(() => {
   for (const cleanup of cleanups.splice(0)) cleanup();
 });
 
-/** A server on a free port, and a client's connection to it over HTTP/2. */
+/** Starts a PageServer on a free port, and opens an HTTP/2 client session to it. */
 async function start(handler: HttpHandler, limits: Partial<Http1Limits> = {}) {
   const pages = new PageServer({ handler, clock: new NodeClock(), log: silentLogger, limits });
   const listener = createServer((socket) => routeSocket(socket, { ...pages, sniffDeadlineMs: 10_000 }));
@@ -63,7 +63,7 @@ function ask(session: ClientHttp2Session, { path = "/", method = "GET", body }: 
   });
 }
 
-/** Sends the same request over HTTP/1.1, for comparison. */
+/** Sends a request as `ask` does, but over HTTP/1.1. */
 async function askPlainly(url: string, { path = "/", ...request }: Asked): Promise<Answer> {
   const response = await fetch(url + path, { ...request, headers: { "x-told": "1", connection: "close" } });
   const { date, connection, ...headers } = Object.fromEntries(response.headers);
@@ -80,7 +80,7 @@ const tell = (request: HttpRequest) => {
   return JSON.stringify([method, path, query, headers["host"], headers["x-told"], tls, String(request.body)]);
 };
 
-describe("the response is the same over HTTP/2 and HTTP/1.1:", () => {
+describe("HTTP/2 compared with HTTP/1.1", () => {
   const pages: readonly (readonly [string, Asked, HttpHandler])[] = [
     ["a text", {}, (request) => ({ status: 200, headers: text, body: tell(request) })],
     [
@@ -102,12 +102,12 @@ describe("the response is the same over HTTP/2 and HTTP/1.1:", () => {
     ["a header that cannot be sent", {}, () => ({ status: 200, headers: { a: "b\r\nc: d" }, body: "" })],
   ];
   for (const [name, request, handler] of pages)
-    test(name, async () => {
+    test(`HTTP/2 and HTTP/1.1 give the same response for ${name}`, async () => {
       const { url, session } = await start(handler, { bodyBytesMax: 100 });
       assert.deepEqual(await ask(session, request), await askPlainly(url, request));
     });
 
-  test("a streamed body", async () => {
+  test("a streamed response is the same over HTTP/2 and HTTP/1.1, except for Transfer-Encoding", async () => {
     const { url, session } = await start(() => ({ status: 200, headers: text, body: pieces("a", "", "bc") }));
     const { headers, ...plain } = await askPlainly(url, {});
     assert.equal(headers["transfer-encoding"], "chunked");

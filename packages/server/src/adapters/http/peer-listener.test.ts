@@ -25,7 +25,7 @@ for (const [what, text, afterMs] of slow)
     };
     listener.serve({ onStream: () => ({ refusal }), onUpload: response, onRequest: response });
     const socket = connect(Number(listener.address.split(":").at(-1)), "127.0.0.1");
-    // Send a complete request first: later requests on the connection have a timeout too.
+    // Send a complete request first, to check that the timeout also applies to later requests on the connection.
     socket.write("GET /first HTTP/1.1\r\nHost: m\r\n\r\n");
     await once(socket, "data");
     socket.write(text);

@@ -29,7 +29,7 @@ interface End extends RecordedPeer {
   openedStreams(): number;
 }
 
-/** Counts the streams it has opened. */
+/** An HttpPeerConnector that counts the streams that it has opened. */
 class CountingConnector extends HttpPeerConnector {
   opened = 0;
 
@@ -144,7 +144,7 @@ const refused: readonly {
   },
 ];
 
-test("streams are refused with etcd's statuses and texts", async () => {
+test("an invalid request for a Raft stream is rejected with the same HTTP status and text as in Go etcd", async () => {
   const { two } = await open();
   const connector = new HttpPeerConnector({ tls: undefined, connectTimeoutMs: 5_000 });
   closing.push(async () => connector.close());
@@ -157,7 +157,7 @@ test("streams are refused with etcd's statuses and texts", async () => {
   }
 });
 
-test("posted messages are rejected if they are for another member, malformed, or announce a snapshot", async () => {
+test("posted messages are rejected if they are for another member, are malformed, or are a MsgSnap", async () => {
   const { two } = await open();
   const connector = new HttpPeerConnector({ tls: undefined, connectTimeoutMs: 5_000 });
   closing.push(async () => connector.close());
@@ -189,7 +189,7 @@ test("a peer counts as down once its connections have closed and its address ref
   assert.equal(gone[0], 2n);
 });
 
-test("a Go member is identified by its probes, and is sent snapshots without the format header", async () => {
+test("a Go etcd member is identified by its response to a probe, and is sent snapshots without X-Etcd-Snapshot-Format", async () => {
   const [a, b] = await Promise.all([openEnd(1n), openEnd(2n)]);
   const taken: (string | undefined)[] = [];
   // A Go member responds to probes without the etcd-ts header, and accepts every message.
@@ -211,7 +211,7 @@ test("a Go member is identified by its probes, and is sent snapshots without the
   assert.deepEqual([outcomes, taken], [[true], ["/raft/snapshot", undefined]]);
 });
 
-test("a snapshot is accepted only if it declares this server's format or, like Go's, none", async () => {
+test("a snapshot is accepted only if it has no X-Etcd-Snapshot-Format, as from Go etcd, or is store-pairs-1 without a v2 tree", async () => {
   const { one, two } = await open();
   assert.equal(await one.network.takesPairs(2n), true);
   const connector = new HttpPeerConnector({ tls: undefined, connectTimeoutMs: 5_000 });

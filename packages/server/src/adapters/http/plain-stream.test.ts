@@ -1,4 +1,4 @@
-/** Streaming responses over plain HTTP/1.1, as this server and the Go etcd send them. */
+/** Tests reading the streaming HTTP/1.1 responses that etcd-ts and Go etcd send to peers without TLS. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
@@ -55,7 +55,7 @@ async function hear(respond: (socket: Socket) => void, silenceMs = 60_000): Prom
 
 const usual = "HTTP/1.1 200 OK\r\nX-Etcd-Cluster-Id:  7f \r\nTransfer-Encoding: chunked\r\n\r\n";
 
-test("a stream is requested once and read to its end, however it is split", async () => {
+test("openStream() sends one request, and reads a chunked response to its end even if it arrives 7 bytes at a time", async () => {
   const whole = `${usual}5\r\nhello\r\nA;name=value\r\n, members!\r\n0\r\n\r\n`;
   const { headers, text, end, questions } = await hear((socket) => {
     socket.setNoDelay(true);
@@ -74,7 +74,7 @@ test("a stream is requested once and read to its end, however it is split", asyn
   );
 });
 
-test("a rejection is reported with its status and text", async () => {
+test("openStream() reports an error response with its status and body", async () => {
   const refusal = "HTTP/1.1 412 Precondition Failed\r\nContent-Length: 2\r\nConnection: close\r\n\r\nno";
   const { end, questions } = await hear((socket) => socket.end(refusal));
   assert.equal(questions.length, 1);
@@ -82,7 +82,7 @@ test("a rejection is reported with its status and text", async () => {
   assert.equal(Buffer.from(end.refusal?.body ?? []).toString(), "no");
 });
 
-test("a rejection with a chunked body is reported too", async () => {
+test("openStream() reports an error response whose body is chunked", async () => {
   const refusal = "HTTP/1.1 410 Gone\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n4\r\ngone\r\n0\r\n\r\n";
   const { end } = await hear((socket) => socket.end(refusal));
   assert.equal(end.refusal?.status, 410);
@@ -106,12 +106,12 @@ for (const [what, answer, complaint] of [
     assert.match(end.error?.message ?? "", complaint);
   });
 
-test("a silent stream times out", async () => {
+test("a stream ends with a read timeout if no data arrives for silenceMs", async () => {
   const { end } = await hear((socket) => void socket.write(usual), 50);
   assert.equal(end.error?.message, "read timeout");
 });
 
-test("chunks of any size are decoded, wherever the input is split", () => {
+test("ChunkedReader decodes chunks of any size, wherever the input is split", () => {
   const pieces = fc.array(fc.uint8Array({ minLength: 1, maxLength: 300 }), { maxLength: 20 });
   fc.assert(
     fc.property(pieces, fc.integer({ min: 1, max: 400 }), (chunks, cut) => {

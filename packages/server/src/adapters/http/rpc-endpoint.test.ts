@@ -46,7 +46,7 @@ for (const [text, message] of [
 test("an unreadable CA file fails before any request is sent", () =>
   assert.throws(() => rpcEndpoint("https://m1:1", { ...options, caFile: "/nonexistent/ca" }), /ENOENT.*nonexistent/));
 
-test("trusting the CA that issued the service's certificate is sufficient", async (t) => {
+test("a TLS connection succeeds if caFile holds only the intermediate CA that issued the server's certificate", async (t) => {
   const issuing = await (await Authority.create("CN=root")).delegate("CN=issuing");
   const service = await issuing.issue("CN=service", { hosts: ["127.0.0.1"] });
   const dir = mkdtempSync(join(tmpdir(), "rpc-endpoint-"));

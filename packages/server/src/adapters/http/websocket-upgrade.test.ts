@@ -15,7 +15,7 @@ async function* echo({ webSocket }: HttpRequest): AsyncGenerator<Uint8Array> {
   for await (const message of webSocket!) yield Buffer.concat([message, Buffer.from("\n")]);
 }
 
-/** Connects a client to an echo server. `dropped` resolves to the bytes that the server had read when its socket closed. */
+/** Connects a client to an echo server. `dropped` resolves to the number of bytes that the server had read when its socket closed. */
 async function connect(t: TestContext, options: Partial<Http1ServerOptions>) {
   const handler = (request: HttpRequest) => ({ status: 101, headers: {}, body: echo(request) });
   const http = new Http1Server({ handler, clock, log: silentLogger, webSocketPaths: /^/, ...options });
@@ -67,7 +67,7 @@ test("a large message is received once the upload pool has room", { timeout: 20_
   assert.deepEqual(await once(client, "message"), [megabyte, false]);
 });
 
-test("the last ping of a burst gets its pong", { timeout: 20_000 }, async (t) => {
+test("the server responds with a pong to the last of 100 rapid WebSocket pings", { timeout: 20_000 }, async (t) => {
   const { client } = await connect(t, {});
 
   for (let n = 1; n <= 100; n++) client.ping(String(n));

@@ -12,7 +12,7 @@ function commitOf(fault: string | undefined): Commit {
   return Promise.reject(Object.assign(new Error("Commit failed (see commitError for details)"), { commitError }));
 }
 
-/** Commits with the given sequence of faults. Returns the number of write attempts and the result. */
+/** Runs a commit whose nth attempt fails with `faults[n]`, if set. Returns the number of attempts and the final fault, if any. */
 async function tried(faults: (string | undefined)[]): Promise<{ writes: number; cause: string | undefined }> {
   let writes = 0;
   try {

@@ -1,6 +1,7 @@
 /**
- * Damage to the data file of real LMDB. Each damaged store must throw StoreCorruptionError or hold exactly one of its last two commits,
- * and then take more writes. A signal from LMDB would end this process and fail the file. DAMAGE_ROUNDS multiplies the random cases.
+ * Tests corrupt LMDB data files. Each store must either throw StoreCorruptionError, or hold exactly one of its last two commits
+ * and accept further writes. A crash inside LMDB kills this process, which fails this test file.
+ * The environment variable DAMAGE_ROUNDS multiplies the number of random cases.
  */
 import assert from "node:assert/strict";
 import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from "node:fs";
@@ -18,7 +19,7 @@ const root = mkdtempSync(join(tmpdir(), "lmdb-damage-"));
 after(() => rmSync(root, { recursive: true, force: true }));
 const fileIn = (path: string) => join(path, "format2.1", "data.mdb");
 
-/** The file and the content after each of the last two commits. */
+/** The data file and the store's content after the second-to-last commit. `last` holds the same for the last commit. */
 let previous: { file: Buffer; content: string };
 let last: typeof previous;
 
@@ -46,7 +47,7 @@ async function outcomeOf(file: Uint8Array, what: string): Promise<Outcome> {
   let backend: LmdbBackend | undefined;
   let content: string;
   try {
-    // Every other store checks its overflow pages only after it has been opened and read.
+    // Every second store is opened with `alwaysLarge`, which defers the check of overflow pages until after it is opened and read.
     backend = LmdbBackend.open(path, undefined, opened++ % 2 === 0 ? alwaysLarge : undefined);
     content = contentOf(backend);
     backend.delete(buckets.key, Uint8Array.of(1));
@@ -74,7 +75,7 @@ function flipped(at: number, bit: number): Promise<Outcome> {
   return outcomeOf(file, `bit ${bit} of byte ${at}`);
 }
 
-test("a flipped bit in a meta page is reported or harmless", async () => {
+test("a store with a flipped bit in a meta page either reports corruption, or serves one of its last two commits intact", async () => {
   const random = new SeededRandom(3);
   const outcomes = new Set<Outcome>();
   for (let round = 0; round < rounds; round++) {
@@ -85,7 +86,7 @@ test("a flipped bit in a meta page is reported or harmless", async () => {
   assert.deepEqual([...outcomes].sort(), ["last", "previous", "reported"]);
 });
 
-test("a flipped bit in a page header, a node or a value is reported or harmless", async () => {
+test("a store with a flipped bit in a page header, a node or a value either reports corruption, or serves its last commit intact", async () => {
   const random = new SeededRandom(4);
   let reported = 0;
   for (let count = 0; count < 200 * rounds; count++) {
@@ -106,7 +107,7 @@ test("a truncated data file throws StoreCorruptionError, unless only unneeded pa
     await outcomeOf(last.file.subarray(0, -pages * pageBytes), `${pages} pages short`);
 });
 
-/** Returns the last file with some of the pages that its commit wrote set back to what they held before. */
+/** Returns the data file after the last commit, with the pages that `isLost` selects reverted to their content before that commit. */
 function withLostPages(isLost: (page: number) => boolean): Buffer {
   const file = Buffer.from(last.file);
   for (let at = 0; at < file.length; at += pageBytes) {

@@ -1,4 +1,4 @@
-/** A defragmentation on a disk that fills up while it runs. */
+/** Tests a defragmentation on a disk that fills up while it runs. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import promises from "node:fs/promises";

@@ -45,7 +45,7 @@ test("FileRecords reads the same records as LMDB, and is unaffected by later com
   }
 });
 
-test("a damaged or missing file gives no record rather than a wrong one", async (context) => {
+test("FileRecords.read() returns undefined, and never a wrong record, if the file is corrupt or missing", async (context) => {
   const random = new SeededRandom(4);
   const backend = await filledStore(context, random);
   const shared = backend.sharing.open();

@@ -111,7 +111,7 @@ test("a commit of very many records is atomic for views and across a crash", asy
     const isCommitted = view.get(buckets.meta, keyOf(0)) !== undefined;
     assert.equal(countKeys(view), isCommitted ? count : 1);
     assert.equal(view.get(buckets.key, keyOf(5)) !== undefined, isCommitted);
-    // The view keeps the pages of its transaction and of all later ones from being reused while the file is read.
+    // Copy the file as a crash would leave it. The open view prevents LMDB from reusing pages while the file is being read.
     const file = crashes.length === 0 && !isCommitted ? readFileSync(path) : undefined;
     if (file?.includes("uncommittedFrom") === true && file.length > 500_000) crashes.push(file);
     view.close();
@@ -185,7 +185,7 @@ async function* pairsOf(value: number, { fails = false } = {}): AsyncGenerator<B
   if (fails) throw new Error("cut off");
 }
 
-test("a received replacement store survives a restart, and install() lets prepare() read it before it replaces the content", async () => {
+test("a replacement store survives a restart, and install() passes it to prepare() before swapping it in for the live store", async () => {
   const first = open("received");
   first.put(buckets.key, keyOf(1), Uint8Array.of(1));
   await first.commit();

@@ -13,7 +13,7 @@ import { LmdbBackend } from "./lmdb-backend.ts";
 import { pageBytes } from "./record-format.ts";
 import { generationPath } from "./store-directory.ts";
 
-/** Enough for three levels, so that the leaves are under several branch pages. */
+/** Number of records in each store. It gives a B+ tree of three levels, so that the leaves are under several branch pages. */
 const records = 10_000;
 const random = new SeededRandom(1);
 const noise = Uint8Array.from({ length: 4096 }, () => random.below(256));

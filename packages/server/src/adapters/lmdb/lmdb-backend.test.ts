@@ -76,7 +76,7 @@ test("LmdbBackend refuses a replacement with a key that it cannot store, and kee
   await backend.close();
 });
 
-test("LmdbBackend wastes little space on values just over a page, or half of one", async () => {
+test("LmdbBackend has less than 10 % space overhead for values slightly larger than half a page, one page or two pages", async () => {
   for (const valueBytes of [2100, 4150, 8300]) {
     const { backend } = await open();
     for (let n = 0; n < 1000; n++) backend.put(buckets.key, Uint8Array.of(n >> 8, n & 255), new Uint8Array(valueBytes));
@@ -146,7 +146,7 @@ for (const how of ["defragmented", "replaced"] as const)
     await again.close();
   });
 
-test("LmdbBackend writes nothing when it opens a store, which a full disk would refuse", async () => {
+test("LmdbBackend.open() does not write to an existing data file, so that it works on a full disk", async () => {
   const { backend, path } = await open();
   backend.put(buckets.key, Uint8Array.of(1), new Uint8Array(100));
   await backend.commit();
@@ -189,7 +189,7 @@ test("LmdbBackend grows far beyond its first map size", async () => {
   await backend.close();
 });
 
-/** The values of ten keys, in one string. */
+/** Returns the first byte of the values of keys 1 to 10 as one string, with "-" for a missing key. */
 function contentOf(source: { get(bucket: "key", key: Uint8Array): Uint8Array | undefined }): string {
   return Array.from({ length: 10 }, (_, n) => source.get(buckets.key, Uint8Array.of(n + 1))?.[0] ?? "-").join("");
 }
@@ -259,7 +259,7 @@ test("LmdbBackend keeps an open view intact across defragmentations and commits 
   const view = backend.view();
   const done: Promise<void>[] = [];
   for (let round = 2; round < 6; round++) done.push(putAll(backend, round), backend.defragment());
-  // The first defragmentation makes its copy the store; the next one waits for the view.
+  // The first defragmentation switches to its copy (format2.2), and the second waits until the view is closed.
   for (let after = 0; after < 200; after += readdirSync(path).includes("format2.2") ? 1 : 0) {
     assert.equal(contentOf(view), "1111111111");
     await new Promise<void>((resolve) => setImmediate(resolve));
@@ -290,7 +290,7 @@ test("LmdbBackend leaves no files behind after an incomplete replacement", async
   await backend.close();
 });
 
-/** Records the syncs, renames and removals below a directory, in order. */
+/** Returns an array to which every later fsync, rename and removal is appended, with paths relative to `dir`. */
 function traceNames(t: TestContext, dir: string): string[] {
   const trace: string[] = [];
   const { open: openFile, rename, rm: remove } = promises;

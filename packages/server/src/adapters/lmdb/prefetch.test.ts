@@ -11,7 +11,7 @@ import { ColdReads } from "./prefetch.ts";
 import { pageBytes } from "./record-format.ts";
 import { generationPath } from "./store-directory.ts";
 
-test("ColdReads prefetches only in a store that exceeds the cache, from a slow read until 32 reads were fast", () => {
+test("ColdReads prefetches only in a store that exceeds the cache: it starts after a slow read, and stops after 32 fast reads", () => {
   for (const isLarge of [false, true]) {
     let nowMs = 0;
     const reads = new ColdReads({ exceedsCache: () => isLarge, nowMs: () => nowMs });
@@ -25,7 +25,7 @@ test("ColdReads prefetches only in a store that exceeds the cache, from a slow r
   }
 });
 
-test("loadPages() finds a key in the key and key.body databases, and returns 0 for a truncated or missing file", async (t) => {
+test("loadPages() returns the number of databases that hold a key, and 0 for a truncated or missing file", async (t) => {
   const path = mkdtempSync(join(tmpdir(), "lmdb-cold-"));
   t.after(() => rmSync(path, { recursive: true, force: true }));
   const keyOf = (n: number) => Uint8Array.of(2, n >> 8, n);

@@ -1,4 +1,4 @@
-/** The migration from stored format 1, whose stores are written here as the releases wrote them. */
+/** Tests the migration from storage format 1. The tests write their own format 1 stores, in the way that older releases did. */
 import assert from "node:assert/strict";
 import fs, { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync } from "node:fs";
 import { createRequire, syncBuiltinESMExports } from "node:module";
@@ -94,7 +94,7 @@ test("a store of format 1 is migrated completely, and a marker file keeps older 
   }
 });
 
-test("a migration that is killed before any file operation is completed by the next start", async (t) => {
+test("whichever file operation a migration is killed at, the next start completes the migration", async (t) => {
   const { path, content } = await writeFormat1(5);
   const states: string[] = [];
   const steps: string[] = [];
@@ -108,7 +108,7 @@ test("a migration that is killed before any file operation is completed by the n
     backend = LmdbBackend.open(path);
   });
   await backend!.close();
-  // Against a power cut, the new file and its name are durable before the old store is removed.
+  // To survive a power cut, the new file and its directory entries must be fsynced before the old store is removed.
   const synced = [
     "fsyncSync partial.1/data.mdb",
     "fsyncSync partial.1",

@@ -1,4 +1,4 @@
-/** Checks that LMDB can read, change and shrink a file that was written without it. */
+/** Checks that LMDB can read, change and shrink a data file that etcd-ts wrote directly, without the LMDB library. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -28,7 +28,7 @@ async function storeOf(pairs: Iterable<BackendPair>): Promise<{ backend: LmdbBac
   return { backend, path };
 }
 
-/** Lengths around the threshold for overflow pages, and around the next page boundary. */
+/** Generates value lengths: mostly short, and some near the threshold for overflow pages or near the page size. */
 const lengths = fc.oneof(
   { weight: 6, arbitrary: fc.nat(60) },
   { weight: 2, arbitrary: fc.integer({ min: 1990, max: 2040 }) },

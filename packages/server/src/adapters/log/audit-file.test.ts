@@ -22,7 +22,7 @@ const restoreMocks = (t: TestContext) => () => {
   syncBuiltinESMExports();
 };
 
-test("the file is fsynced a second after a write, at rotation, and when it is closed", async (t) => {
+test("the audit log is fsynced one second after a write, at rotation, and when it is closed", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "audit-file-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const syncedSizes: number[] = [];
@@ -63,7 +63,7 @@ function openLog(t: TestContext) {
     writeFileSync(`${path}.1.gz`, gzipSync(readFileSync(path)));
     rmSync(path);
   };
-  /** Runs a rotation between the check of the path and the next write. */
+  /** Arranges for `rotate` to run after AuditFile has checked its path, and just before its next write. */
   const beforeNextWrite = (rotate: () => void) => {
     t.mock.method(fs, "writeSync", (descriptor: number, bytes: Buffer) => {
       restoreMocks(t)();
@@ -86,7 +86,7 @@ function openLog(t: TestContext) {
   return { folder, path, file, lost, compress, beforeNextWrite, finish };
 }
 
-test("the first line after a rename goes to the new file", async (t) => {
+test("after an external tool renames the audit log and creates a new file, the next line goes to the new file", async (t) => {
   const { path, file, finish } = openLog(t);
   file.append("one\n");
   renameSync(path, `${path}.1`);
@@ -95,7 +95,7 @@ test("the first line after a rename goes to the new file", async (t) => {
   assert.deepEqual(await finish(), ["two\n", "one\n"]);
 });
 
-test("lines stay queued while the file is missing, until it is created", async (t) => {
+test("audit lines stay queued while the log file is missing, and are written once retry() has created it", async (t) => {
   const { file, compress, finish } = openLog(t);
   file.append("one\n");
   compress();
@@ -105,7 +105,7 @@ test("lines stay queued while the file is missing, until it is created", async (
   assert.deepEqual(await finish(), ["two\n", "one\n"]);
 });
 
-test("a line that is written after the compressor has read the file is written again", async (t) => {
+test("an audit line that was written to a file that a rotation had already compressed is written again to the new file", async (t) => {
   const { file, lost, compress, beforeNextWrite, finish } = openLog(t);
   file.append("one\n");
   beforeNextWrite(compress);
@@ -114,7 +114,7 @@ test("a line that is written after the compressor has read the file is written a
 });
 
 for (const isDuringWrite of [false, true])
-  test(`copytruncate loses and repeats no line, ${isDuringWrite ? "during a write" : "between writes"}`, async (t) => {
+  test(`no audit line is lost or duplicated by a copytruncate rotation ${isDuringWrite ? "during a write" : "between writes"}`, async (t) => {
     const { path, file, lost, beforeNextWrite, finish } = openLog(t);
     file.append("één\ntwo\nsix\n");
     writeFileSync(`${path}.1`, "één\ntw");
@@ -144,7 +144,7 @@ test("if the copytruncate copy lacks more lines than are buffered in memory, the
   assert.deepEqual(lost, [6_000 - lineCount]);
 });
 
-test("rotated files are read newest first under all usual names, and other files are not", async (t) => {
+test("files() returns the rotated audit logs newest first, in all common naming schemes, and skips unrelated files", async (t) => {
   const { folder, finish } = openLog(t);
   const rotated = [
     "audit.log.2",

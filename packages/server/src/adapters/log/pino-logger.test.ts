@@ -19,7 +19,7 @@ function logged(format: "json" | "console", write: (logger: PinoLogger) => void,
   return readFileSync(outputs.at(-1)!, "utf8");
 }
 
-test("a line is JSON with zap's field names", () => {
+test("the json format writes each log entry as one JSON line with zap's field names", () => {
   const text = logged("json", (logger) => logger.info("ready", { "member-id": "8e9e05c52164694d", took: "1.2ms" }));
   const line = JSON.parse(text) as Record<string, string>;
   assert.match(line["ts"]!, /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/);
@@ -52,7 +52,7 @@ test("the console format is tab-separated", () => {
   assert.match(text, /^\S+Z\twarn\t\S+:\d+\tslow\t\{"took":"2s"\}\n\S+Z\tinfo\t\S+:\d+\tplain\n$/);
 });
 
-test("levels below the chosen one are dropped, and the choice can change at run time", () => {
+test("messages below the log level are dropped, and setLevel() changes the level at run time", () => {
   const text = logged("json", (logger) => {
     logger.debug("no");
     logger.setLevel("debug");
@@ -69,14 +69,14 @@ test("levels below the chosen one are dropped, and the choice can change at run 
   );
 });
 
-test("every output gets every line, and a file is appended to", () => {
+test("every log output receives every line, and an existing log file is appended to", () => {
   const first = logged("json", (logger) => logger.info("one"), ["a.log", "b.log"]);
   assert.equal(first.split("\n").length, 2);
   assert.equal(readFileSync(join(dir, "a.log"), "utf8"), first);
   assert.equal(logged("json", (logger) => logger.info("two")).split("\n").length, 3);
 });
 
-test("an output that cannot be opened is an error at start", () => {
+test("the PinoLogger constructor throws if an output file cannot be opened", () => {
   assert.throws(() => new PinoLogger({ level: "info", format: "json", outputs: [join(dir, "no", "a.log")] }), /ENOENT/);
 });
 

@@ -77,7 +77,7 @@ test("old files beyond the count or age limit are removed, and unrelated files a
   assert.equal(backups().includes(aged[1]!), false);
 });
 
-test("old files are compressed", async () => {
+test("a rotated file is compressed with gzip if the `compresses` option is set", async () => {
   const file = open({ compresses: true });
   file.write("12345\n");
   file.write("6789\n");
@@ -141,7 +141,7 @@ test("a log on a full disk is rotated without hanging", { skip: !existsSync("/de
   logger.close();
 });
 
-test("the next file and the compressed backup have the mode of the rotated file", async () => {
+test("after a rotation, the new log file and the compressed backup have the same permissions as the old log file", async () => {
   const file = open({ compresses: true });
   file.write("12345\n");
   chmodSync(join(dir, "etcd.log"), 0o660);

@@ -26,7 +26,7 @@ test("a leap advances the wall clock too", () => {
   assert.equal(clock.wallMs() - real.wallMs(), 3_600_000);
 });
 
-test("a stopped clock has no pending timers", () => {
+test("LeapingClock.end() cancels all pending timers", () => {
   const real = new FakeClock();
   const clock = new LeapingClock(real);
   clock.setTimer(1_000, () => assert.fail("it ran"));

@@ -11,7 +11,7 @@ for (const { name, run } of diskContract) {
   });
 }
 
-test("a copy of a RamDisk has the files as they were, and no locks", async () => {
+test("a copy of a RamDisk is unaffected by later writes to the original, and does not inherit its directory locks", async () => {
   const disk = new RamDisk();
   await disk.mkdir("data");
   await disk.lockDirectory("data");

@@ -29,7 +29,7 @@ test("counters, gauges and sampled values are rendered in the Prometheus text fo
   assert.equal(metrics.contentType, "text/plain; version=0.0.4; charset=utf-8");
 });
 
-test("a histogram counts cumulatively up to +Inf, with sum and count", async () => {
+test("a histogram is rendered with cumulative buckets up to +Inf, a sum and a count", async () => {
   const metrics = new PromMetrics({ process: false });
   const histogram = metrics.histogram({ name: "t_seconds", help, labels: { op: "put" }, buckets: [0.1, 1] });
   for (const seconds of [0.05, 0.1, 0.5, 2]) histogram.observe(seconds);
@@ -102,7 +102,7 @@ test("the process metrics are exported", async () => {
     assert.match(text, new RegExp(`^${name} \\d`, "m"));
 });
 
-test("a family that has an older name is exported under both names, with the same values", async () => {
+test("a metric listed in olderNames is exported under both names, with the same values", async () => {
   const metrics = new PromMetrics({ process: false, olderNames: { new_total: "old_total", never: "used" } });
   metrics.counter({ name: "new_total", help, labels: { a: "1" } }).inc(2);
   const series = ['new_total{a="1"} 2', 'old_total{a="1"} 2'];

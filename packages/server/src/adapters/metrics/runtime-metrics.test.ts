@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { RecordedMetrics } from "../../ports/testing/index.ts";
 import { declareRuntimeMetrics } from "./runtime-metrics.ts";
 
-test("the memory metrics have Go's names, and are consistent", () => {
+test("the go_memstats metrics are exported, with heap_inuse at most heap_sys, and alloc below sys", () => {
   const metrics = new RecordedMetrics();
   declareRuntimeMetrics(metrics);
   const read = (name: string) => metrics.value(`go_memstats_${name}_bytes`)!;

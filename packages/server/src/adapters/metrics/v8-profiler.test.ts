@@ -4,7 +4,7 @@ import { V8Profiler } from "./v8-profiler.ts";
 
 const { signal } = new AbortController();
 
-test("profiles use V8's formats: nodes with samples, and a tree of allocations", async () => {
+test("take() returns CPU profiles in V8's .cpuprofile format, and heap and allocation profiles in its .heapprofile format", async () => {
   const profiler = new V8Profiler();
   const cpu = JSON.parse((await profiler.take("cpu", { seconds: 0.05, signal }))!) as Record<string, unknown>;
   assert.ok(Array.isArray(cpu["nodes"]) && Array.isArray(cpu["samples"]) && Array.isArray(cpu["timeDeltas"]));

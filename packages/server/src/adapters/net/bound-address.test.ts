@@ -41,7 +41,7 @@ for (const host of ["", "0.0.0.0", "::"])
 
 test("without IPv6 the wildcard address falls back to IPv4, and a port in use is still an error", async () => {
   const asked: string[] = [];
-  /** Makes listening on IPv6 fail with this error code. */
+  /** Returns a server whose attempt to listen on "::" fails with this error code. */
   const failing = (code: string) => {
     const server = create();
     const listen = server.listen.bind(server) as (where: object, done: () => void) => Server;
@@ -66,7 +66,7 @@ test("localhost binds 127.0.0.1, even if it has other addresses", async () => {
   assert.match(boundAddress(server), /^127\.0\.0\.1:\d+$/);
 });
 
-test("a socket file is replaced when its server was killed, and only then", async () => {
+test("listenOn() replaces a Unix socket file left by a killed server, but fails with EADDRINUSE if a server is listening on it", async () => {
   const path = join(dir, "etcd.sock");
   const listening = `require("node:net").createServer().listen(process.argv[1], () => process.kill(process.pid, "SIGKILL"))`;
   assert.equal(spawnSync(process.execPath, ["-e", listening, path]).signal, "SIGKILL");

@@ -20,7 +20,7 @@ test("a deadline that is moved later or earlier fires once, at the time last set
   assert.deepEqual(due, [130]);
 });
 
-test("moving a deadline later sets no further timer", () => {
+test("moving a deadline later reuses its pending timer", () => {
   const { clock, deadline } = start();
   for (let i = 0; i < 10; i++) {
     deadline.set(100 + i);

@@ -6,7 +6,7 @@ import { FakeClock } from "../../ports/testing/index.ts";
 import { connectionShares } from "./connection-limit.ts";
 import { type ConnectionUse, EvictingLimit } from "./evicting-limit.ts";
 
-/** Fills a limit with connections of these uses, oldest first, and admits one more; returns the positions of those that were closed. */
+/** Fills an EvictingLimit with one connection per item of `uses`, oldest first, and adds one more. Returns the closed ones' indexes. */
 function closedBy(uses: readonly ConnectionUse[]): number[] {
   const clock = new FakeClock();
   const limit = new EvictingLimit({ connectionsMax: uses.length, side: "peer", clock, log: silentLogger });
@@ -28,7 +28,7 @@ test("if nearly all connections are active, a new one evicts the oldest active c
   assert.deepEqual(closedBy(["active", "active", "active", "active", "active", "idle"]), [0]);
 });
 
-test("connectionShares() reserves a third of the descriptor limit, or at least 150 descriptors, for files", () => {
+test("connectionShares() leaves at least 150 descriptors for files, or a third of the descriptor limit if that is less", () => {
   for (const descriptors of [128, 200, 256, 300, 512, 1024, 4096, 65_536, 1_048_576]) {
     const { clients, peers, metrics } = connectionShares(descriptors);
     assert.ok(descriptors - clients - peers - metrics >= Math.min(150, descriptors / 3), `with ${descriptors}`);

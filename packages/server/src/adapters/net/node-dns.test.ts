@@ -9,7 +9,7 @@ let dns: NodeDns;
 const nameError = 3;
 const srvType = 33;
 
-/** Returns a DNS response with two SRV records for one name (RFC 1035, RFC 2782). */
+/** Returns a DNS response (RFC 1035, RFC 2782): two SRV records for _etcd-server._tcp.example.com, and NXDOMAIN for other names. */
 function answerTo(request: Buffer): Buffer {
   const asked = request.subarray(12);
   const known = asked.includes(Buffer.from("\x0c_etcd-server\x04_tcp\x07example\x03com"));
@@ -26,7 +26,7 @@ function answerTo(request: Buffer): Buffer {
 function srvRecord(host: string, port: number): Buffer {
   const target = Buffer.concat([Buffer.from([host.length]), Buffer.from(`${host}\x07example\x03com\x00`)]);
   const fixed = Buffer.alloc(18);
-  // Name: a pointer to the question; then type, class, time to live, length, priority, weight, port.
+  // The 16-bit words are: a pointer to the question's name, type, class, TTL (two words), data length, priority, weight and port.
   for (const [i, value] of [0xc00c, srvType, 1, 0, 60, 6 + target.length, 1, 20, port].entries())
     fixed.writeUInt16BE(value, 2 * i);
   return Buffer.concat([fixed, target]);
@@ -40,7 +40,7 @@ before(async () => {
 });
 after(() => server.close());
 
-test("SRV records come from the name server", async () => {
+test("services() returns the host, port, priority and weight of each SRV record from the name server", async () => {
   const records = await dns.services("_etcd-server._tcp.example.com");
   assert.deepEqual(
     [...records].sort((a, b) => a.port - b.port),
@@ -51,7 +51,7 @@ test("SRV records come from the name server", async () => {
   );
 });
 
-test("a name without records is refused with Go's error message", () =>
+test("services() rejects with Go's `no such host` message for a name without records", () =>
   assert.rejects(dns.services("_etcd-server-ssl._tcp.example.com"), {
     message: "lookup _etcd-server-ssl._tcp.example.com: no such host",
   }));

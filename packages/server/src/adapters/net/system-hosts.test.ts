@@ -14,12 +14,12 @@ const silent = failure("ETIMEOUT");
 interface World {
   readonly hosts?: string;
   readonly resolv?: string;
-  /** Records keyed by `name kind`. A missing key means that the name does not exist. */
+  /** DNS responses keyed by name and record type, such as `m1 AAAA`. A missing key means that the name does not exist. */
   readonly records?: Readonly<Record<string, readonly string[] | Error | Promise<string[]>>>;
   readonly timeoutMs?: number;
 }
 
-/** A resolver with these files and name servers. `asked` records every query. */
+/** Returns a SystemHosts with the given hosts file, resolv.conf and fake DNS records. `asked` records every query. */
 function machine({ hosts = "", resolv = "", records = {}, timeoutMs = 10_000 }: World): {
   asked: string[];
   hosts: SystemHosts;
@@ -92,7 +92,7 @@ test("the system resolver is used for names that DNS does not know, but never wh
   );
 });
 
-test("with unresponsive name servers only the first lookup waits, and the result is used as soon as it arrives", async () => {
+test("after a lookup has timed out, later lookups send no new query, and use the late DNS response once it arrives", async () => {
   let respond = (_addresses: string[]): void => {};
   const late = new Promise<string[]>((resolve) => {
     respond = resolve;
@@ -107,7 +107,7 @@ test("with unresponsive name servers only the first lookup waits, and the result
   assert.equal(asked.length, 2);
 });
 
-test("concurrent lookups share one query, and sockets get the result in both callback forms", async () => {
+test("concurrent lookup() calls share their DNS queries, and call back as dns.lookup() does, with or without the `all` option", async () => {
   const { hosts, asked } = machine({ records: { "m1 A": ["10.0.0.1", "10.0.0.2"] } });
   const one = new Promise((resolve) => hosts.lookup("m1", {}, (...response) => resolve(response)));
   const all = new Promise((resolve) => hosts.lookup("m1", { all: true }, (...response) => resolve(response)));

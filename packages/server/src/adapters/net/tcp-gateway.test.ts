@@ -9,7 +9,7 @@ import { TcpGateway } from "./tcp-gateway.ts";
 
 const retryDelayMs = 1_000;
 
-/** A member that echoes its input, prefixed with its name, once the client has half-closed. */
+/** Starts a fake member that echoes its input, prefixed with its name, once the client has half-closed. */
 async function member(name: string, port = 0): Promise<Server> {
   const server = createServer({ allowHalfOpen: true }, (socket) => {
     let said = "";

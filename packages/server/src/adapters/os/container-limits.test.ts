@@ -7,13 +7,13 @@ const reader = (groups: string, files: Record<string, string>) => (path: string)
 const limitOf = (groups: string, files: Record<string, string>) => containerMemoryBytes(reader(groups, files));
 const coresOf = (groups: string, files: Record<string, string>) => containerCores(reader(groups, files));
 
-test("cgroup v2: the lowest limit of the group and its ancestors applies", () => {
+test("with cgroup v2, the memory limit is the lowest memory.max or memory.high of the cgroup and its ancestors", () => {
   assert.equal(limitOf("0::/\n", { "/memory.max": "536870912\n" }), 536870912);
   assert.equal(limitOf("0::/pod/etcd\n", { "/pod/memory.max": "1000\n", "/pod/etcd/memory.max": "max\n" }), 1000);
   assert.equal(limitOf("0::/etcd\n", { "/etcd/memory.max": "1000\n", "/etcd/memory.high": "900\n" }), 900);
 });
 
-test("cgroup v1: a container finds its limit at the mount point, whatever its group is called", () => {
+test("with cgroup v1, the memory limit is read at the root of the mount if the cgroup's own path does not exist there", () => {
   assert.equal(limitOf("5:cpu:/x\n4:memory:/docker/abc\n0::/\n", { "/memory/memory.limit_in_bytes": "2000\n" }), 2000);
 });
 

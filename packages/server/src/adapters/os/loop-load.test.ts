@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LoopLoad } from "./loop-load.ts";
 
-test("the event loop is busy while CPU time and run-queue wait take most of its time", () => {
+test("isBusy() is true if the event loop spent most of the last interval working or waiting for a CPU", () => {
   const sums = { nowMs: 0, idleMs: 0, starvedMs: 0 };
   const load = new LoopLoad({ nowMs: () => sums.nowMs, idleMs: () => sums.idleMs, starvedMs: () => sums.starvedMs });
   const isBusyAfter = (passedMs: number, { idleMs = 0, starvedMs = 0 }) => {
@@ -18,7 +18,7 @@ test("the event loop is busy while CPU time and run-queue wait take most of its 
   assert.equal(isBusyAfter(100, { idleMs: 70, starvedMs: 30 }), true);
 });
 
-test("only work time counts if the system does not report run-queue wait", () => {
+test("isBusy() considers only the event loop's working time if the system does not report run-queue wait", () => {
   const isBusy = (idleMs: number) =>
     new LoopLoad({ nowMs: () => 100, idleMs: () => idleMs, starvedMs: () => undefined }).isBusy();
   assert.deepEqual([40, 60].map(isBusy), [true, false]);

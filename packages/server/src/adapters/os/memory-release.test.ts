@@ -6,7 +6,10 @@ import { releaseMemoryByLoad } from "./memory-release.ts";
 
 const mebibyte = 1024 * 1024;
 
-/** Returns a function that runs a process for a second at a size and a share of a core, and returns the collections so far. */
+/**
+ * Returns a function that simulates one second with the given memory use and CPU load (as a fraction of a core). That function
+ * resolves to the number of garbage collections so far.
+ */
 function watchedProcess() {
   const clock = new FakeClock();
   let anonymousBytes = 60 * mebibyte;
@@ -31,7 +34,7 @@ function watchedProcess() {
   };
 }
 
-test("memory is released once after growth, and not while the process is busy", async () => {
+test("one garbage collection runs each time memory use has grown, but not while the process is busy", async () => {
   const collectionsAfter = watchedProcess();
 
   assert.equal(await collectionsAfter({ mebibytes: 67, load: 0 }), 0);

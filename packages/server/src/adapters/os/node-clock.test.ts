@@ -11,7 +11,7 @@ test("monotonic time advances, and wall time matches the system clock", () => {
   assert.ok(Math.abs(clock.wallMs() - Date.now()) < 1000);
 });
 
-test("a timer fires once, and never early", async () => {
+test("a timer with a fractional delay does not fire early", async () => {
   const clock = new NodeClock();
   const startMs = clock.nowMs();
   const elapsedMs = await new Promise<number>((done) => clock.setTimer(2.5, () => done(clock.nowMs() - startMs)));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NodeRandom } from "./node-random.ts";
 
-test("numbers stay under their bound and reach all values", () => {
+test("below() returns every integer from 0 to just under its bound, and no other", () => {
   const random = new NodeRandom();
   const seen = new Set<number>();
   for (let i = 0; i < 1000; i++) seen.add(random.below(7));
@@ -11,7 +11,7 @@ test("numbers stay under their bound and reach all values", () => {
   assert.ok(random.below(2 ** 32) < 2 ** 32);
 });
 
-test("64-bit numbers differ and fill their range", () => {
+test("uint64() returns distinct unsigned 64-bit integers, including some with the high bit set", () => {
   const random = new NodeRandom();
   const drawn = Array.from({ length: 200 }, () => random.uint64());
   assert.equal(new Set(drawn).size, 200);

@@ -23,7 +23,7 @@ for (const path of [join(dir, "notify"), `@etcd-test-${process.pid}`])
     assert.equal(await received(path, tell), "READY=1");
   });
 
-test("nothing is sent without systemd, and an unreachable socket causes a warning", () => {
+test("notifyServiceManager() logs a warning if the notification socket is unreachable, but not if none is configured", () => {
   const said: string[] = [];
   const log: Logger = {
     ...silentLogger,
@@ -35,7 +35,7 @@ test("nothing is sent without systemd, and an unreachable socket causes a warnin
   assert.match(said[0]!, /^failed to notify systemd: Error: cannot send to .*nobody: ENOENT$/);
 });
 
-test("journald gets each line as one message with its priority, and lines that it rejects go to the fallback", async () => {
+test("journald gets each line as one message with its priority, and lines that it rejects go to the fallback output", async () => {
   const elsewhere: string[] = [];
   const otherwise = { write: (text: string) => elsewhere.push(text), end() {} };
   const line = '{"level":"warn","ts":"2026-01-01T00:00:00.000Z","msg":"slow"}';

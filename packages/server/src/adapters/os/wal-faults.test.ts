@@ -1,7 +1,7 @@
 /**
- * Fault injection for the WAL and the snapshot files: a whole member on `NodeDisk` and real files. After every fault, each acknowledged
- * write is there, or the member fails with an error that names the file and the repair. The store is in memory and lags behind the log,
- * so that it hides no loss. `WAL_FAULTS=all` damages every byte instead of a sample.
+ * Injects faults into the WAL and snapshot files of a whole member that runs on `NodeDisk`. After every fault, each acknowledged write
+ * must be readable, or the member must fail with an error that names the file and the repair. The store is in memory and lags behind
+ * the WAL, so that it cannot mask lost entries. `WAL_FAULTS=all` damages every byte instead of a sample.
  */
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -26,7 +26,7 @@ const isExhaustive = process.env["WAL_FAULTS"] === "all";
 const root = mkdtempSync(join(tmpdir(), "etcd-wal-faults-"));
 let files: FaultyFiles;
 let directories = 0;
-/** Fails on the warning about a locked directory: startup waits for the lock forever, so a leaked lock would hang the test. */
+/** A logger that throws on the locked-directory warning. Startup waits for the lock forever, so a leaked lock would hang the test. */
 const log = {
   ...silentLogger,
   warn: (message: string) => assert.doesNotMatch(message, /^waiting for another process/),
@@ -58,7 +58,7 @@ function afterPowerCut(host: Host, random?: SeededRandom): Host {
   return left;
 }
 
-/** Half of the values hold whole sectors of zeros, as a torn record does. */
+/** Returns the value to write for a key. Even keys get whole sectors of zeros, which look like a torn WAL record. */
 function valueFor(key: string): Uint8Array<ArrayBuffer> {
   return Number(key) % 2 === 0 ? new Uint8Array(1100) : text(key.repeat(100));
 }
@@ -120,14 +120,14 @@ for (const [code, syncMode, repair] of [
   ["EIO", "pool", /Check the disk/],
   ["ENOSPC", "direct", /Free disk space/],
 ] as const) {
-  test(`${code} on each write and sync loses no acknowledged write, also with a restart and a power cut after it`, async () => {
+  test(`${code} from any one write or fsync loses no acknowledged write, even if a restart and a power cut follow`, async () => {
     const failed = new Set<string>();
     for (let target = 1; ; target++) {
       const host = newHost();
       let count = 0;
       let operation = "";
       files.hook = (each) => {
-        // The lock file and the data directory itself are not the WAL's.
+        // Fail only operations on WAL and snapshot files, and not those on the lock file or the data directory itself.
         if (!/\/member\/(wal|snap)/.test(each) || ++count !== target) return undefined;
         operation = each;
         return code;
@@ -151,7 +151,7 @@ for (const [code, syncMode, repair] of [
   });
 }
 
-test("a power cut before each write and sync loses no acknowledged write, whichever unsynced sectors survive", async () => {
+test("a power cut before any write or fsync loses no acknowledged write, whichever unsynced sectors survive", async () => {
   const host = newHost();
   const random = new SeededRandom(3);
   const cuts: [string, Host][] = [];
@@ -165,11 +165,11 @@ test("a power cut before each write and sync loses no acknowledged write, whiche
   for (const [operation, left] of cuts) assert.equal(await run(left, { puts: 1 }), undefined, operation);
 });
 
-/** A stopped member with snapshots and several segments, whose store lacks the last writes, as after a kill. */
+/** Returns a stopped member and the names of its WAL and snapshot files. Its store lacks the last writes, as after a crash. */
 async function writtenHost(): Promise<{ host: Host; names: string[] }> {
   const written = newHost();
   const namesIn = (dir: string) => readdirSync(join(written.dataDir, dir)).map((name) => `${dir}/${name}`);
-  // The snapshot file matters only once the first segment is released, and when a segment is cut depends on the disk's speed.
+  // Write until the first WAL segment is purged, because only then is the snapshot file needed. The timing depends on the disk.
   do assert.equal(await run(written, { puts: 12, options: { maxSnapshots: 1 } }), undefined);
   while (namesIn("member/wal").some((name) => name.startsWith("member/wal/0000000000000000-")));
   const store = written.store.copy();
@@ -177,7 +177,7 @@ async function writtenHost(): Promise<{ host: Host; names: string[] }> {
   return { host: { ...written, store }, names: [...namesIn("member/wal"), ...namesIn("member/snap")] };
 }
 
-/** Yields the damaged versions of a file; undefined is a missing file. */
+/** A function that yields corrupted versions of a file, where undefined stands for a deleted file. */
 type Damage = (bytes: Buffer, random: SeededRandom) => Iterable<Buffer | undefined>;
 
 function* positions(bytes: Buffer, { random, count }: { random: SeededRandom; count: number }): Iterable<number> {

@@ -22,7 +22,7 @@ test("the young generation may grow only while it is collected at least twice pe
   assert.equal(isAllowedAfter(1, 10), true);
 });
 
-test("V8 grows the young generation only while that is allowed", () => {
+test("V8's young generation stays small after allowYoungGrowth(false), and grows after allowYoungGrowth(true)", () => {
   const program = `
     import { getHeapSpaceStatistics } from "node:v8";
     import { NodeMemory } from ${JSON.stringify(new URL("node-memory.js", import.meta.url))};

@@ -17,7 +17,7 @@ test("compression round-trips any data, and its output is never larger than its 
   );
 });
 
-test("redundant data is stored compressed", () => {
+test("compress() shrinks repetitive data to less than a tenth of its size", () => {
   assert.ok(compress(text).length < text.length / 10);
 });
 

@@ -4,7 +4,7 @@ import { readConnectionSettings } from "./connection-settings.ts";
 
 const env = { HOME: "/nonexistent", PGUSER: "fallback" };
 
-test("a URL is read as libpq reads it", () => {
+test("readConnectionSettings() parses a PostgreSQL URL as libpq does", () => {
   const locations = {
     "postgresql://u:p@h/d": "postgres://u@h:5432/d",
     "postgres://h": "postgres://fallback@h:5432/fallback",
@@ -18,13 +18,13 @@ test("a URL is read as libpq reads it", () => {
   assert.equal(readConnectionSettings("postgres://u:a@b:c?d#e+%2F@h/d", env).given.password, "a@b:c?d#e+/");
 });
 
-test("the URL takes precedence over the environment", () => {
+test("a setting in the PostgreSQL URL overrides its PG* environment variable", () => {
   const variables = { ...env, PGHOST: "other", PGPORT: "7", PGSSLMODE: "require" };
   const { location, sslMode } = readConnectionSettings("postgres://h/d?sslmode=disable", variables);
   assert.deepEqual([location, sslMode], ["postgres://fallback@h:7/d", "disable"]);
 });
 
-test("an invalid URL gets an error that names the fault and not the password", () => {
+test("the error for an invalid PostgreSQL URL names the problem, and does not contain the password", () => {
   const faults = {
     "mysql://u:secret@h/d": /must have the form/,
     "host=h password=secret": /must have the form/,

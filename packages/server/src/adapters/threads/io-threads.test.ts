@@ -24,7 +24,7 @@ const clock = new NodeClock();
 const log = silentLogger;
 const mebibyte = 1024 * 1024;
 
-/** Declares a test for each way to start threads. */
+/** Declares the test once for each way of starting an I/O thread in `threadStarts`. */
 function testBoth(name: string, run: (context: TestContext, start: StartThread) => Promise<void>): void {
   for (const { where, start } of threadStarts) test(`${name} (${where})`, (context) => run(context, start));
 }
@@ -37,7 +37,7 @@ class ClockWithoutTimers extends NodeClock {
 }
 
 testBoth(
-  "a handler gets the metadata, peer and deadline of its call, and can reply, reply in place or fail",
+  "a handler gets the metadata, peer and deadline of its call, and can respond with reply(), replyWith() or fail()",
   async (context, start) => {
     const { seen, dial, next, grpc } = await serve(context, start);
     const { call } = await dial();
@@ -86,7 +86,7 @@ testBoth(
   },
 );
 
-testBoth("a response in pieces has backpressure, and its writer may reuse its memory", async (context, start) => {
+testBoth("replyInPieces() applies backpressure, and its caller may reuse the buffer", async (context, start) => {
   const { seen, dial, next } = await serve(context, start);
   const result = (await dial()).call();
   const piece = new Uint8Array(100_000);
@@ -205,7 +205,7 @@ testBoth(
   },
 );
 
-testBoth("HTTP/1.1 and HTTP/2 requests get streamed responses, also after a half-close", async (context, start) => {
+testBoth("HTTP/1.1 and HTTP/2 requests get streamed responses, even after a half-close", async (context, start) => {
   const { port, limit } = await serve(context, start);
   const body = "x".repeat(mebibyte);
   const socket = connectTcp(port, "127.0.0.1");
@@ -238,7 +238,7 @@ testBoth(
     const { seen, dial, next, port, limit } = await serve(context, start, {
       tls: new TlsMaterial({ config, clock: filesClock, log }),
     });
-    /** Resolves with the caller that an HTTP/1.1 handler sees, or undefined if the connection is refused. */
+    /** Resolves with the client's common name as an HTTP/1.1 handler sees it, or undefined if the connection is refused. */
     const callerOf = async (identity: ConnectionOptions) => {
       const socket = connectTls({ port, host: "127.0.0.1", ca: ca.cert, ...identity });
       await once(socket, "secureConnect");
@@ -273,7 +273,7 @@ test("startup waits for a thread that is still loading, but not for one that has
 });
 
 testBoth(
-  "a small message is never a view of Node's pool, which a queue would then keep alive",
+  "a small request message is never a view of Node's Buffer pool, so that queueing it does not retain the whole pool",
   async (context, start) => {
     const { seen, dial, next } = await serve(context, start);
     const client = await dial();
@@ -289,7 +289,7 @@ testBoth(
   },
 );
 
-test("the heap metrics include the heap that a thread reports, until it ends", async (context) => {
+test("the heap metrics include an I/O thread's heap for as long as the thread runs", async (context) => {
   const { handles, threads } = await serve(context, startHere);
   const metrics = new PromMetrics({ process: true });
   const tebibyte = 2 ** 40;

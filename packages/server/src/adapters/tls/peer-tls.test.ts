@@ -1,4 +1,4 @@
-/** Peer TLS over real sockets: which connections are rejected, by which side, and that neither side hangs. */
+/** Tests peer TLS over real sockets: which connections are rejected, which side rejects them, and that neither side hangs. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
@@ -51,7 +51,7 @@ async function issue(name: string, { commonName = name, from = authority, ...mor
 
 const revoke = async (serials: readonly string[]) => save("crl.der", await authority.revoke(serials));
 
-/** Mutual TLS with a certificate that was issued under this name. */
+/** Returns a mutual TLS configuration that uses the files that `issue(name)` wrote. */
 function mutual(name: string, more: Partial<PeerTlsConfig> = {}): PeerTlsConfig {
   return {
     ...plainTls,
@@ -67,7 +67,7 @@ function mutual(name: string, more: Partial<PeerTlsConfig> = {}): PeerTlsConfig 
 
 const answer: LinkResponse = { status: 200, headers: {}, body: new Uint8Array(0) };
 
-/** A member's listener and connector; `undefined`: without TLS. */
+/** Opens a member's peer listener and connector. They use no TLS if `config` is undefined. */
 async function member(config: PeerTlsConfig | undefined) {
   const told: LogFields[] = [];
   const log = { ...silentLogger, warn: (_message: string, fields: LogFields = {}) => void told.push(fields) };
@@ -89,7 +89,7 @@ async function member(config: PeerTlsConfig | undefined) {
 type Member = Awaited<ReturnType<typeof member>>;
 const request = { method: "GET", path: "/version", headers: {}, body: new Uint8Array(0), timeoutMs: 10_000 } as const;
 
-/** The status or error that one member gets from another, for a request and for a stream. */
+/** Sends a request and opens a stream from one member to another, and returns the HTTP status or error message of each. */
 async function asks(from: Member, to: Pick<Member, "address">, scheme = "https"): Promise<[string, string]> {
   const url = `${scheme}://${to.address}`;
   const reason = (error: Error) => error.message;
@@ -123,7 +123,7 @@ test("members with certificates from one CA connect, and a scheme mismatch fails
   assert.equal(one.told.length, 1, "a member without TLS is told of once");
   assert.equal(one.told[0]!["error"], "tls: first record does not look like a TLS handshake");
   for (const reason of await asks(one, plain)) assert.match(reason, /^tls: |ECONNRESET|disconnected before/);
-  // Even with the right scheme, a member without certificates is rejected and does not trust the server.
+  // Even with the right scheme, a member without TLS settings cannot connect, because it does not trust the server's CA.
   for (const reason of await asks(plain, one)) assert.equal(reason, unknown);
 });
 
@@ -171,7 +171,7 @@ test("an expired certificate is rejected in both directions, and its replacement
   assert.deepEqual(await asks(good, late), reached);
 });
 
-test("a member with a revoked certificate is rejected, on outgoing connections too", async () => {
+test("a peer with a revoked certificate is rejected on both incoming and outgoing connections", async () => {
   await issue("kept", { serial: "31" });
   await issue("gone", { serial: "32" });
   const crlFile = await revoke(["99"]);
@@ -180,7 +180,7 @@ test("a member with a revoked certificate is rejected, on outgoing connections t
   assert.deepEqual([await asks(gone, kept), await asks(kept, gone)], [reached, reached]);
   await revoke(["99", "32"]);
   kept.materialClock.advance(1_000);
-  // Existing connections stay open; a stream opens a new one.
+  // Check only the stream, which opens a new connection. The request reuses an existing one, which stays open.
   assert.match((await asks(gone, kept))[1], cutOff);
   assert.equal((await asks(kept, gone))[1], "transport: certificate serial 32 revoked");
 });
@@ -200,7 +200,7 @@ test("allowed common names and host names also apply to outgoing connections, as
   assert.deepEqual([await asks(one, two), await asks(two, one)], [reached, reached]);
 });
 
-test("members with self-signed certificates connect to each other, but not to a member that verifies", async () => {
+test("members with self-signed certificates connect to each other, but not to a member that verifies certificates against a CA", async () => {
   const own = { certFile: "", keyFile: "", trustedCaFile: "", clientCertAuth: false, autoTls: true };
   await issue("strict");
   const one = await member(mutual("own1", own));

@@ -13,7 +13,7 @@ function open() {
   return { clock, said, reject };
 }
 
-test("repeated rejections of one source are logged once, and their count after a minute", () => {
+test("repeated rejections of one source for one reason are logged once per minute, with the number of suppressed ones", () => {
   const { clock, said, reject } = open();
   for (let i = 0; i < 100; i++) reject("10.0.0.1");
   reject("10.0.0.2");

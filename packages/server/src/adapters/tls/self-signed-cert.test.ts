@@ -35,7 +35,7 @@ test("the certificate names the hosts, has the requested validity, and only its 
   assert.equal(readKeyPair({ certFile, keyFile }).chain.length, 1);
 });
 
-test("validity is capped at the year 9999", async () => {
+test("the validity of a self-signed certificate ends in the year 9999 at the latest", async () => {
   for (const years of [8000, Number.MAX_SAFE_INTEGER]) {
     const { certificate } = await open(`years-${years}`, years).make();
     assert.equal(certificate.validTo, "Dec 31 23:59:59 9999 GMT");
@@ -53,7 +53,7 @@ test("later starts reuse the certificate until its last day, and then generate a
   assert.ok(Date.parse(next.validTo) > clock.wallMs() + 700 * dayMs);
 });
 
-test("partial files left by a crash do not prevent startup", async () => {
+test("a new certificate is generated if a crash left the certificate file or the key file empty", async () => {
   const { make } = open("torn");
   const { certFile, keyFile, certificate } = await make();
   for (const file of [certFile, keyFile]) {

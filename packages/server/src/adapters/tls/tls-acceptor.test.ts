@@ -53,7 +53,7 @@ async function enter(port: number, options: ConnectionOptions = {}): Promise<Gre
 const said = async (port: number, options?: ConnectionOptions) => (await enter(port, options)).said;
 const turn = () => new Promise((done) => setImmediate(done));
 
-test("a connection is admitted after its handshake, over HTTP/2 where that is offered", async () => {
+test("a connection is accepted after its handshake, and ALPN selects HTTP/2 whenever the client offers it", async () => {
   const { port, acceptor, admitted, clock } = await start(plain);
   assert.equal(await said(port, { ALPNProtocols: ["h2"] }), "hello");
   assert.equal(await said(port, { ALPNProtocols: ["http/1.1", "h2"] }), "hello");
@@ -103,7 +103,7 @@ test("a client cannot renegotiate to present another certificate", async () => {
   assert.equal(admitted.length, 1);
 });
 
-test("with client certificates required, clients of the CA are accepted and identified by name", async () => {
+test("with client certificates required, a client with a certificate from the trusted CA is accepted and identified by its CN", async () => {
   const { port, admitted } = await start(mutual);
   assert.equal(await said(port, alice), "hello");
   assert.deepEqual(admitted.map(commonNameOf), ["alice"]);
@@ -194,7 +194,7 @@ test("the source address of a client without a certificate is not checked", asyn
   assert.equal(await said(port), "hello");
 });
 
-test("a DNS lookup that times out closes the connection", async () => {
+test("a connection is closed if the DNS lookup that checks its address against its certificate times out", async () => {
   let onAsked = () => {};
   const started = new Promise<void>((done) => {
     onAsked = done;
@@ -219,7 +219,7 @@ function replaceVerifyError(t: TestContext, replacement: () => unknown): void {
     Object.getPrototypeOf((socket as unknown as { _handle: object })._handle),
     "verifyError",
     function (this: object) {
-      // Node's own client calls it too.
+      // Node's TLS client also calls `verifyError`, so use the replacement only for server sockets.
       const owner = Object.getOwnPropertySymbols(this).find(({ description }) => description === "owner_symbol");
       const isServer = (this as Record<symbol, { _tlsOptions: { isServer: boolean } }>)[owner!]!._tlsOptions.isServer;
       return isServer ? replacement() : null;
@@ -232,7 +232,7 @@ const missing = () => {
   throw new TypeError("verifyError is not a function");
 };
 
-test("a listener that requires client certificates does not start unless they can be verified", async (t) => {
+test("a listener that requires client certificates does not start if Node's internal verifyError() is missing or broken", async (t) => {
   for (const broken of [() => null, () => undefined, () => 0, missing]) {
     replaceVerifyError(t, broken);
     await assert.rejects(start(mutual), /cannot verify client certificates on Node/);
@@ -241,7 +241,7 @@ test("a listener that requires client certificates does not start unless they ca
   }
 });
 
-test("a verification that throws rejects the connection", async (t) => {
+test("a connection is rejected if the address check or the certificate verification throws", async (t) => {
   const lookup = await start(mutual, { checkAddress: () => Promise.reject(new Error("resolver failed")) });
   assert.notEqual(await said(lookup.port, alice), "hello");
   const { port, admitted } = await start(mutual);

@@ -1,4 +1,4 @@
-/** TLS material as clients see it: trust, revocation, protocol versions and file reloading. */
+/** Tests a listener's TLS configuration by connecting real clients to it: trust, revocation, protocol versions and file reloading. */
 import "reflect-metadata";
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -36,7 +36,7 @@ function save(name: string, content: string | Uint8Array): string {
   return join(dir, name);
 }
 
-/** Returns a config with the original files. `trusted` is the CA that must have issued client certificates. */
+/** Rewrites the server's certificate and key files, and returns a config for them. `trusted` is the content of its trusted CA file. */
 function configOf(overrides: Partial<TlsConfig> = {}, trusted?: string): TlsConfig {
   const certFile = save("server.pem", server.cert);
   const keyFile = save("server.key", server.key);
@@ -148,7 +148,7 @@ test("without a CA file the system's CAs are trusted, as in Go", async (t) => {
   assert.deepEqual([await said(port, alice), await said(port, await root.issue("CN=eve"))], ["hello", ""]);
 });
 
-test("only the serial numbers of a revocation list matter, not its issuer or age", async () => {
+test("a revocation list rejects the serial numbers that it lists, even if it is outdated or was issued by another CA", async () => {
   const other = await Authority.create("CN=other");
   const bob = await issuing.issue("CN=bob", { serial: "0c" });
   const lists = [
@@ -217,7 +217,7 @@ test("missing, truncated or invalid files leave the previous ones in use, and ar
   for (const reason of reasons) assert.match(reason, /^failed to reload certificates; keeping the previous ones: /);
 });
 
-test("files are checked once a second, not for every connection", async () => {
+test("refresh() checks the certificate files for changes at most once per second", async () => {
   const { material, clock } = await start(configOf());
   save("server.pem", `${server.cert}\n`);
   assert.equal(material.refresh(), false);
@@ -261,7 +261,7 @@ test("TLS versions and cipher suites are as configured, with Go's defaults", asy
   assert.equal(await protocol({}, old("ECDHE-ECDSA-AES128-SHA256")), "refused");
 });
 
-test("the configured certificate is used, otherwise a self-signed one if requested, otherwise none", async () => {
+test("a listener uses the configured certificate if there is one, else a self-signed one if autoTls is set, else no TLS", async () => {
   const subject = async (overrides: Partial<TlsConfig>) => {
     const { port } = await start(configOf(overrides));
     return (await enter(port, { rejectUnauthorized: false })).socket.getPeerX509Certificate()?.subject;
@@ -281,11 +281,11 @@ test("a self-signed certificate is renewed at run time before it expires", async
   clock.advance(363 * dayMs);
   assert.equal(await serial(), first);
   clock.advance(1.5 * dayMs);
-  // The first connection triggers the reload.
+  // A connection triggers the renewal, which completes in the background, so connect until the serial number changes.
   while ((await serial()) === first) clock.advance(1000);
 });
 
-test("a member's client certificate is checked at startup, as in etcd", async () => {
+test("startup fails if a member's client certificate has no key file or a key that does not match, as in etcd", async () => {
   const open = (overrides: Partial<TlsConfig>) =>
     openTlsMaterial({ config: configOf(overrides), hosts: [], clock: new FakeClock(), log: silentLogger });
   const clientCertFile = save("alice.pem", alice.cert);

@@ -23,13 +23,13 @@ for (const one of witnessStoreContract) {
   });
 }
 
-test("a folder that does not exist is not created", async (t) => {
+test("swap() fails if the witness folder does not exist, and does not create it", async (t) => {
   const root = join(scratch(t), "unmounted");
   await assert.rejects((await open(root)).swap("a/b", first), /the folder does not exist/);
   assert.equal(existsSync(root), false);
 });
 
-test("a folder inside the data directory is refused", async () => {
+test("openWitnessStore() rejects a witness folder inside the data directory", async () => {
   await assert.rejects(openWitnessStore("file:///data/w", { ownDirs: ["/data"] }), /outside the data directory/);
   (await openWitnessStore("file:///data-witness", { ownDirs: ["/data"] })).close();
 });
@@ -60,7 +60,7 @@ async function hungFolder(t: TestContext): Promise<string> {
   return root;
 }
 
-test("calls that hang time out, and block neither another folder nor the same path after a remount", async (t) => {
+test("reads of a hung witness folder time out, and block neither another folder nor the same path after a remount", async (t) => {
   const root = await hungFolder(t);
   const hung = await open(root, 1_000);
   await Promise.all(Array.from({ length: 40 }, () => assert.rejects(hung.read("a"), /no response within 1 s/)));

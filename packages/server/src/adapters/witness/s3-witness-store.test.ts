@@ -1,4 +1,4 @@
-/** Rate limits, dropped connections and rotated keys, against a mock bucket on loopback. `npm run suite -- witness` uses real S3 servers. */
+/** Tests rate limits, dropped connections and rotated access keys on a mock bucket. `npm run suite -- witness` uses real S3 servers. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -29,7 +29,7 @@ class Bucket {
     const stored = this.#objects.get(name);
     if (method === "GET") return stored === undefined ? failure(404, "NoSuchKey") : { status: 200, ...stored };
 
-    // Timers may fire a millisecond early.
+    // The limit is 990 ms rather than 1,000 ms, because the client's timers may fire slightly early.
     if (stored !== undefined && performance.now() - stored.atMs < 990) {
       this.throttledCount++;
       return failure(429, "TooManyRequests");
@@ -95,7 +95,7 @@ test("a client writes an object at most once per second, and waits if another cl
   assert.ok(bucket.throttledCount <= 1);
 });
 
-test("a bucket that allows one write per second to an object passes the probe", async (t) => {
+test("a bucket that allows one write per second to an object passes probeStore()", async (t) => {
   const { open } = await setUp(t);
   await probeStore({ store: await open(), random: new SeededRandom(1), witnessId: 1n, clusterId: 2n, memberId: 3n });
 });
@@ -109,7 +109,7 @@ test("a read succeeds after rejected writes whose connections the server drops",
   assert.equal(await store.read("a"), undefined);
 });
 
-test("an open witness and an open archive use a rotated key without a failed operation", async (t) => {
+test("an open witness store and an open archive switch to a rotated AWS access key without a failed operation", async (t) => {
   const { bucket, rotateKey, url, open } = await setUp(t);
   const witness = await open();
   const archive = await openArchive({ url });

@@ -31,7 +31,7 @@ function follow(t: TestContext, store: WatchFixture, fromRevision = 0) {
   return { next, told, news, gone, hasBegun, streams };
 }
 
-test("the first change is sent at once, and those shortly after it in one batch", async (t) => {
+test("a change stream sends the first change at once, and batches the changes that follow shortly after it", async (t) => {
   const store = new WatchFixture();
   const { told, news, gone } = follow(t, store);
   const first = told();

@@ -12,7 +12,7 @@ test("an outdated member report is not shown as replication lag, and no member's
   const leader = cluster.leader!.member!;
   const [member, other] = cluster.hosts.filter((host) => host !== cluster.leader).map((host) => host.member!);
   const otherId = formatId(other!.memberId);
-  /** Returns index and lag of the leader and of the other follower, as the first follower shows them. */
+  /** Returns the Raft index and lag that `member`'s dashboard shows for the leader and for `other`, given their reports. */
   const shown = (ofLeader: Partial<MemberReport>, ofOther: Partial<MemberReport>) => {
     const { members } = clusterReport({
       member: member!,

@@ -8,7 +8,7 @@ import { ClusterWatch } from "./cluster-watch.ts";
 import { dashboardSection, reportOf } from "./member-report.ts";
 import { ReportCollector } from "./report-collector.ts";
 
-/** Returns a member's cluster watch. The other members respond at once, except a hung one, which never does. */
+/** Creates a ClusterWatch on `host`. The other members respond at once, except those in `frozen`, which never respond. */
 function watchOn(cluster: FakeCluster, host: ClusterHost) {
   const member = host.member!;
   const frozen = new Set<ClusterHost>();
@@ -28,7 +28,7 @@ function watchOn(cluster: FakeCluster, host: ClusterHost) {
     clusterId: member.clusterId,
   });
   const watch = new ClusterWatch({ member, clock, isSilent: (id) => reports.isSilent(id) });
-  /** Polls once a second, as the page does. */
+  /** Polls the other members once, as the dashboard page does every second, and returns the cluster report. */
   const look = async () => {
     await cluster.finish(reports.refresh(member.membership.members.filter(({ id }) => id !== member.memberId)));
     watch.look();
@@ -107,7 +107,7 @@ test("alarms are reported when they are raised and cleared", async () => {
   );
 });
 
-test("a malformed report is ignored", async () => {
+test("requestSection() returns no value if a member's dashboard report is malformed", async () => {
   for (const text of ["", "null", "{}", '{"version":"3.7.1"}', "404 page not found"]) {
     const body = new TextEncoder().encode(text);
     const send = async ({ path }: { path: string }) => ({

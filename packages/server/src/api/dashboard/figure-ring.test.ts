@@ -27,7 +27,7 @@ test("FigureRing keeps the most recent steps, and fills skipped steps with the n
   );
 });
 
-test("an empty ring has no steps", () => {
+test("a new FigureRing starts and ends at its `begin` step, and returns no samples", () => {
   const ring = new FigureRing({ steps: 7, figures: 1, begin: 5 });
   assert.deepEqual([ring.first, ring.end, ring.from(5, 0)], [5, 5, []]);
 });

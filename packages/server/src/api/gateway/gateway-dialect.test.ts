@@ -88,7 +88,7 @@ test("the gateway's JSON parser accepts the same input as JSON.parse()", () => {
   );
 });
 
-test("parsing uses no recursion, and a too deeply nested transaction fails with too many operations", () => {
+test("deeply nested JSON fails with tooManyOps or `exceeded max depth` instead of overflowing the stack", () => {
   const deep = `${'{"success":[{"request_txn":'.repeat(3000)}{}${"}]}".repeat(3000)}`;
   assert.throws(() => messageFromRaw(TxnRequest, loneRawValue(deep)), { code: "tooManyOps" });
   assert.throws(() => messageFromRaw(RangeRequest, loneRawValue("[".repeat(10_001))), /'\[' exceeded max depth$/);

@@ -6,7 +6,7 @@ import { type HttpRequest, type HttpResponse, silentLogger } from "../../ports/i
 import { registerV3 } from "../v3/index.ts";
 import { createGateway, type GatewayParts, gatewayOf34 } from "./index.ts";
 
-/** A single member with fake ports, behind the gateway. */
+/** Starts a single member on fake I/O, and returns helpers that send requests to its JSON gateway. */
 async function fixture(parts: Pick<GatewayParts, "dialect"> = {}) {
   const host = new FakeHost();
   const member = await host.start();
@@ -63,7 +63,7 @@ test("gateway calls are reported to the metrics observer with their gRPC method 
   assert.deepEqual(ended, ["/etcdserverpb.KV/Put 0", "/etcdserverpb.KV/Put 5"]);
 });
 
-test("errors carry the API's text and code, and HTTP's status", async () => {
+test("a gateway error response has the gRPC message and code in its body, and the matching HTTP status", async () => {
   const { json } = await fixture();
   assert.deepEqual(await json("/v3/kv/put", { key: "YQ==", lease: "777" }), {
     status: 404,
@@ -188,7 +188,7 @@ test("a stream serves the requests before the first malformed one, and returns 4
   assert.equal((await post("/v3/lease/keepalive", "x")).status, 400);
 });
 
-test("the gateway of 3.4 has that release's paths, messages and codes", async () => {
+test("the gateway in the 3.4 dialect serves only the paths of etcd 3.4, and returns its error messages and codes", async () => {
   const { gateway, json, post } = await fixture({ dialect: gatewayOf34 });
   for (const path of ["/v3/auth/status", "/v3/maintenance/downgrade", "/v3beta/maintenance/hashkv"])
     assert.equal(gateway({ method: "POST", path } as HttpRequest), undefined);

@@ -29,7 +29,7 @@ test("JsonTranscoder produces the same JSON as encoding the whole response, howe
     const bytes = TxnResponse.encode(message);
     const transcoder = new JsonTranscoder(TxnResponse as MessageType<unknown>, { sizeBytes: bytes.length, form });
     const pieces: Uint8Array[] = [];
-    // Single bytes at the start split tags and lengths.
+    // Push the first 200 bytes one at a time, so that protobuf tags and lengths are split across pushes.
     for (let at = 0; at < bytes.length; at += at < 200 ? 1 : step)
       pieces.push(transcoder.push(bytes.subarray(at, at + (at < 200 ? 1 : step))));
     const text = (all: Uint8Array[]) => new TextDecoder().decode(joined(all));

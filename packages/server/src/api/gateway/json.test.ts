@@ -41,12 +41,12 @@ test("every API message round-trips through JSON, with bytes in either encoding"
   }
 });
 
-test("a string of digits after a NUL character stays a string, and a long integer stays a number", () => {
+test("a 19-digit JSON number keeps its precision, and a string of a NUL character and 19 digits is not mistaken for one", () => {
   const { key, lease } = read(PutRequest, '{"key":"\\u00001234567890123456789","lease":1234567890123456789}', "utf8");
   assert.deepEqual([key, lease], [bytes(`\0${"1234567890123456789"}`), 1234567890123456789n]);
 });
 
-test("messages are written as etcd's gateway writes them", () => {
+test("a response is encoded as in etcd's gateway: snake_case names, 64-bit integers as strings, and no default values", () => {
   const response = RangeResponse.create({
     header: { clusterId: 2n ** 64n - 1n, memberId: 0n, revision: 7, raftTerm: 2 },
     kvs: [{ key: bytes("a"), value: bytes("<b>"), createRevision: 5, modRevision: 7, version: 2, lease: -1n }],
@@ -72,22 +72,22 @@ const accepted: readonly [name: string, text: string, message: PutRequest][] = [
   ["names in camelCase", '{"key":"YQ==","prevKv":true}', PutRequest.create({ key: bytes("a"), prevKv: true })],
   ["names as in .proto files", '{"key":"YQ==","prev_kv":true}', PutRequest.create({ key: bytes("a"), prevKv: true })],
   [
-    "ids as numbers, to the last digit",
+    "a 64-bit ID as a JSON number, which keeps every digit",
     '{"lease":7587862094572349192}',
     PutRequest.create({ lease: 7587862094572349192n }),
   ],
-  ["ids as texts", '{"lease":"-9223372036854775808"}', PutRequest.create({ lease: -(2n ** 63n) })],
+  ["a 64-bit ID as a JSON string", '{"lease":"-9223372036854775808"}', PutRequest.create({ lease: -(2n ** 63n) })],
   [
-    "digits inside texts",
+    "a base64 key that decodes to a long run of digits",
     '{"key":"MTIzNDU2Nzg5MDEyMzQ1Njc4OTA="}',
     PutRequest.create({ key: bytes("12345678901234567890") }),
   ],
   ["base64 without padding", '{"key":"YQ"}', PutRequest.create({ key: bytes("a") })],
-  ["the other alphabet of base64", '{"key":"-_8="}', PutRequest.create({ key: Uint8Array.of(0xfb, 0xff) })],
-  ["null for nothing", '{"key":null}', PutRequest.create()],
-  ["integers in any way that JSON writes them", '{"lease":"1.2e1"}', PutRequest.create({ lease: 12n })],
-  ["fields of later releases", '{"future":[{"a":"\\"}"}]}', PutRequest.create()],
-  ["space around", ' \n{ "key" : "YQ==" }\r\n', PutRequest.create({ key: bytes("a") })],
+  ["bytes in URL-safe base64", '{"key":"-_8="}', PutRequest.create({ key: Uint8Array.of(0xfb, 0xff) })],
+  ["null for an unset field", '{"key":null}', PutRequest.create()],
+  ["an integer in exponent notation", '{"lease":"1.2e1"}', PutRequest.create({ lease: 12n })],
+  ["unknown fields", '{"future":[{"a":"\\"}"}]}', PutRequest.create()],
+  ["whitespace around JSON tokens", ' \n{ "key" : "YQ==" }\r\n', PutRequest.create({ key: bytes("a") })],
 ];
 
 for (const [name, text, message] of accepted) {

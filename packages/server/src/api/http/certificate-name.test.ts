@@ -4,18 +4,18 @@ import { certificateName } from "./certificate-name.ts";
 
 const id = "spiffe://example.org/ns/prod/sa/Web_1.a";
 
-test("a SPIFFE ID takes the place of the common name only if that is turned on", () => {
+test("certificateName() returns a certificate's SPIFFE ID instead of its common name only if SPIFFE IDs are enabled", () => {
   assert.equal(certificateName({ commonName: "root", uris: [id] }), "root");
   assert.equal(certificateName({ commonName: "root", uris: [id] }, true), id);
   assert.equal(certificateName({ commonName: "", uris: [id] }, true), id);
 });
 
-test("a certificate without a SPIFFE ID keeps its common name, unless that looks like an ID", () => {
+test("without a SPIFFE ID, certificateName() returns the common name, or an empty name if the common name looks like a SPIFFE ID", () => {
   assert.equal(certificateName({ commonName: "root", uris: ["urn:uuid:1"] }, true), "root");
   assert.equal(certificateName({ commonName: id }, true), "");
 });
 
-test("several URIs or a malformed ID give an empty user name, even if the certificate has a common name", () => {
+test("several URI SANs or a malformed SPIFFE ID give an empty user name, even if the certificate has a common name", () => {
   const paths = [
     "",
     "/",

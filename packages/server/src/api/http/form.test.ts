@@ -78,7 +78,7 @@ const cleaned = [
 for (const [path, expected] of cleaned)
   test(`cleanUrlPath(${path}) is ${expected}`, () => assert.equal(cleanUrlPath(path), expected));
 
-test("decodePath() inverts escapePath(), and returns nothing for an invalid escape", () => {
+test("decodePath() inverts escapePath(), and returns undefined for an invalid escape", () => {
   fc.assert(fc.property(fc.string({ unit: "grapheme" }), (text) => assert.equal(decodePath(escapePath(text)), text)));
   assert.equal(decodePath("/a%2"), undefined);
   assert.equal(escapePath("/a b$&+,/:;=@!?"), "/a%20b$&+,/:;=@%21%3F");
@@ -91,7 +91,7 @@ function secondsOf(call: () => unknown): number {
   return (performance.now() - start) / 1000;
 }
 
-test("parseMediaType() is not slow on a header that consists of spaces", () => {
+test("parseMediaType() takes less than 2 seconds for a header with 250,000 spaces", () => {
   assert.ok(secondsOf(() => parseMediaType(`a/b;${" ".repeat(250_000)}x`)) < 2);
 });
 

@@ -15,7 +15,7 @@ const sets = [
 ] as const;
 
 for (const [dialect, expected] of sets) {
-  test(`a second set responds in the format of ${dialect}`, async () => {
+  test(`overwriting a key returns the old and new value in the response format of etcd ${dialect}`, async () => {
     const { ask } = serveDialect(dialect);
     await ask("PUT /v2/keys/a", { form: "value=1" });
     assert.equal(await textOf(await ask("PUT /v2/keys/a", { form: "value=2" })), expected);
@@ -79,7 +79,7 @@ for (const dialect of ["0.3", "0.4"] as const) {
   });
 }
 
-test("0.2 names the root in the error for a write to it, but not in the error for a delete", async () => {
+test("in the 0.2 dialect, error 102 has / as its cause for a PUT to the root, and no cause for a DELETE", async () => {
   const { ask } = serveDialect("0.2");
   const causeOf = async (line: string, form = "value=1") => {
     const response = JSON.parse(await textOf(await ask(line, { form }))) as { errorCode: number; cause?: string };
@@ -104,7 +104,7 @@ test("0.4 lists, shows and removes machines at /v2/admin/machines on its peer po
   assert.equal(member.peek("/1/_etcd/machines/m0"), undefined);
 });
 
-test("the body of a redirect to the leader contains no markup from the client", async () => {
+test("the body of a redirect to the leader does not echo HTML from the request's URL", async () => {
   const { ask, member } = serveDialect("0.4");
   const leader = { id: 7n, name: "m1", peerUrls: ["http://p:2"], clientUrls: ["http://c:2"] };
   const own = member.members();
@@ -114,7 +114,7 @@ test("the body of a redirect to the leader contains no markup from the client", 
   assert.equal(page.includes("<script>"), false);
 });
 
-test("a request for the cluster's configuration does not count as a client read", async () => {
+test("GET /v2/admin/config does not count as a read in the store's statistics", async () => {
   const { peer, member } = serveDialect("0.4");
   const before = member.storeStats();
   assert.equal((await askHandler(peer, "GET /v2/admin/config")).status, 200);

@@ -82,7 +82,7 @@ test("the next candidate becomes leader when the current leader resigns", async 
   assert.equal(await textOf(await ask("GET /mod/v2/leader/c")), "two");
 });
 
-test("a lock index cannot address a key outside the lock", async () => {
+test("path traversal in the index parameter cannot change or delete a key outside the lock's dir", async () => {
   const { ask, member } = serveDialect("0.3");
   await ask("PUT /v2/keys/secret", { form: "value=x" });
   await ask("POST /mod/v2/lock/l", { form: "ttl=100&value=a" });
@@ -111,7 +111,7 @@ test("a client that disconnects as the lock is released does not acquire it", as
   assert.equal(member.peek("/1/_etcd/mod/lock/l")?.nodes?.length, 0);
 });
 
-test("a lock whose last renewal failed is not reported as held", async () => {
+test("acquiring a lock fails with error 300 if the final renewal of its TTL times out", async () => {
   const { ask, member } = serveDialect("0.3");
   const propose = member.propose.bind(member);
   member.propose = (request) => (request.method === "PUT" ? Promise.reject(etcdError("timeout")) : propose(request));

@@ -44,7 +44,7 @@ test("a machine that joined but has not started is listed under the name from it
   assert.equal(await textOf(await askHandler(peer, "GET /v2/admin/machines/m1")), `${machine}\n`);
 });
 
-test("a full cluster rejects joins", async () => {
+test("a cluster that has reached its activeSize rejects a join with error 103", async () => {
   const { member, join } = joining();
   member.members = () =>
     [1, 2, 3].map((i) => ({ id: BigInt(i), name: `n${i}`, peerUrls: [`http://n${i}:1`], clientUrls: [] }));
@@ -77,7 +77,7 @@ for (const [what, fields, status, text] of refused) {
   });
 }
 
-test("a machine that reports a lost disk replaces its old membership with a new one", async () => {
+test("a join request removes the machine's old member only if its `replaces` field names that member", async () => {
   const { member, join } = joining();
   const old = { id: 5n, name: "m1", peerUrls: ["http://r:1"], clientUrls: ["http://r:2"] };
   const members = member.members();
@@ -160,7 +160,7 @@ test("MachineMonitor restarts every removal delay after a leader change, and is 
   keeper.stop();
 });
 
-test("a standby redirects all clients to the leader, and reports when there is none", async () => {
+test("a standby redirects a request to the leader, and returns error 402 if it knows no leader", async () => {
   let leader: string | undefined;
   const handler = createStandbyHandler({ cors: [], leaderUrl: () => leader });
   const lost = await askHandler(handler, "GET /v2/keys/a");

@@ -28,7 +28,7 @@ test("anyFormValues() returns the named fields of a multipart body, ignores file
   assert.deepEqual(Object.fromEntries(values), { a: "query", v: "one\r\ntwo" });
 });
 
-test("a multipart body without field names is not slow to parse", () => {
+test("a multipart body with 8,000 Content-Disposition headers without a name is parsed in less than 2 seconds", () => {
   const start = performance.now();
   assert.equal(anyFormValues(request([`${"content-disposition: form-data;".repeat(8_000)}\r\n\r\nx`])).size, 1);
   assert.ok(performance.now() - start < 2_000);

@@ -91,7 +91,7 @@ const legacyRights = [
 ] as const;
 
 for (const { dialect, line } of legacyRights) {
-  test(`${line} is refused to a guest by a listener of ${dialect} too`, async () => {
+  test(`${line} is denied to a guest in the ${dialect} dialect when authentication is enabled`, async () => {
     const { ask } = withAuth(dialect);
     const { status } = await ask(line);
     assert.equal(status, dialect === "0.2" ? 400 : 401);
@@ -116,7 +116,7 @@ test("a previously accepted password is rejected after it is changed", async () 
   assert.equal(await read(), 401);
 });
 
-test("a guest with permission for one key has no access below it", async () => {
+test("a guest with permission for only a dir itself cannot read or delete it recursively", async () => {
   const { ask, member } = withAuth("3.4");
   const permissions = { kv: { read: ["/d"], write: ["/d"] } };
   const guest = JSON.stringify({ role: "guest", permissions });
@@ -129,7 +129,7 @@ test("a guest with permission for one key has no access below it", async () => {
 });
 
 for (const line of ["GET /v2/keys/pub/k?wait=true&waitIndex=1", "POST /v1/watch/pub/k?index=1"])
-  test(`${line} of 0.2 does not show a guest keys that merely share a prefix`, async () => {
+  test(`in the 0.2 dialect, ${line} does not reveal /pub/k-secret to a guest who may read only /pub/k`, async () => {
     const { ask, member } = withAuth("0.2");
     const guest = JSON.stringify({ role: "guest", permissions: { kv: { read: ["/pub/k"], write: [] } } });
     member.store.apply(Request.create({ method: "PUT", path: "/2/roles/guest", val: guest }));

@@ -21,7 +21,7 @@ test("a key is set, read and deleted in the format of 3.4", async () => {
   assert.equal(await textOf(missing), '{"errorCode":100,"message":"Key not found","cause":"/a","index":5}\n');
 });
 
-test("a watch sends its headers at once, one event, and ends", async () => {
+test("a v2 watch sends its headers immediately, and ends after the first event", async () => {
   const { ask, member } = serveDialect("3.4");
   const watch = await ask("GET /v2/keys/a?wait=true");
   assert.equal(watch.headers["X-Etcd-Index"], "3");
@@ -78,7 +78,7 @@ test("an unexpected exception in the member is rethrown, not converted into a re
   await assert.rejects(ask("PUT /v2/keys/a", { form: "value=x" }), TypeError);
 });
 
-test("extremely deep or long paths are rejected on every API", async () => {
+test("the v1, v2, lock and leader APIs reject an extremely deep or long key path with status 400", async () => {
   const deep = "/x".repeat(5000);
   assert.equal((await serveDialect("3.4").ask(`PUT /v2/keys${deep}`)).status, 400);
   assert.equal((await serveDialect("0.4").ask(`PUT /v2/keys${deep}`)).status, 400);

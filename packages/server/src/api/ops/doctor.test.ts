@@ -1,4 +1,4 @@
-/** The diagnosis and the readiness of complete members, whose disks hang or whose `--join` would fail. */
+/** Tests the doctor's diagnosis and the readiness check on fake clusters whose disks hang, or whose members could not rejoin. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
@@ -8,7 +8,7 @@ import { type ClusterHost, FakeCluster } from "../../features/testing/index.ts";
 import { replaceTextFile } from "../../ports/index.ts";
 import { createOpsMember } from "./index.ts";
 
-/** These checks read the configuration of a server, which a member on fakes lacks. */
+/** Doctor checks that the tests skip, because they read a server configuration, which the members of a FakeCluster lack. */
 const skipped = ["backup", "certificates", "settings"];
 
 async function doctor(cluster: FakeCluster, hosts = cluster.hosts) {
@@ -30,7 +30,7 @@ async function idle(cluster: FakeCluster, durationMs: number): Promise<void> {
   await cluster.until(() => cluster.clock.nowMs() >= endMs);
 }
 
-test("an idle cluster is ready and ok, and the diagnosis changes no revision", async () => {
+test("every member of an idle cluster is ready, and the doctor reports ok without changing the revision", async () => {
   const cluster = await FakeCluster.start(3);
   await idle(cluster, 10_000);
 
@@ -39,7 +39,7 @@ test("an idle cluster is ready and ok, and the diagnosis changes no revision", a
   assert.deepEqual([status, failuresTolerated, cluster.leader!.member!.store.currentRevision], ["ok", 1, 1]);
 });
 
-test("stalled disks in an idle cluster are detected from any endpoint, and no further failure is tolerated", async () => {
+test("the doctor detects stalled disks in an idle cluster from any endpoint, and reports that it tolerates no further failure", async () => {
   for (const stuck of [[0], [1], [2], [0, 1], [0, 2], [1, 2]])
     for (const asked of [0, 1, 2]) {
       const cluster = await FakeCluster.start(3);
@@ -53,7 +53,7 @@ test("stalled disks in an idle cluster are detected from any endpoint, and no fu
 });
 
 for (const size of [1, 3])
-  test(`no member of ${size} is ready while a write cannot commit, and all are ready once it commits`, async () => {
+  test(`in a cluster of ${size}, no member is ready while a write cannot commit, and all are ready once it commits`, async () => {
     const cluster = await FakeCluster.start(size);
     await idle(cluster, 1_000);
     const leader = cluster.leader!;

@@ -15,7 +15,7 @@ test("grpc_server_handled_total is exported as 0 for a method's status codes bef
   assert.equal(metrics.value("grpc_server_handling_seconds", put), undefined);
 });
 
-test("calls are counted by outcome; a code gRPC does not know counts as Unknown", () => {
+test("gRPC calls are counted by status code, and an undefined code is counted as Unknown", () => {
   const metrics = new RecordedMetrics();
   const calls = createGrpcMethodMetrics(metrics, { ...options, extensive: true });
   calls.started.inc();
@@ -31,7 +31,7 @@ test("calls are counted by outcome; a code gRPC does not know counts as Unknown"
   assert.equal(metrics.value("grpc_server_handling_seconds", put), 3);
 });
 
-test("versions are labels of constant gauges, and a new cluster version replaces the old one", () => {
+test("each version is exported as a label of a gauge with value 1, and a new cluster version sets the old one's gauge to 0", () => {
   const metrics = new RecordedMetrics();
   declareVersionMetrics(metrics, {
     serverVersion: "3.7.1",

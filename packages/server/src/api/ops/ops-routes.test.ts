@@ -89,7 +89,7 @@ test("/health reports why it fails, in etcd's wording", async () => {
   });
 });
 
-test("/health can exclude alarms, and can check only this member", async () => {
+test("/health ignores the alarms named in ?exclude, and uses a serializable read with ?serializable=true", async () => {
   const alarms = () => ["NOSPACE"];
   await expect("/health?exclude=NOSPACE", {
     status: 200,
@@ -119,7 +119,7 @@ test("/health requests increment the success and failure counters", async () => 
   assert.equal(metrics.value("etcd_server_health_success"), 1);
 });
 
-test("the 3.4 dialect responds like etcd 3.4", async () => {
+test("the 3.4 dialect serves /health and /version in the format of etcd 3.4, and has no /livez", async () => {
   const given = { compat: "3.4" } as const;
   await expect("/health", { status: 200, body: '{"health":"true"}', given });
   await expect("/health", {
@@ -136,7 +136,7 @@ test("the 3.4 dialect responds like etcd 3.4", async () => {
   await expect("/livez", { status: 404, body: "404 page not found\n", given });
 });
 
-test("/version reports undecided versions as etcd does", async () => {
+test("/version reports the cluster and storage versions, or not_decided and unknown until the cluster version is set", async () => {
   await expect("/version", {
     status: 200,
     body: '{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}',
@@ -201,7 +201,7 @@ test("health checks are counted by kind, name and outcome", async () => {
   assert.equal(metrics.value("etcd_server_healthcheck", labels), 0);
 });
 
-test("routes accept only GET where etcd does, and /metrics accepts every method", async () => {
+test("/health, /version, /debug/vars, /livez and /readyz accept only GET, and /metrics also accepts POST", async () => {
   for (const path of ["/health", "/version", "/debug/vars", "/livez", "/readyz/non_learner"])
     for (const method of ["POST", "HEAD", "PUT"]) {
       const response = await get(path, {}, { method });
@@ -225,12 +225,12 @@ test("/debug/vars has the format of Go's expvar", async () => {
   });
 });
 
-test("other paths get Go's 404 response", async () => {
+test("an unknown path gets Go's 404 response", async () => {
   for (const path of ["/", "/nope", "/health/", "/v2/keys", "/config/local/log"])
     await expect(path, { status: 404, body: "404 page not found\n" });
 });
 
-test("3.4 changes the log level by HTTP", async () => {
+test("in the 3.4 dialect, PUT /config/local/log sets the log level, and returns 400 for an invalid body or level", async () => {
   const put = async (body: string) => {
     const { handler, levels } = start({ compat: "3.4" });
     const response = await handler(requestOf("/config/local/log", { method: "PUT", body }));
@@ -243,7 +243,7 @@ test("3.4 changes the log level by HTTP", async () => {
   assert.deepEqual(await put("null"), [400, '{"message":"Invalid json body"}', []]);
 });
 
-test("a metrics listener serves metrics and health, nothing else", async () => {
+test("a metrics listener serves /metrics, /health and /readyz, but not /version or /debug/vars", async () => {
   const { onMetricsUrl } = start();
   for (const [path, status] of [
     ["/metrics", 200],
@@ -262,7 +262,7 @@ function headersOf({ headers, commonHeaders }: HttpResponse): Readonly<Record<st
 const ok: HttpResponse = { status: 200, headers: { "Content-Type": "x" }, body: "ok" };
 const open = { hostWhitelist: ["*"], cors: ["*"], refusesCommonNames: () => false };
 
-test("CORS headers are open by default, otherwise only for listed origins", async () => {
+test("CORS allows every origin by default, and only the listed origins if --cors lists some", async () => {
   const ask = async (cors: string[], headers: Record<string, string>) =>
     headersOf(await withAccessControl(() => ok, { ...open, cors })(requestOf("/", { headers })));
   assert.deepEqual(await ask(["*"], {}), {
@@ -282,7 +282,7 @@ test("OPTIONS is handled before any route handler runs", async () => {
   assert.deepEqual((await handler(requestOf("/v3/kv/put", { method: "OPTIONS" }))).body, "");
 });
 
-test("the host whitelist applies to requests without TLS", async () => {
+test("a request without TLS is rejected with 421 if its Host is not in the whitelist, and a TLS request is not checked", async () => {
   const refusedHosts: string[] = [];
   const handler = withAccessControl(() => ok, {
     ...open,

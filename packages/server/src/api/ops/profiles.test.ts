@@ -14,7 +14,7 @@ function fixture(take: Profiler["take"] = () => Promise.resolve("{}")) {
   };
 }
 
-test("a profile runs for the requested time, and has a file name that tools recognize", async () => {
+test("a profile runs for the requested or default number of seconds, and a CPU profile is downloaded as profile.cpuprofile", async () => {
   const taken: string[] = [];
   const get = fixture((kind, { seconds }) => {
     taken.push(`${kind} ${seconds}`);
@@ -45,7 +45,7 @@ test("a profile request is refused while another profile is in progress", async 
   assert.equal(response?.status, 503);
 });
 
-test("the index lists the available profiles, and other paths are not handled", async () => {
+test("the pprof route serves an index and the command line, rejects POST, and does not handle paths outside /debug/pprof", async () => {
   const get = fixture();
   assert.match(String((await get("/debug/pprof/"))?.body), /\/debug\/pprof\/heap\?seconds=10/);
   assert.equal((await get("/debug/pprof/cmdline"))?.body, "etcd\0--name\0a");

@@ -10,7 +10,7 @@ const pages = [
 ] as const;
 
 for (const [status, body, expected] of pages)
-  test(`2.3 reports ${body.trim()} in its own format`, async () => {
+  test(`the 2.3 dialect converts the /health response ${body.trim()} to the format of etcd 2.3`, async () => {
     const handler = asPagesOf23(() => ({ status, headers: {}, body }));
     const response = await handler({ path: "/health" } as HttpRequest);
     assert.deepEqual([response.status, response.body], [status, expected]);

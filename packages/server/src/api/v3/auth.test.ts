@@ -10,7 +10,7 @@ import { ApiMember, type ApiMemberOptions, type Identity, plainPasswords } from 
 const { Auth, Cluster, KV, Lease, Watch } = services;
 const { READWRITE } = authpb.PermissionType;
 
-/** A member with authentication enabled and the users `root` and `u`; `u` may read and write `a`. */
+/** Starts a member with authentication enabled and the users `root` and `u`; `u` may read and write `a`. */
 async function fixture(options: ApiMemberOptions = {}) {
   const api = await ApiMember.start(options);
   for (const name of ["root", "u"]) await api.ask(Auth.UserAdd, { name, password: `password of ${name}` });
@@ -34,7 +34,7 @@ async function fixture(options: ApiMemberOptions = {}) {
   return { api, logIn, root, asRoot, refusal };
 }
 
-test("a token is invalidated by a new password, by deleting its user and by disabling auth, but not by other changes", async () => {
+test("a token is invalidated by a new password or by deleting its user, but not by role changes, and is ignored once auth is off", async () => {
   const { logIn, asRoot, refusal } = await fixture();
   const first = await logIn("u");
   await asRoot(Auth.RoleAdd, { name: "another" });
@@ -154,7 +154,7 @@ test("a password is not hashed for a caller who may not set it", async () => {
   assert.equal(hashed, before);
 });
 
-test("a short password is set with a warning, one too long for the hash is refused", async () => {
+test("a short password is accepted with a warning, and one of more than 72 bytes is rejected", async () => {
   const warnings: string[] = [];
   const log = { debug() {}, info() {}, warn: (message: string) => void warnings.push(message), error() {} };
   const api = await ApiMember.start({ log });
@@ -197,7 +197,7 @@ test("an expired lease is revoked, regardless of who may write its keys", async 
   assert.equal((await asRoot(KV.Range, { key: text("secret") })).count, 0);
 });
 
-test("signed tokens identify their users until they expire or the users change", async () => {
+test("a signed token is verified only once, and is rejected if it is forged, has expired, or has another auth revision", async () => {
   const verified: string[] = [];
   const tokens = new Map<string, VerifiedToken>();
   const signer: TokenSigner = {
@@ -242,7 +242,7 @@ function watchOf(key: string) {
   return { ...request, progressNotify: false, prevKv: false, fragment: false };
 }
 
-test("users, roles and the enabled state survive a restart, and tokens do not", async () => {
+test("after a restart, authentication is still enabled and users and roles still exist, but earlier tokens are invalid", async () => {
   const { api, root } = await fixture();
   await api.settled(api.member.stop());
   const again = await ApiMember.start({ host: api.host });

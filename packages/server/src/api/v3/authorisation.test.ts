@@ -12,7 +12,7 @@ import {
 } from "./testing/access-table.ts";
 import { ApiMember } from "./testing/api-member.ts";
 
-/** Returns a call's outcome as the table has it. */
+/** Makes a call with `token`, and returns its outcome in the notation of the access table, where "+" means allowed. */
 async function verdict(api: ApiMember, { method, request }: AccessCase, token: string | undefined): Promise<string> {
   try {
     if (method.kind === "unary") await api.ask(method, request as object, { token });
@@ -52,7 +52,7 @@ test("every method of the API is in the access table", () => {
   );
 });
 
-test("a method without a rule needs the role root", () => {
+test("an unknown method, Snapshot and Downgrade all require the root role", () => {
   assert.equal(methodRulesOf("/etcdserverpb.KV/Later").permission, "root");
   for (const { path } of [services.Maintenance.Snapshot, services.Maintenance.Downgrade]) {
     assert.equal(methodRulesOf(path).permission, "root");

@@ -40,7 +40,7 @@ function fixture() {
     { unary: (path, handler) => void unary.set(path, handler), stream: (path, run) => void streams.set(path, run) },
     { member, callers, log: silentLogger },
   );
-  /** Makes a unary call; returns its outcome. */
+  /** Makes a unary call, and returns "handled" if it reached its handler, or else the error message. */
   const ask = (path: string, { metadata = Metadata.empty, message = noBytes } = {}) => {
     const seen: string[] = [];
     gate.unary(path, () => void seen.push("handled"));
@@ -87,7 +87,7 @@ test("a learner serves serializable ranges, Status and Snapshot, and rejects eve
   assert.deepEqual(open(Watch.Watch.path).seen, [refused]);
 });
 
-test("a call that needs a leader is refused while there is none, others are not", () => {
+test("without a leader, a call with hasleader=true metadata is rejected, and a call without it is handled", () => {
   const { member, ask, open } = fixture();
   member.leaderId = 0n;
   assert.equal(ask(KV.Range.path, { metadata: required }), "etcdserver: no leader");
@@ -116,7 +116,7 @@ test("a call that requires a leader waits for the election in progress", () => {
   assert.equal(askWhileElecting(0n), "etcdserver: no leader");
 });
 
-test("streams that require a leader end when there is none, and others continue", () => {
+test("when the leader is lost, streams with hasleader=true metadata end, and other streams continue", () => {
   const { open, missing, gate } = fixture();
   const needing = open(Watch.Watch.path, required);
   const patient = open(Watch.Watch.path);
@@ -139,7 +139,7 @@ test("a stream is no longer tracked after either side ends it", () => {
   assert.deepEqual(ended.seen, ["handled", "ended"]);
 });
 
-test("a stopping member ends long-lived streams, and lets the others finish", () => {
+test("endStreams() ends Watch and LeaseKeepAlive streams, and lets Snapshot and RangeStream finish", () => {
   const { open, gate } = fixture();
   const lasting = [Watch.Watch, Lease.LeaseKeepAlive].map(({ path }) => open(path));
   const finite = [Maintenance.Snapshot, KV.RangeStream].map(({ path }) => open(path));
@@ -148,7 +148,7 @@ test("a stopping member ends long-lived streams, and lets the others finish", ()
   for (const { seen } of finite) assert.deepEqual(seen, ["handled"]);
 });
 
-test("admission checks run before the handler, and observers see refusals", () => {
+test("a call that fails an admission check does not reach its handler, and is reported to the admission observers", () => {
   const { member, ask, open } = fixture();
   const seen: string[] = [];
   member.admission.addCheck(({ kind }) => (kind === "read" ? undefined : { code: 8, message: `no ${kind}` }));

@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimpleCallerTokens } from "./caller-tokens.ts";
 
-/** A member at index 10 that knows the token `abcdefghijklmnop.7` of user `u`, and a function that makes it catch up. */
+/**
+ * Returns the tokens of a fake member at applied index 10, which knows the token `abcdefghijklmnop.7` of user `u`. Calling a function
+ * in `reads` completes one of the member's linearizable reads.
+ */
 function fixture({ hasEtcd34 = false } = {}) {
   const known = new Map([["abcdefghijklmnop.7", "u"]]);
   const reads: (() => void)[] = [];
@@ -39,7 +42,7 @@ test("a token with an index far in the future is rejected after one linearizable
   assert.equal(tokens.requesterOf("bbbbbbbbbbbbbbbb.999999999999999"), undefined);
 });
 
-test("tokens carry the index that etcd 3.4 expects if the cluster has such members", async () => {
+test("if the cluster has etcd 3.4 members, a token is issued with its index plus one, as they expect, and is still accepted", async () => {
   assert.equal(await fixture().tokens.issue("u", "abcdefghijklmnop.7"), "abcdefghijklmnop.7");
   const { tokens } = fixture({ hasEtcd34: true });
   assert.equal(await tokens.issue("u", "abcdefghijklmnop.7"), "abcdefghijklmnop.8");

@@ -12,7 +12,7 @@ const { Health } = services;
 const { SERVING, NOT_SERVING, SERVICE_UNKNOWN } = healthpb.ServingStatus;
 const asked = (service: string) => healthpb.HealthCheckRequest.create({ service });
 
-/** The service alone: it needs no member. */
+/** Registers the Health service without a member, and returns an in-process client for it. */
 function start(isolation: Parameters<typeof healthHandlers>[0] = { isActive: false, onEnd: () => () => {} }) {
   const handlers = { unary: new Map(), stream: new Map() };
   const gate = {
@@ -30,7 +30,7 @@ function start(isolation: Parameters<typeof healthHandlers>[0] = { isActive: fal
   return { calls, caller, leaving };
 }
 
-test("Check and List report the whole server as serving, and know no other service", async () => {
+test("Check and List report the whole server as serving, and Check fails for any named service", async () => {
   const { calls, caller } = start();
   assert.deepEqual(await calls.call(Health.Check, asked(""), caller), { status: SERVING });
   await assert.rejects(calls.call(Health.Check, asked("etcdserverpb.KV"), caller), /unknown service/);
@@ -42,7 +42,7 @@ for (const [service, status] of [
   ["", SERVING],
   ["other", SERVICE_UNKNOWN],
 ] as const)
-  test(`Watch reports on ${JSON.stringify(service)} once, and stays open`, async () => {
+  test(`Health.Watch sends the status of the service ${JSON.stringify(service)} once, and stays open`, async () => {
     const { calls, caller, leaving } = start();
     const stream = calls.open(Health.Watch, caller);
     stream.send(asked(service));

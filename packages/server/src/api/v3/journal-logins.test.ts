@@ -1,4 +1,4 @@
-/** Logins on journal servers on fakes: what the tables contain, and where and for how long a token works. */
+/** Tests logins on servers that share a fake journal: what its tables contain, and on which servers and for how long a token works. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { services } from "@etcd-ts/proto";
@@ -57,7 +57,7 @@ test("a token works on every server, and the journal's tables hold only its hash
   assert.equal(userOf(second, `${digest}.${index}`), undefined);
 });
 
-test("while a server of 0.3.0 is live, tokens are stored unhashed so that it can read them", async () => {
+test("while a server of etcd-ts 0.3.0 is running, tokens are stored unhashed so that it can read them", async () => {
   const { cluster, second, pass, logIn, userOf, tables } = await fixture();
   const info = JSON.stringify({ name: "old", version: "3.7.1", extensions: [], appliedIndex: 0 });
   cluster.journal.tables.servers.push({ id: 5n, session: 5n, info, expiresMs: cluster.clock.nowMs() + 2_000 });
@@ -70,7 +70,7 @@ test("while a server of 0.3.0 is live, tokens are stored unhashed so that it can
   assert.deepEqual([userOf(second, plain), userOf(second, hashed)], ["root", "root"]);
 });
 
-test("a new server accepts no token of a login from before its start", async () => {
+test("a newly added server accepts only tokens that were issued after it started", async () => {
   const { start, pass, logIn, userOf } = await fixture();
   const before = await logIn();
   const added = await start("c");
@@ -83,7 +83,7 @@ for (const [outageMs, user] of [
   [ttlMs / 2, "root"],
   [ttlMs + 1_000, undefined],
 ] as const) {
-  test(`a login that a server applies ${outageMs} ms late expires no later than on the others`, async () => {
+  test(`a token expires no later on a server that applies its login ${outageMs} ms late than on the other servers`, async () => {
     const { cluster, first, second, pass, logIn, userOf } = await fixture();
     const { clock } = cluster.hosts[1]!;
     clock.pause();

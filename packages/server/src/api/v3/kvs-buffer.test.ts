@@ -6,7 +6,7 @@ import { KvsBuffer, KvsMemory } from "./kvs-buffer.ts";
 
 const mebibyte = 1024 * 1024;
 
-test("a buffer encodes the kvs field across any chunk boundaries, and releases all its memory", () => {
+test("KvsBuffer encodes the kvs field for records of any size, and releases all its memory when it is drained", () => {
   const memory = new KvsMemory();
   const { freeBytes } = memory;
   const size = fc.oneof(fc.nat(300), fc.integer({ min: 131_060, max: 131_075 }), fc.nat(400_000));
@@ -25,7 +25,7 @@ test("a buffer encodes the kvs field across any chunk boundaries, and releases a
   );
 });
 
-test("over the shared budget a large buffer only counts bytes, and a small one still stores them", () => {
+test("once the shared memory budget is used up, a large KvsBuffer only counts its bytes, but a small one still stores them", () => {
   const memory = new KvsMemory(8 * mebibyte);
   const first = new KvsBuffer(memory);
   const second = new KvsBuffer(memory);

@@ -22,7 +22,7 @@ import { registerV3 } from "./register-v3.ts";
 
 const { Lock, Election, Lease, KV } = services;
 
-/** A single member on fakes, with an in-process client for its API. */
+/** Starts a single member on fake I/O, and returns an in-process client for its API. */
 async function fixture() {
   const host = new FakeHost();
   const member = await host.start();
@@ -111,7 +111,7 @@ test("cancelling a second call with the holder's lease does not release the lock
   assert.deepEqual(await keys(), ["job/1"]);
 });
 
-test("a waiter whose lease ends gets an error", async () => {
+test("a waiting Lock call fails with mutexSessionExpired if its lease is revoked before the lock is released", async () => {
   const { host, ask, settle, grant, lock } = await fixture();
   await grant(1n);
   await grant(2n);
@@ -123,7 +123,7 @@ test("a waiter whose lease ends gets an error", async () => {
   await assert.rejects(settle(second), (error: EtcdError) => error.code === "mutexSessionExpired");
 });
 
-test("observers receive each leader and each value in order", async () => {
+test("Observe sends each new leader's value and each proclaimed value, in order", async () => {
   const { host, calls, caller, ask, settle, grant } = await fixture();
   await grant(1n);
   await grant(2n);
@@ -150,7 +150,7 @@ test("observers receive each leader and each value in order", async () => {
   await assert.rejects(settle(watching), { message: "context canceled" });
 });
 
-/** Ways in which a waiter with lease 2 loses its place, while lease 1 holds. */
+/** Ways in which a waiter with lease 2 loses its place in the queue, while lease 1 holds the lock. */
 const losses: Record<string, (parts: Awaited<ReturnType<typeof fixture>>) => Promise<unknown>> = {
   "lease is revoked": ({ ask }) => ask(Lease.LeaseRevoke, LeaseRevokeRequest.create({ id: 2n })),
   "key is deleted": ({ ask }) => ask(KV.DeleteRange, DeleteRangeRequest.create({ key: text("job/2") })),

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { FairScheduler } from "../../features/limits/index.ts";
 import { type LongRead, LongReads } from "./long-reads.ts";
 
-/** A scheduler whose event loop iterations the test runs explicitly, and a log of what its reads did. */
+/** Returns a LongReads whose event loop turns run only in `pass`, and the array `seen`, in which reads record their steps. */
 function fixture() {
   const turns: (() => void)[] = [];
   const reads = new LongReads((run) => void turns.push(run));
@@ -15,7 +15,7 @@ function fixture() {
   return { reads, seen, start, pass };
 }
 
-test("reads get one slice per turn each, in request order", () => {
+test("concurrent long reads take turns, one time slice each, in the order of their requests", () => {
   const { seen, start, pass } = fixture();
   function* read(name: string): LongRead {
     for (let slice = 1; slice <= 2; slice++) {
@@ -105,7 +105,7 @@ test("a read blocked by backpressure resumes on drain, and ignores drain events 
   assert.deepEqual(seen, ["first", "second"]);
 });
 
-test("a read that throws fails, and frees its slot", () => {
+test("a long read that throws reports the error to its callback, and frees its concurrency slot", () => {
   const { reads, seen, start, pass } = fixture();
   function* read(): LongRead {
     yield reads.transactions;
@@ -117,7 +117,7 @@ test("a read that throws fails, and frees its slot", () => {
   assert.equal(reads.transactions.hasRoom, true);
 });
 
-test("a connection that holds every slot does not lock out another one", () => {
+test("a connection whose long reads hold every concurrency slot does not block a read from another connection", () => {
   const { reads, seen, pass } = fixture();
   function* read(name: string): LongRead {
     yield reads.transactions;

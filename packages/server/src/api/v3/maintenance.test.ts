@@ -18,7 +18,7 @@ import { registerV3 } from "./register-v3.ts";
 
 const { Maintenance, KV } = services;
 
-/** A single member on fakes that reports the given version, with an in-process client for its API. */
+/** Starts a single member on fake I/O that reports the given version, and returns an in-process client for its API. */
 async function fixture(version: string) {
   const host = new FakeHost();
   const member = await host.start({ version });
@@ -41,7 +41,7 @@ async function fixture(version: string) {
   return { host, member, ask };
 }
 
-test("an Alarm response has a header in 3.7 but not in 3.4, whose alarm text in Status ends with a space", async () => {
+test("unlike in 3.7, an Alarm response in 3.4 has no header, and the alarm's text in Status ends with a space", async () => {
   for (const [version, hasHeader, end] of [
     ["3.7.1", true, ""],
     ["3.4.23", false, " "],
@@ -68,7 +68,7 @@ test("Status includes storageVersion and downgradeInfo in 3.7, but not in 3.4", 
   }
 });
 
-test("the compacted revision itself can be hashed, except on a 3.4 member", async () => {
+test("HashKV accepts the compaction revision itself in 3.7, but fails with compacted in 3.4", async () => {
   for (const version of ["3.7.1", "3.4.23"]) {
     const { host, member, ask } = await fixture(version);
     for (const key of ["a", "b"]) await put(host, member, key);
@@ -77,7 +77,7 @@ test("the compacted revision itself can be hashed, except on a 3.4 member", asyn
     if (version === "3.4.23") await assert.rejects(hash(2), { code: "compacted" });
     else assert.equal((await hash(2)).hashRevision, 2);
     await assert.rejects(hash(1), { code: "compacted" });
-    // The field was added after 3.4.
+    // The `hashRevision` field was added after etcd 3.4.
     assert.equal((await hash(0)).hashRevision, version === "3.4.23" ? 0 : 3);
   }
 });

@@ -1,4 +1,4 @@
-/** The v3 API of a member on fakes whose memory use the test sets. */
+/** Tests the v3 API under memory pressure, on a member whose reported memory use the tests control. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type MethodInfo, services, WatchCreateRequest } from "@etcd-ts/proto";
@@ -31,7 +31,7 @@ async function fixture() {
     request: Partial<Request>,
     signal?: AbortSignal,
   ) => calls.call(method, method.request.create(request), callerOf(signal));
-  /** Resolves with the cancel reason of a new watch; empty if it was created. */
+  /** Creates a watch, and rejects with its cancel reason if the member refuses it. */
   const watch = async () => {
     const stream = calls.open(Watch.Watch, callerOf());
     stream.send(Watch.Watch.request.create({ createRequest: WatchCreateRequest.create({ key }) }));

@@ -35,7 +35,7 @@ function openStore(backend: MemoryBackend): MvccStore {
   return MvccStore.open({ backend, clock: new FakeClock(), log: silentLogger, metrics: new RecordedMetrics() });
 }
 
-/** A store with the Range and RangeStream handlers; `run` drives a call to completion. */
+/** Returns a store that holds `values`, and a function `run` that drives a Range or RangeStream call on it to completion. */
 function fixture(values: readonly Uint8Array[], given?: MvccStore) {
   const backend = new MemoryBackend({ disk: new MemoryDisk() });
   const store = given ?? openStore(backend);
@@ -104,8 +104,8 @@ const stores = [
   { name: "few keys", values: [bytes("a"), bytes(""), bytes("c")] },
   { name: "many keys", values: Array.from({ length: 5000 }, (_, i) => bytes(`value ${i}`)) },
   { name: "large values", values: Array.from({ length: 40 }, (_, i) => new Uint8Array(100_000 + i).fill(i)) },
-  { name: "more than a buffer holds", values: Array.from({ length: 18 }, (_, i) => new Uint8Array(1e6).fill(i)) },
-  { name: "one that is larger than any buffer", values: [new Uint8Array(5_000_000).fill(7), bytes("b")] },
+  { name: "values that together exceed a KvsBuffer", values: Array.from({ length: 18 }, (_, i) => new Uint8Array(1e6).fill(i)) },
+  { name: "a single value that exceeds a KvsBuffer", values: [new Uint8Array(5_000_000).fill(7), bytes("b")] },
 ];
 const requests: readonly Partial<RangeRequest>[] = [
   {},
@@ -150,7 +150,7 @@ test("a 2 MB range reads each record from the backend once per request, and is s
   assert.deepEqual(reads, [500, 500, 0]);
 });
 
-test("RangeStream refuses the orders and filters that etcd's does", () => {
+test("RangeStream rejects custom sort orders and revision filters, as in Go etcd", () => {
   const { run } = fixture([bytes("a")]);
   const refusals: readonly [Partial<RangeRequest>, RegExp][] = [
     [{ sortOrder: SortOrder.DESCEND }, /^RangeStream does not support custom sort orders$/],

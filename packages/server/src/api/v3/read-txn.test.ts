@@ -13,7 +13,7 @@ const everything = RequestOp.create({
   requestRange: RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), serializable: true }),
 });
 
-/** A member with the given number of keys, and Txn calls that record their outcome. */
+/** Creates a store with `keys` keys. `call` starts a Txn that reads all of them eight times, and `run` runs the pending turns. */
 function fixture(keys: number) {
   const backend = new MemoryBackend({ disk: new MemoryDisk() });
   const store = MvccStore.open({

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { AuthStatusRequest, services } from "@etcd-ts/proto";
 import { ApiMember } from "./testing/api-member.ts";
 
-test("a 3.4 member serves newer methods only in-process", async () => {
+test("a 3.4 member does not register the gRPC methods that were added after 3.4, but still serves them to in-process callers", async () => {
   const [old, young] = await Promise.all(["3.4.23", "3.7.1"].map((version) => ApiMember.start({ version })));
   const missing = [...young!.paths].filter((path) => !old!.paths.has(path));
   assert.deepEqual(missing.sort(), [

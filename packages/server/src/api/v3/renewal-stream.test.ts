@@ -52,7 +52,7 @@ test("responses keep the order of the requests, whichever renewal finishes first
   assert.deepEqual(seen, ["1 for 10 s", "2 for 20 s"]);
 });
 
-test("a renewal that fails ends the call with its error, and nothing comes after it", async () => {
+test("a renewal that fails ends the call with its error, and no later response is sent", async () => {
   const { seen, stream, settled } = fixture();
   stream.onRequest({ id: 1n });
   stream.onRequest({ id: 2n });
@@ -63,7 +63,7 @@ test("a renewal that fails ends the call with its error, and nothing comes after
   assert.match(seen[0]!, /no leader/);
 });
 
-test("a disconnected caller gets no response", async () => {
+test("no keepalive response is sent for a renewal that completes after the call was cancelled", async () => {
   const { seen, stream, settled } = fixture();
   stream.onRequest({ id: 1n });
   stream.onCancel();
@@ -71,7 +71,7 @@ test("a disconnected caller gets no response", async () => {
   assert.deepEqual(seen, []);
 });
 
-test("backpressure applies while too many renewals or responses are pending", async () => {
+test("a keepalive stream stops reading requests while renewalsMax renewals are pending, or while its send buffer is full", async () => {
   const { flow, stream, settled } = fixture();
   for (let id = 1; id < renewalsMax; id++) stream.onRequest({ id: BigInt(id) });
   assert.equal(flow.paused, false);

@@ -14,7 +14,7 @@ import type { V3Router } from "./unary.ts";
 const bytes = (text: string) => new TextEncoder().encode(text);
 const request = new Uint8Array(0);
 
-/** A client that reads one message per `take`, on a connection that buffers two. */
+/** A fake client that reads only when `take` is called. Its connection signals backpressure once two messages are buffered. */
 class SlowClient {
   readonly taken: SnapshotResponse[] = [];
   readonly waiting: Uint8Array[] = [];
@@ -52,7 +52,7 @@ class SlowClient {
   }
 }
 
-/** A member with a store, and the method on it; `settle` runs all the work that can be done. */
+/** Registers the Snapshot handler on a fake member. `begin` starts a download, and `settle` runs pending work until none is left. */
 function fixture(clusterVersion: string, log: Logger = silentLogger) {
   const backend = new MemoryBackend();
   const turns: (() => void)[] = [];
@@ -83,7 +83,7 @@ function fixture(clusterVersion: string, log: Logger = silentLogger) {
   return { backend, begin, settle, views };
 }
 
-/** Makes a client read all messages, one at a time. */
+/** Makes a client read messages until its call has ended. */
 async function takeAll(client: SlowClient, settle: () => Promise<void>): Promise<void> {
   for (await settle(); client.status === undefined || client.waiting.length > 0; await settle()) client.take();
 }
@@ -117,7 +117,7 @@ test("snapshot responses have no storage version if the cluster version is below
   assert.deepEqual([...new Set(client.taken.map(({ version }) => version))], [""]);
 });
 
-test("nothing is read ahead of a stalled client, and a long value arrives intact", async () => {
+test("a snapshot download pauses while its client does not read, and a 1 MB value arrives intact", async () => {
   const { backend, begin, settle } = fixture("3.7.0");
   const long = new Uint8Array(1_000_000).fill(7);
   backend.put(buckets.key, bytes("long"), long);
@@ -130,7 +130,7 @@ test("nothing is read ahead of a stalled client, and a long value arrives intact
   assert.ok(file.includes(Buffer.from(long)));
 });
 
-test("a client that cancels at any point leaks no view, and frees its slot", async () => {
+test("a snapshot download that is cancelled at any point closes its backend view, and does not block later downloads", async () => {
   const { backend, begin, settle, views } = fixture("3.7.0");
   backend.put(buckets.key, bytes("long"), new Uint8Array(1_000_000));
   for (let messages = 0; messages < 12; messages++) {

@@ -27,7 +27,7 @@ function filledStore(): MvccStore {
   return store;
 }
 
-test("a response whose ranges are read after later writes equals the one built during the transaction", () => {
+test("a Txn response whose ranges are deferred until after later writes equals the response that is built immediately", () => {
   let deferredCount = 0;
   const property = fc.property(request, (txn) => {
     fc.pre(checkTxn(txn, { maxTxnOps: 128, lenientFromKey: true, lenientSort: false }) === undefined);

@@ -1,4 +1,4 @@
-// A unit test: it only reads the variables of its own process.
+// A unit test: the adapter that this file imports only reads this process's own statistics.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Role } from "@etcd-ts/raft";
@@ -35,7 +35,7 @@ test("hasLeader() waits up to 250 ms for a new leader before it returns false", 
   assert.equal(await passing, true);
 });
 
-test("/debug/vars has etcd's variables", () => {
+test("/debug/vars has cmdline, file_descriptor_limit, memstats and raft.status, as in Go etcd", () => {
   const raftStatus = () => ({
     id: 0x1an,
     term: 3,

@@ -1,4 +1,4 @@
-/** The dashboard over real HTTP, on a member in this process. */
+/** Tests the dashboard over real HTTP, on a member in this process. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { SlowRequest } from "../../api/dashboard/index.ts";
@@ -53,7 +53,7 @@ test("/dashboard redirects to /dashboard/, and its API serves keys, cluster stat
   assert.ok(Array.isArray((await ask("/dashboard/api/slow")).json));
 });
 
-test("locks are shown with their queues", async (t) => {
+test("/dashboard/api/locks lists a lock with its holder and its waiters", async (t) => {
   const { ask } = await serve(t);
   const grant = async () => BigInt((await ask("/dashboard/api/v3/lease/grant", { TTL: 60 })).json.ID);
   const first = await grant();
@@ -67,7 +67,7 @@ test("locks are shown with their queues", async (t) => {
   );
 });
 
-test("a data key that is older than every waiter is shown as blocking the lock", async (t) => {
+test("an unrelated key under a lock's prefix is shown as the lock's holder if it is older than every waiter", async (t) => {
   const { ask } = await serve(t);
   await ask("/dashboard/api/v3/lease/grant", { ID: 7, TTL: 60 });
   await put(ask, "jobs/old");
@@ -242,7 +242,7 @@ test("a tenant sees neither the requests nor the locks of other clients, and no 
   assert.deepEqual(new Set((await slowOf(alice)).map(({ user }) => user)), new Set(["alice"]));
 });
 
-test("a tenant sees the use of its own quota, and not that of a quota which it shares", async (t) => {
+test("a tenant sees the usage of the quota on its own prefix, but not of a quota that also covers other tenants' keys", async (t) => {
   const { root, alice } = await serveTenants(t);
   for (const [prefix, keys] of [
     ["t/", 3],

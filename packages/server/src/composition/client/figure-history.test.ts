@@ -1,4 +1,4 @@
-// A unit test: the metrics adapter only counts in memory.
+// A unit test: the metrics adapter that this file imports does no I/O.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PromMetrics } from "../../adapters/index.ts";
@@ -71,7 +71,7 @@ test("at most an hour of samples is kept, and the oldest are dropped first", () 
   assert.deepEqual(history.since(clock.wallMs() + 60_000).series.put, []);
 });
 
-test("a correction of the wall clock shifts the samples with it", () => {
+test("after the wall clock jumps, the timestamps of the samples follow the new time", () => {
   const { clock, history, run } = start();
   run(10, 0);
   clock.jumpWall(hourMs);

@@ -41,7 +41,7 @@ test("requests are counted by the client's API version, or as unknown if it has 
   assert.deepEqual([requests("unary", "3.5"), requests("unary", "unknown"), requests("stream", "3.5")], [2, 1, 1]);
 });
 
-test("client versions cannot create unbounded metric series", () => {
+test("a malformed client API version, or any beyond the first 31, is counted as unknown, to bound the number of series", () => {
   const { observed, requests, metrics } = observer();
   observed.onCallStarted(put, from("nonsense"));
   for (let n = 0; n < 1000; n++) observed.onCallStarted(put, from(`3.${n}`));

@@ -34,7 +34,7 @@ test("every listener reports the version of its own dialect", () => {
   ]);
 });
 
-test("the cluster version metric follows the cluster, and is absent until a version is set", async () => {
+test("the cluster version gauge is absent until a version is set, and is then 1 for the current version and 0 for earlier ones", async () => {
   const { of, member, values } = fixture();
   const { metricsText } = of("3.7");
   await metricsText.text();

@@ -1,10 +1,10 @@
-// A unit test: the metrics adapter only counts in memory.
+// A unit test: the metrics adapter that this file imports does no I/O.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PromMetrics } from "../../adapters/index.ts";
 import { RequestMeter } from "../../api/v2/index.ts";
 
-test("requests are counted by method and status, and timed, with etcd's names and labels", async () => {
+test("RequestMeter counts v2 requests by method and status, and records their latency, in Go etcd's etcd_http metrics", async () => {
   const metrics = new PromMetrics({ process: false });
   let nowMs = 0;
   const meter = new RequestMeter({ metrics, clock: { nowMs: () => nowMs } });

@@ -8,7 +8,7 @@ const flags = {
   keepAlive: { minTimeMs: 5000, intervalMs: 60_000, timeoutMs: 3000 },
 };
 
-test("the flags set the limits of a gRPC connection, with room for framing", () => {
+test("grpcLimitsOf() derives the gRPC limits from the flags, and allows messages 512 KiB larger than --max-request-bytes", () => {
   assert.deepEqual(grpcLimitsOf(flags), {
     messageSizeMax: 2 * 1024 * 1024,
     streamCountMax: 7,
@@ -18,7 +18,7 @@ test("the flags set the limits of a gRPC connection, with room for framing", () 
   });
 });
 
-test("zero selects gRPC's defaults, and the keepalive interval and timeout apply only together", () => {
+test("a keepalive flag of 0 selects gRPC's default, and the keepalive timeout is ignored if the interval is 0", () => {
   const { pingIntervalMinMs, keepaliveIntervalMs, keepaliveTimeoutMs } = grpcLimitsOf({
     ...flags,
     keepAlive: { minTimeMs: 0, intervalMs: 0, timeoutMs: 3000 },
@@ -30,7 +30,7 @@ test("a limit of zero concurrent streams means unlimited", () => {
   assert.equal(grpcLimitsOf({ ...flags, maxConcurrentStreams: 0 }).streamCountMax, 2 ** 32 - 1);
 });
 
-test("the server's pings are at least a second apart", () => {
+test("a gRPC keepalive interval below one second is raised to one second", () => {
   const keepAlive = { minTimeMs: 1, intervalMs: 10, timeoutMs: 10 };
   assert.equal(grpcLimitsOf({ ...flags, keepAlive }).keepaliveIntervalMs, 1000);
 });

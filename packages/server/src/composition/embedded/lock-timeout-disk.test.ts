@@ -22,7 +22,7 @@ test("an embedded member waits for a locked data directory, up to a timeout", as
   const second = await startEmbedded(world, { dataDir, warn: () => void first.stop() });
   await second.stop();
 
-  // Go's etcd locks only its WAL.
+  // Imitate a running Go etcd, which locks only its WAL segment and not the data directory.
   const wal = join(dataDir, "member/wal");
   const segment = await new NodeDisk().open(
     join(wal, (await readdir(wal)).find((name) => name.endsWith(".wal"))!),

@@ -57,7 +57,7 @@ function contentOf(source: ArchiveSource) {
 for (const { name, keyFile, snapshotCounts, hashes } of archives) {
   const source = { url: `file://${testdata}/${name}`, keyFile };
 
-  test(`${name}: the child timeline is the default, and both timelines verify`, async () => {
+  test(`in the archive ${name}, the child timeline is the default, and both timelines pass verification`, async () => {
     const [parent, child] = await listArchive(source);
     assert.deepEqual([parent!.isDefault, child!.isDefault, child!.parent?.timeline], [false, true, parent!.timeline]);
     for (const [at, { timeline }] of [parent!, child!].entries()) {
@@ -69,7 +69,7 @@ for (const { name, keyFile, snapshotCounts, hashes } of archives) {
     }
   });
 
-  test(`${name}: keys, users, leases, quotas and v2 keys are restored from both timelines`, async () => {
+  test(`keys, users, leases, quotas and v2 keys are restored from both timelines of the archive ${name}`, async () => {
     const rest = {
       isAuthEnabled: true,
       users: ["ann", "root"],

@@ -13,7 +13,7 @@ const header = { clusterId: 1n, memberId: 1n, revision: 42, raftTerm: 1 };
 
 let listener: WireListener;
 let server: GrpcServer;
-/** State of the fake server: how its next calls fail, and what it has received. */
+/** The status with which the fake server fails Range calls, or undefined if it serves them. */
 let failure: GrpcStatus | undefined;
 const said: string[] = [];
 const watches: StreamCall[] = [];
@@ -73,7 +73,7 @@ async function heard(line: string): Promise<void> {
   while (!said.includes(line)) await new Promise<void>((resolve) => clock.setTimer(1, resolve));
 }
 
-test("keys can be read, listed by prefix and written", async () => {
+test("GrpcKeys reads a key, lists keys by prefix and writes a key over gRPC", async () => {
   const keys = keysOver([listener.port]);
   assert.equal(await keys.get("/a"), "to");
   assert.deepEqual(await keys.list("/members"), {
@@ -93,14 +93,14 @@ test("a user logs in once per connection, and every call carries the token", asy
   keys.close();
 });
 
-test("an endpoint that refuses connections is unavailable, and the retry uses the next one", async () => {
+test("a call to an endpoint that refuses connections fails with ServiceUnavailableError, and the next call uses the next endpoint", async () => {
   const keys = keysOver([1, listener.port]);
   await assert.rejects(keys.get("/a"), ServiceUnavailableError);
   assert.equal(await keys.get("/a"), "to");
   keys.close();
 });
 
-test("a cluster without a leader is a temporary error, and a rejection is permanent", async () => {
+test("a `no leader` response throws ServiceUnavailableError, and `permission denied` throws a plain Error", async () => {
   const keys = keysOver([listener.port]);
   failure = { code: GrpcCode.unavailable, message: "etcdserver: no leader" };
   await assert.rejects(keys.get("/a"), ServiceUnavailableError);
@@ -109,7 +109,7 @@ test("a cluster without a leader is a temporary error, and a rejection is perman
   keys.close();
 });
 
-test("a watch ends at the first change or when its revision is compacted, and the connection stays open", async () => {
+test("waitForChange() resolves at the first change or when its revision is compacted, and the connection stays open", async () => {
   const keys = keysOver([listener.port]);
   const changed = keys.waitForChange("/members", 9);
   await heard("watch from 10");
@@ -123,7 +123,7 @@ test("a watch ends at the first change or when its revision is compacted, and th
   keys.close();
 });
 
-test("a watch that the server ends is reported as unavailable", async () => {
+test("waitForChange() rejects with ServiceUnavailableError if the server ends the watch stream", async () => {
   const keys = keysOver([listener.port]);
   const ended = keys.waitForChange("/members", 30);
   await heard("watch from 31");
@@ -132,7 +132,7 @@ test("a watch that the server ends is reported as unavailable", async () => {
   keys.close();
 });
 
-test("a malformed response is an error, not a crash", async (t) => {
+test("get() and waitForChange() reject with a DecodeError if the server's response is malformed", async (t) => {
   const odd = new GrpcServer({ clock });
   odd.unary(Range.path, (call) => call.reply(Uint8Array.of(0xff, 0xff)));
   odd.stream(services.Watch.Watch.path, (call) => {

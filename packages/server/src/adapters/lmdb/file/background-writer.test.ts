@@ -6,7 +6,7 @@ import { BackgroundWriter } from "./background-writer.ts";
 
 const failure = new DiskError(diskErrorCodes.io, { operation: "datasync", path: "data.mdb" });
 
-/** A file whose syncs the test completes explicitly. */
+/** Returns a fake file whose fsyncs stay pending until the test calls their callbacks in `syncs`. */
 function slowFile() {
   const syncs: DiskDone[] = [];
   const written: number[] = [];
@@ -34,7 +34,7 @@ test("BackgroundWriter pauses while an fsync is pending, and finish() reports it
   assert.equal(syncs.length, 1);
 });
 
-test("nothing is written when the disk is full, and waiting callers get the error", async () => {
+test("on a full disk, BackgroundWriter writes nothing, and the next write() and finish() reject with the error", async () => {
   const { file, written } = slowFile();
   const full = new DiskError(diskErrorCodes.noSpace, { operation: "commit", path: "data.mdb" });
   const writer = new BackgroundWriter(file, { position: 0, assertSpace: () => Promise.reject(full) });

@@ -18,7 +18,7 @@ const recordOf = (id: number, payload: Uint8Array = new Uint8Array(0)): RingReco
   args: [],
 });
 
-/** Returns records with payloads of up to three times the ring, whose bytes depend on their position. */
+/** Returns records with payloads of up to three times `ringBytes`. Each payload byte is derived from its record and offset. */
 function recordsOf(seed: number, count: number, ringBytes: number): RingRecord[] {
   const random = new SeededRandom(seed);
   return Array.from({ length: count }, (_, id) => {
@@ -70,7 +70,7 @@ test("the caller of sendLent() may overwrite the payload while the record is sti
   assert.ok(received.every(({ id, payload }) => payload.length === 1000 && payload.every((byte) => byte === id)));
 });
 
-test("a small view that waits for room is copied, so that it does not keep its buffer alive", async () => {
+test("a small view of a large buffer is copied if it must wait for room in the ring, so that it does not retain that buffer", async () => {
   const { near, received } = pairOf(256);
   const large = new Uint8Array(65_536).fill(7);
   near.send(recordOf(0, new Uint8Array(1000)));
@@ -131,7 +131,7 @@ test("no record and no notification is lost between two real threads", async (co
   const records = recordsOf(4, 1500, 1024);
   for (const record of records) {
     channel.send(record);
-    // A lost notification shows only when nothing follows it.
+    // Wait for the echo after every fifth record, because a later record would mask a lost notification.
     while (record.id % 5 === 4 && received.length <= record.id) await nextTurn();
   }
   assert.deepEqual(received, records);

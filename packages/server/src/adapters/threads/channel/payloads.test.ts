@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { keptRequest } from "./payloads.ts";
 
-test("requests that share a slab keep their own bytes when the ring is overwritten", () => {
+test("keptRequest() copies a request into a buffer of at most 2 KiB, so that overwriting the ring does not change it", () => {
   const ring = new Uint8Array(new SharedArrayBuffer(4096));
   const sizes = Array.from({ length: 200 }, (_, i) => (i * 37) % 1500);
 

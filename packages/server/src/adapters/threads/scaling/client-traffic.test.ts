@@ -24,7 +24,7 @@ function trafficAt(wallMs: number) {
   return { traffic, observer, connect };
 }
 
-test("a sample has the traffic since the last one, and ranks connections by the size of their unary responses", () => {
+test("takeSample() returns the traffic since the previous sample, and ranks connections by the size of their unary responses", () => {
   const { traffic, observer, connect } = trafficAt(0);
   const light = connect({ answerBytes: 10 });
   const heavy = connect({ answerBytes: 1e6 });
@@ -56,7 +56,7 @@ test("a client is not moved if a certificate is about to expire, or the listener
   assert.deepEqual(verdicts(), [false, false, false]);
 });
 
-test("a connection that has been moved or closed is not moved", () => {
+test("canMove() is false for a connection that was already moved or closed", () => {
   const { traffic, connect } = trafficAt(0);
   const moved = connect();
   const closed = connect();

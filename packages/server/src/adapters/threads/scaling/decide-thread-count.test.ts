@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { decideThreadCount, type LoadSample } from "./decide-thread-count.ts";
 
 const idle: LoadSample = { mainShare: 0.02, threadsShare: 0, messagesPerSecond: 0, bytesPerSecond: 0 };
-/** 50 puts of 2 KiB, 50 gets and 50 watch events a second. */
+/** A light load: 50 puts of 2 KiB, 50 gets and 50 watch events per second. */
 const ordinaryDay: LoadSample = { ...idle, mainShare: 0.12, messagesPerSecond: 150, bytesPerSecond: 350_000 };
 const lists: LoadSample = { ...idle, mainShare: 0.95, messagesPerSecond: 170, bytesPerSecond: 340e6 };
 const smallGets: LoadSample = { ...idle, mainShare: 0.9, messagesPerSecond: 40_000, bytesPerSecond: 3e6 };
@@ -28,14 +28,14 @@ test("three seconds of heavy load from large ranges or small gets start two thre
   assert.equal(decide(0, [lists, lists, ordinaryDay, lists, lists]), 0);
 });
 
-test("busy I/O threads double their number up to the limit, and a busy main thread alone adds no more", () => {
+test("the number of I/O threads doubles, up to the limit, while they are busy, but not if only the main thread is busy", () => {
   assert.equal(decide(2, repeat({ ...lists, threadsShare: 1.5 }, 3)), 4);
   assert.equal(decide(4, repeat({ ...lists, threadsShare: 4 }, 3)), 6);
   assert.equal(decide(6, repeat({ ...lists, threadsShare: 6 }, 60)), 6);
   assert.equal(decide(2, repeat({ ...lists, threadsShare: 1 }, 60)), 2);
 });
 
-test("a minute of low load halves the threads, and the last two retire together", () => {
+test("a minute of low load halves the number of I/O threads, or reduces two threads to none", () => {
   assert.equal(decide(6, repeat(ordinaryDay, 59)), 6);
   assert.equal(decide(6, repeat(ordinaryDay, 60)), 3);
   assert.equal(decide(4, repeat({ ...lists, threadsShare: 0.5 }, 60)), 2);
@@ -43,7 +43,7 @@ test("a minute of low load halves the threads, and the last two retire together"
   assert.equal(decide(2, [...repeat(idle, 30), lists, ...repeat(idle, 29)]), 2);
 });
 
-test("the last two threads retire only if their load plus the main thread's is low", () => {
+test("the last two I/O threads are stopped only if the sum of their load and the main thread's load is low", () => {
   assert.equal(decide(2, repeat({ ...lists, mainShare: 0.2, threadsShare: 0.3 }, 60)), 2);
   assert.equal(decide(2, repeat({ ...lists, mainShare: 0.1, threadsShare: 0.2 }, 60)), 0);
 });

@@ -16,7 +16,7 @@ import { ThreadScaler } from "./thread-scaler.ts";
 
 const userAgent = "grpc-go/1.71.1";
 
-/** Declares a test for each way to start threads. */
+/** Declares the test once for each way of starting an I/O thread in `threadStarts`. */
 function testBoth(name: string, run: (context: TestContext, start: StartThread) => Promise<void>): void {
   for (const { where, start } of threadStarts) test(`${name} (${where})`, (context) => run(context, start));
 }
@@ -47,7 +47,7 @@ async function scaled(context: TestContext, start: StartThread, options: ServeOp
   });
   context.after(() => scaler.stop());
 
-  /** Advances by seconds, during which no thread, the main thread or all I/O threads are busy with clients. */
+  /** Advances the clock by `seconds`. `busy` selects whether the main thread or the I/O threads are saturated; by default neither is. */
   const pass = async (seconds: number, busy?: "mainMs" | "threadMs") => {
     for (let second = 0; second < seconds; second++) {
       if (busy !== undefined) {
@@ -152,7 +152,7 @@ test("when more threads start, half of the clients of each busy thread move", as
   assert.equal(counts(), "1,1,1,1");
 });
 
-test("without free descriptors no thread starts, with one warning a minute", async (context) => {
+test("with too few free file descriptors, the scaler starts no thread and logs one warning, and it tries again a minute later", async (context) => {
   const { threads, fake, lines, pass } = await scaled(context, startHere);
   fake.descriptors = 100;
   await pass(30, "mainMs");
@@ -164,7 +164,7 @@ test("without free descriptors no thread starts, with one warning a minute", asy
   assert.equal(threads.count, 2);
 });
 
-test("a client is not moved while its new connection could be rejected", async (context) => {
+test("a client is not moved to a thread while the connection or descriptor limit could reject its new connection", async (context) => {
   const { dial, fake, pass, roundTrip, hasMoved } = await scaled(context, startHere);
   const client = await dial({ userAgent });
   await pass(3, "mainMs");
@@ -180,7 +180,7 @@ test("a client is not moved while its new connection could be rejected", async (
   assert.equal(await movesWith({ connections: 1000, descriptors: 1000 }), true);
 });
 
-testBoth("a TLS client is moved in either direction only while its certificates are valid", async (context, start) => {
+testBoth("a TLS client moves to or from an I/O thread only if its certificates are valid", async (context, start) => {
   const folder = mkdtempSync(join(tmpdir(), "threads-"));
   context.after(() => rmSync(folder, { recursive: true }));
   const ca = await Authority.create("CN=ca");
