@@ -9,7 +9,7 @@ function parsed(...argv: string[]) {
   return result.ok ? { priority: result.config.leaderPriority, ...result.config.autopilot } : result.error;
 }
 
-test("the autopilot's timeouts are off by default and if set to 0 or an empty value, and its flags override the defaults", () => {
+test("the autopilot flags override their defaults, and a timeout that is unset, 0 or empty is disabled", () => {
   const off = { priority: 1, deadMemberMs: 0, minVoters: 3, slowDiskMs: 0 };
   assert.deepEqual(parsed(), off);
   assert.deepEqual(parsed("--dead-member-timeout=0", "--slow-disk-timeout="), off);
@@ -17,7 +17,7 @@ test("the autopilot's timeouts are off by default and if set to 0 or an empty va
   assert.deepEqual(parsed(...flags), { priority: 0, deadMemberMs: 86_400_000, minVoters: 5, slowDiskMs: 60_000 });
 });
 
-test("a --dead-member-timeout without a unit or below 10s, --min-voters=0 and a negative --leader-priority are refused", () => {
+test("--dead-member-timeout must be a duration of at least 10s, --min-voters at least 1, and --leader-priority at least 0", () => {
   for (const text of ["600", "9s", "-1h", "soon"])
     assert.match(String(parsed(`--dead-member-timeout=${text}`)), /at least 10s/);
   assert.match(String(parsed("--min-voters=0")), /at least 1/);

@@ -17,7 +17,7 @@ function accepted(text: string | Uint8Array) {
   return result;
 }
 
-test("the settings of upstream's sample file are accepted", () => {
+test("the settings of Go etcd's sample config file are accepted", () => {
   const text = readFileSync(new URL("../../src/config/testdata/sample.yml", import.meta.url), "utf8");
   const { config } = accepted(text);
   assert.equal(config.enablePprof, true);
@@ -63,7 +63,7 @@ test("a JSON file is accepted as YAML", () => {
   assert.equal(accepted(text).config.clientTls.certFile, "c");
 });
 
-test("an empty file and empty values leave the defaults", () => {
+test("an empty config file, or a setting with an empty value, keeps the defaults", () => {
   assert.equal(accepted("").config.name, "default");
   assert.equal(accepted("wal-dir:\nclient-transport-security:\n").config.walDir, undefined);
 });
@@ -72,7 +72,7 @@ test("the largest int64 is accepted in the config file, and clamped to Number.MA
   assert.equal(accepted("quota-backend-bytes: 9223372036854775807").config.quotaBackendBytes, Number.MAX_SAFE_INTEGER);
 });
 
-test("a file may be UTF-16, start with a byte order mark, and have any line endings", () => {
+test("a config file may be UTF-16, start with a byte order mark, and have any line endings", () => {
   const text = "# ü\nname: mé\npre-vote: false\n";
   const utf16 = Buffer.from(text, "utf16le");
   const saved = {
@@ -101,7 +101,7 @@ test("invalid UTF-8 is rejected with its line number, never replaced", () => {
   assert.match(errorOf(Buffer.from([0xff, 0xfe, 0x61])), /^cannot read the config file f: it is not valid UTF-16/);
 });
 
-test("booleans and numbers are parsed as in etcd, whose YAML has more spellings for them", () => {
+test("the config file accepts the same spellings of booleans and numbers as Go etcd, such as off, Yes, 8e9 and 8_000", () => {
   const of = (text: string) => accepted(text).config;
   for (const no of ["no", "off", "n", "False"]) assert.equal(of(`pre-vote: ${no}`).preVote, false, no);
   assert.equal(of("strict-reconfig-check: Yes").strictReconfigCheck, true);
@@ -140,7 +140,7 @@ for (const text of [
   test(`an unknown key is only a warning if ignoring it does not weaken security: ${JSON.stringify(text)}`, () =>
     assert.match(accepted(text).warnings.join("\n"), /^unknown setting .* has no effect$/m));
 
-test("repeated keys, separators, merge keys and upper-case keys are interpreted as in etcd", () => {
+test("repeated keys, YAML document separators, merge keys and upper-case keys are interpreted as in Go etcd", () => {
   for (const text of ["name: a\nname: b", "---\nname: b\n---\n# end\n", "base: &x {name: b}\n<<: *x", "Name: b"])
     assert.equal(accepted(text).config.name, "b", text);
 });
@@ -153,7 +153,7 @@ test("etcd's alternative spellings of log levels, log outputs and the tracing ad
   assert.equal(tracing?.address, "a:1");
 });
 
-test("a config file needs no advertised client URL, and with reuse-port a wildcard replaces the other listeners on its port", () => {
+test("with reuse-port in the config file, a listen URL on 0.0.0.0 replaces the other client listeners on the same port", () => {
   const text = "listen-client-urls: http://0.0.0.0:1,http://127.0.0.1:1,http://127.0.0.1:2,http://[::]:1\n";
   const bound = (more: string) => accepted(text + more).config.listenClientUrls.map(({ address }) => address);
 

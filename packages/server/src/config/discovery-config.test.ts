@@ -19,7 +19,7 @@ test("without a discovery flag the initial members come from --initial-cluster",
   assert.deepEqual([discovery, initialCluster], [undefined, "a=http://localhost:2380"]);
 });
 
-test("DNS discovery replaces the default of --initial-cluster", () => {
+test("--discovery-srv selects DNS discovery, and clears the default value of --initial-cluster", () => {
   const { discovery, initialCluster } = accepted("--name a --discovery-srv example.com --discovery-srv-name prod");
   assert.deepEqual([discovery, initialCluster], [{ kind: "srv", domain: "example.com", serviceName: "prod" }, ""]);
 });

@@ -7,7 +7,7 @@ function parse(...words: string[]) {
   return parsed.ok ? parsed.value : parsed.error;
 }
 
-test("a gateway has etcd's defaults", () => {
+test("etcd gateway start has the same defaults as in Go etcd", () => {
   assert.deepEqual(parse("start"), {
     listenAddr: { host: "127.0.0.1", port: 23790 },
     endpoints: [{ host: "127.0.0.1", port: 2379 }],
@@ -19,7 +19,7 @@ test("a gateway has etcd's defaults", () => {
   });
 });
 
-test("endpoints may have schemes, and values may follow a space or an equals sign", () => {
+test("a gateway endpoint may have a URL scheme, and a flag's value may follow a space or an equals sign", () => {
   const config = parse(
     "start",
     "--endpoints",
@@ -42,7 +42,7 @@ test("gateway flags may precede the start subcommand", () => {
   assert.equal(parse("--endpoints", "start"), 'unknown command "--endpoints" for "etcd gateway"');
 });
 
-test("repeated endpoints accumulate, and may be quoted, empty or any URL", () => {
+test("repeated --endpoints flags accumulate, and an endpoint may be quoted, empty or a full URL", () => {
   const odd = parse("start", '--endpoints="a:1",', "--endpoints=", "--endpoints=//b:2,http://user@c:3?x");
   assert.deepEqual(odd, parse("start", "--endpoints=a:1,b:2,c:3"));
 });

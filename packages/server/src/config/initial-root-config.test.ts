@@ -17,7 +17,7 @@ function read(argv: string[], file = ""): unknown {
   return result.config.initialRoot;
 }
 
-test("flags or the config file set up the initial root user with certificate authentication, a password or both", () => {
+test("the initial root user can be configured to log in with a certificate, a password or both", () => {
   assert.equal(read([]), undefined);
   assert.deepEqual(read([byCertificate, ...mutualTls]), { passwordFile: undefined });
   assert.deepEqual(read([byPassword]), { passwordFile: "root.txt" });

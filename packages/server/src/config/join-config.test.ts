@@ -14,12 +14,12 @@ function configOf(argv: readonly string[], env: Record<string, string> = {}) {
   return result.config;
 }
 
-test("joining is off by default, also with empty environment variables", () => {
+test("joining is disabled by default, and if ETCD_JOIN and ETCD_BOOTSTRAP_EXPECT are empty", () => {
   assert.equal(configOf([]).join, undefined);
   assert.equal(configOf([], { ETCD_JOIN: "", ETCD_BOOTSTRAP_EXPECT: "" }).join, undefined);
 });
 
-test("--join sets the sorted peer URLs, and ETCD_BOOTSTRAP_EXPECT the expected number of initial members", () => {
+test("the peer URLs of --join are sorted, and ETCD_BOOTSTRAP_EXPECT sets the expected number of initial members", () => {
   const urls = ["http://a:2380", "http://b:2380"];
   assert.deepEqual(configOf([join]).join, { urls, bootstrapExpect: 0 });
   assert.deepEqual(configOf([join], { ETCD_BOOTSTRAP_EXPECT: "3" }).join, { urls, bootstrapExpect: 3 });

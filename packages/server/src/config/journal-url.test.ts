@@ -12,7 +12,7 @@ function errorOf(argv: readonly string[], env: Record<string, string> = {}): str
   return result.error;
 }
 
-test("no error quotes the password of a journal URL that ended up in the wrong place", () => {
+test("an error message omits the password of a journal URL that was given to the wrong setting or in the wrong form", () => {
   const errors = [
     errorOf(["--audit-log-max-size", `--journal-url=${url}`]),
     errorOf([], { ETCD_JOURNAL_CHECKPOINT_INTERVAL: url }),

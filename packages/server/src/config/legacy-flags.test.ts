@@ -24,14 +24,14 @@ test("every flag that --help lists is in the parser's flag table", () => {
 const plain = ["-n n0 -d n0", "-s 127.0.0.1:7002 -c 127.0.0.1:4002 -C 127.0.0.1:7001 -n n2", "--compat 0.4 -name m0"];
 
 for (const line of plain) {
-  test(`${line} keeps the existing data and uses the default cluster size settings`, () => {
+  test(`etcd ${line} keeps the existing data and uses the default cluster size settings`, () => {
     const { forgetsData, legacyCluster } = accepted(line);
     assert.equal(forgetsData, false);
     assert.deepEqual(legacyCluster, { activeSize: 9, removeDelayMs: 1_800_000, syncIntervalMs: 5_000 });
   });
 }
 
-test("-f and -force discard data, but only before 2.0", () => {
+test("-f and -force discard the existing data, but only when a release before 2.0 is emulated", () => {
   for (const line of ["-n n0 -f", "--compat 0.4 -f -name m", "--compat 0.3 -force -name m", "--compat 0.4 -f=true"]) {
     assert.equal(accepted(line).forgetsData, true, line);
   }

@@ -23,7 +23,7 @@ function errorOf(argv: readonly string[]): string {
   return result.error;
 }
 
-test("--enable-log-rotation takes lumberjack's settings, and its defaults for those that are missing", () => {
+test("--log-rotation-config-json has the settings and defaults of Go's lumberjack, and rotation needs exactly one log file", () => {
   const { log } = accepted([
     ...["--enable-log-rotation", "--log-outputs", "stderr,/var/log/etcd.log"],
     ...["--log-rotation-config-json", '{"MaxSize": 5, "maxage": 7, "compress": true, "other": 1}'],

@@ -31,7 +31,7 @@ test("flag names of 3.4, 3.5 and 3.6 are accepted, and current names take preced
   assert.equal(accepted("--debug").log.level, "debug");
 });
 
-test("the defaults of 3.4 and 3.5, such as --logger capnslog, are accepted under 3.7 if they are set explicitly", () => {
+test("values that were defaults in 3.4 or 3.5, such as --logger capnslog, are still accepted under 3.7", () => {
   const env = { ETCD_V2_DEPRECATION: "not-yet" };
   assert.equal(accepted("--logger capnslog --discovery-fallback proxy", env).log.format, "console");
 });

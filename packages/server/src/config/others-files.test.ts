@@ -1,4 +1,4 @@
-/** The member configurations that other projects use, paraphrased. Each must start unchanged. */
+/** Tests that the etcd configurations of other projects, such as kubeadm and Kubespray, are accepted without changes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseYaml } from "../adapters/index.ts";
@@ -42,7 +42,7 @@ function testKubeadm(checks: readonly string[]): void {
   assert.ok(config.clientTls.clientCertAuth && config.peerTls.clientCertAuth);
 }
 
-test("Debian's unit works: name and data directory from environment variables, plus /etc/default/etcd", () => {
+test("the environment variables of Debian's systemd unit and of /etc/default/etcd are accepted", () => {
   const unit = { ETCD_NAME: "host1", ETCD_DATA_DIR: "/var/lib/etcd/default", DAEMON_ARGS: "" };
   assert.deepEqual(started([], unit).warnings, []);
   const added = { ETCD_LISTEN_CLIENT_URLS: "http://0.0.0.0:2379", ETCD_ADVERTISE_CLIENT_URLS: "http://host1:2379" };
@@ -82,7 +82,7 @@ test("Kubespray's etcd.env is accepted, with a warning only for ETCD_PROXY", () 
   assert.equal(config.initialCorruptCheck, true);
 });
 
-test("mistakes that Go etcd tolerates produce only warnings", () => {
+test("an unknown --metrics level and a duration as retention in revision mode only cause warnings, as Go etcd tolerates both", () => {
   const { config, warnings } = started([
     "--metrics=all",
     "--auto-compaction-mode=revision",
@@ -110,7 +110,7 @@ test("a certificate validity of zero in a config file means the default", () => 
   assert.equal(result.config.clientTls.selfSignedValidityYears, 1);
 });
 
-test("leftover discovery settings in a static cluster produce warnings", () => {
+test("--discovery-srv-name and --discovery-proxy cause warnings if the cluster is configured with --initial-cluster", () => {
   const flags = ["--initial-cluster=m=http://localhost:2380", "--discovery-srv-name=a", "--discovery-proxy=http://p:1"];
 
   assert.deepEqual(started(["--name=m", "--data-dir=d", ...flags]).warnings, [

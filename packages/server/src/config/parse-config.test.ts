@@ -40,7 +40,7 @@ function warningsOf(argv: string | readonly string[], given: Given = {}): readon
   return result.warnings;
 }
 
-test("without flags the defaults are etcd's", () => {
+test("without flags, the configuration has etcd's default values", () => {
   const config = accepted("");
   assert.equal(config.name, "default");
   assert.equal(config.dataDir, "default.etcd");
@@ -246,9 +246,9 @@ const refusals: readonly (readonly [string, string])[] = [
   ["--version=x", 'invalid boolean value "x" for -version: parse error'],
   ["--config-file nope", "cannot read the config file nope: no such file"],
 ];
-for (const [argv, error] of refusals) test(`refused: etcd ${argv}`, () => assert.equal(errorOf(argv), error));
+for (const [argv, error] of refusals) test(`etcd ${argv} is refused`, () => assert.equal(errorOf(argv), error));
 
-test("errors of Go's flag package exit with code 2 and the usage, and all others with code 1", () => {
+test("a flag parsing error exits with code 2 and prints the usage, as in Go, and other configuration errors exit with code 1", () => {
   const exit = (argv: string) => {
     const result = parse(argv);
     assert.ok("ok" in result && !result.ok);
@@ -281,7 +281,7 @@ test("a flag that has no effect in this server is accepted with one warning, or 
   }
 });
 
-test("feature gates accumulate, and unsupported ones are reported", () => {
+test("repeated --feature-gates accumulate, gates without effect cause warnings, and SetMemberLocalAddr sets localPeerAddress", () => {
   const gates = "--feature-gates=PriorityRequest=true --feature-gates=LeaseCheckpoint=false,FastLeaseKeepAlive=true";
   assert.deepEqual(warningsOf(`--name m1 --data-dir d ${gates}`), [
     "feature gate PriorityRequest=true has no effect in this server: requests are not prioritized",
@@ -292,7 +292,7 @@ test("feature gates accumulate, and unsupported ones are reported", () => {
   assert.equal(accepted(urls).localPeerAddress, undefined);
 });
 
-test("corruption checks follow the feature gates of 3.7 or the flags of 3.5", () => {
+test("corruption checks are configured by the feature gates and flags of 3.7, or by the experimental flags of 3.5", () => {
   const checksOf = (words: string) => {
     const { initialCorruptCheck, corruptCheckMs, compactHashCheckMs } = accepted(words);
     return [initialCorruptCheck, corruptCheckMs, compactHashCheckMs];
@@ -306,7 +306,7 @@ test("corruption checks follow the feature gates of 3.7 or the flags of 3.5", ()
     assert.deepEqual(checksOf(`${compat}${old} ${oldHash}`), [true, 1_000, 5_000]);
 });
 
-test("environment variables set flags, and a conflicting flag is rejected as in etcd", () => {
+test("environment variables set flags, and setting both a flag and its environment variable is an error, as in etcd", () => {
   assert.equal(accepted("", { env: { ETCD_NAME: "m1", ETCD_DATA_DIR: "" } }).name, "m1");
   assert.equal(accepted("", { env: { ETCD_PRE_VOTE: "false" } }).preVote, false);
   assert.equal(accepted("", { env: { ETCD_COMPAT: "3.4" } }).compat, "3.4");
@@ -337,7 +337,7 @@ test("unrecognized environment variables are reported without their values", () 
   assert.equal(accepted("--compat 3.4", { env: { ETCD_DEBUG: "true" } }).log.level, "debug");
 });
 
-test("questionable settings produce warnings", () => {
+test("deprecated, ignored or risky settings, such as --unsafe-no-fsync, cause warnings", () => {
   const mentions = (argv: string, text: string) =>
     assert.ok(
       warningsOf(argv).some((line) => line.includes(text)),
@@ -394,7 +394,7 @@ test("the default of --initial-cluster follows --name and the advertised peer UR
   assert.equal(accepted("--initial-advertise-peer-urls http://a:1").initialCluster, "default=http://localhost:2380");
 });
 
-test("a member on 0.0.0.0 with default advertised URLs advertises this host's address", () => {
+test("a member that listens for peers on 0.0.0.0 advertises the host's address in its default peer URL", () => {
   const argv = ["--listen-peer-urls", "http://0.0.0.0:12380"];
   const result = parseConfig({ argv, env: {}, readFile: () => Buffer.of(), parseYaml, build, defaultHost: "10.0.0.7" });
   assert.ok("ok" in result && result.ok);
@@ -413,7 +413,7 @@ test("--auto-compaction-retention is a number of hours, a duration, or in revisi
   });
 });
 
-test("--listen-client-urls with an empty value counts as set and keeps the default, as in etcd", () => {
+test("an empty --listen-client-urls keeps the default URL but still requires --advertise-client-urls, as in etcd", () => {
   assert.match(errorOf(["--listen-client-urls", ""]), /^--advertise-client-urls is required/);
   const config = accepted(["--listen-client-urls=", "--advertise-client-urls=http://a:1"]);
   assert.equal(config.listenClientUrls[0]!.text, "http://localhost:2379");

@@ -12,14 +12,14 @@ const env = {
   KUBERNETES_SERVICE_PORT: "443",
 };
 
-test("the ordinal is the last number of the pod's name, and the API may have an IPv6 address", () => {
+test("a pod's ordinal is the last number in its name, and the Kubernetes API server may have an IPv6 address", () => {
   const pod = readPodConfig(env);
   assert.ok(pod.ok);
   assert.equal(pod.value.peerUrlOf(pod.value.ordinal), "https://my-etcd-1-12.members:2380");
   assert.equal(pod.value.scaleUrl, "https://[fd00::1]:443/apis/apps/v1/namespaces/shop/statefulsets/my-etcd-1/scale");
 });
 
-test("an environment that describes no pod is refused with the variable's name", () => {
+test("readPodConfig() refuses an invalid environment variable, and names the variable in the error", () => {
   const wrong = { POD_NAME: "etcd", POD_NAMESPACE: "", MEMBER_PEER_URL: "http://a:2380", RESTORE_ARGS: "s3://b" };
   for (const [name, value] of Object.entries(wrong)) {
     const pod = readPodConfig({ ...env, [name]: value });

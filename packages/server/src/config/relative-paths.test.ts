@@ -32,7 +32,7 @@ test("by default, a config file's paths are relative to the working directory, a
   assert.deepEqual(pathsOf("etcd.yaml", optIn + settings), unchanged);
 });
 
-test("with paths-relative-to-config-file, relative paths and the default data directory start at the file's folder", () => {
+test("with paths-relative-to-config-file, paths and the default data directory are relative to the config file's folder", () => {
   assert.deepEqual(pathsOf("../a/etcd.yaml", optIn + settings), [
     "../a/m1.etcd",
     "/var/wal",

@@ -17,7 +17,7 @@ test("--witness-url is refused with a journal or a replica", () => {
   assert.match(errorOf(witness, "--replica-of=file:///archive"), /does not work with --replica-of/);
 });
 
-test("an invalid --witness-url is refused without being quoted", () => {
+test("an invalid --witness-url is refused, and the error does not reveal a password in the URL", () => {
   assert.match(errorOf("--witness-url=/shared"), /invalid --witness-url/);
   const error = errorOf("--witness-url=s3://user:hunter2@bucket");
   assert.match(error, /must not contain credentials/);

@@ -57,7 +57,7 @@ test("two extensions cannot have the same entry kind or overlapping key prefixes
   assert.throws(open({ kinds: ["b"], keyPrefix: "a/b/" }), /records of its own/);
 });
 
-test("a setting survives a restart, and an invalid value changes nothing", async () => {
+test("a replicated setting survives a restart, and an invalid value changes nothing", async () => {
   const cluster = await startCluster();
   const host = cluster.hosts[0]!;
   assert.deepEqual(valuesOf(host.member!), [undefined, undefined]);

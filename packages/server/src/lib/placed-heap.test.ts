@@ -41,7 +41,7 @@ test("a heap yields its items in order after any additions, updates and removals
   );
 });
 
-test("clear() lets every item be added again", () => {
+test("after PlacedHeap.clear(), every item can be added again", () => {
   const heap = heapOf();
   const items = [item(1), item(2), item(3)];
   for (const each of items) heap.update(each);
@@ -51,7 +51,7 @@ test("clear() lets every item be added again", () => {
   assert.equal(heap.size, 3);
 });
 
-test("an item cannot be in two heaps", () => {
+test("PlacedHeap.update() throws if the item is already in another heap", () => {
   const one = item(1);
   heapOf().update(one);
   assert.throws(() => heapOf().update(one), /another heap/);

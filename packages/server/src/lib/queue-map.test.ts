@@ -51,7 +51,7 @@ test("a queue map finds all of 5,000 entries, more than its initial number of bu
   for (let i = 0; i < 5_000; i++) assert.equal(map.get(BigInt(i))?.name, String(i));
 });
 
-test("a removed entry keeps no references", () => {
+test("an entry that is removed from a QueueMap keeps no references to other entries", () => {
   const map = new QueueMap<Entry>();
   const entries = [0n, 256n, 512n].map((id): Entry => ({ id, name: "" }));
   for (const entry of entries) map.add(entry);
@@ -60,6 +60,6 @@ test("a removed entry keeps no references", () => {
     assert.deepEqual([older, newer, alike], [undefined, undefined, undefined]);
 });
 
-test("removing a missing entry fails", () => {
+test("QueueMap.remove() throws if the entry is not in the map", () => {
   assert.throws(() => new QueueMap<Entry>().remove({ id: 1n, name: "" }), /is in the map/);
 });

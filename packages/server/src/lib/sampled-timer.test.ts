@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SampledTimer } from "./sampled-timer.ts";
 
-test("only every nth operation is timed, and the others reuse the last sample", () => {
+test("SampledTimer measures only every nth operation, and returns the last measured duration for the others", () => {
   let nowMs = 0;
   let looks = 0;
   const look = () => {

@@ -50,7 +50,7 @@ test("v2 nodes, indexes and history are unchanged after a kill and after a grace
   assert.deepEqual(stateOf(stopped), before);
 });
 
-test("a power cut at any disk write loses no acknowledged write", async () => {
+test("a power cut at any disk operation loses no acknowledged v2 write", async () => {
   let cuts = 0;
   for (let operation = 1; ; operation++) {
     const host = new BareHost();
@@ -94,7 +94,7 @@ test("after a restart, a v2 key expires no earlier than its TTL, and at most an 
   assert.ok(host.clock.wallMs() - endMs <= electionMs, `${host.clock.wallMs() - endMs} ms late`);
 });
 
-test("a member without TTLs proposes no SYNC requests", async () => {
+test("a member proposes no SYNC requests if no v2 key has a TTL", async () => {
   const host = new BareHost();
   const member = await host.start();
   await write(host, member, { path: "/plain", val: "x" });
@@ -118,7 +118,7 @@ async function newestFile(host: Pick<BareHost, "disk" | "clock" | "log">, dir: s
   return { snapshotIndex: snapshot.metadata.index, treeIndex: treeIndex as number, nodes: JSON.stringify(root) };
 }
 
-test("a snapshot file holds the v2 tree at its own index, which etcd's tools read", async () => {
+test("a Raft snapshot file holds the v2 tree as of the snapshot's index, in the JSON format that etcd's tools read", async () => {
   const host = new BareHost();
   const member = await host.start({ snapshotCount: 5, snapshotCatchupEntries: 1 });
   const raftAhead = member.appliedIndex - member.v2.index;

@@ -39,7 +39,7 @@ test("appends are counted in both directions, and other messages are not", () =>
   assert.deepEqual([sendAppendRequestCount, recvAppendRequestCount], [1, 2]);
 });
 
-test("rates cover the last 200 appends, and expire a second after the last one", () => {
+test("the send rates are computed from recent appends, and drop to 0 a second after the last append", () => {
   const { clock, stats } = fixture();
   for (let i = 0; i <= 1_000; i++) {
     if (i > 0) clock.advance(2);

@@ -24,7 +24,7 @@ const nobody: PeerConnector = {
   close() {},
 };
 
-/** Member 1 and its peer 2, which can open each stream as a different release. */
+/** Returns the transport of member 1. `connect` opens a stream from peer 2, with headers that identify the peer's release. */
 function fixture(connector = nobody) {
   const clock = new FakeClock();
   const self = { memberId: 1n, clusterId: 0xcn, version: "3.7.1", advertisePeerUrls: ["http://m1:2380"] };
@@ -85,7 +85,7 @@ test("version and attribute entries are converted to the format of each Go relea
   assert.deepEqual(network.releaseOf(2n), { version: "3.7.1", isOurs: true });
 });
 
-/** A peer that sends no release header, and whose pending probes `respond` completes one at a time. */
+/** Returns a fixture whose peer must be identified by a probe. Each call of `respond` completes the oldest pending probe. */
 function probedFixture() {
   const probes: ((isOurs: boolean) => void)[] = [];
   const request: PeerConnector["request"] = () =>
@@ -106,7 +106,7 @@ const v2Write = Request.encode(Request.create({ id: 7n, method: "PUT", path: "/1
 const authEnable = wrapInternalRequest({ headerId: 8n, field: "authEnable", raw: new Uint8Array(0) });
 
 for (const version of ["3.7.1", "3.4.23"]) {
-  test(`a peer on the first etcd-ts release that reports ${version} is found by a probe, and gets plain v2 writes but no auth change`, async () => {
+  test(`a probe detects a first-release etcd-ts peer that reports ${version}, which is sent unwrapped v2 writes but no auth change`, async () => {
     const { network, connect, send, respond } = probedFixture();
     const { read } = connect({ "x-server-version": version });
     for (const data of [v2Write, authEnable]) send(entry(toHex(data)));
@@ -146,7 +146,7 @@ test("a reconnecting peer may run another release, so nothing that could crash i
   assert.match(dataIn(read).join(), /^a206/);
 });
 
-test("a peer's clock drift is logged once, and again only after it was corrected", async () => {
+test("a peer's clock drift is logged once, and is logged again only if it returns after being corrected", async () => {
   const clock = new FakeClock();
   const theirs = new FakeClock();
   const told: LogFields[] = [];
@@ -180,7 +180,7 @@ test("a peer's clock drift is logged once, and again only after it was corrected
   await network.close();
 });
 
-test("probes are frequent enough to reuse a pooled connection", async () => {
+test("a peer is probed more often than the idle timeout of pooled connections, so that probes reuse a connection", async () => {
   const probedMs: number[] = [];
   const { clock } = fixture({
     ...nobody,

@@ -34,7 +34,7 @@ function learntFrom(sender: typeof self): string[] {
   return learnt;
 }
 
-test("a member that was added while this one was down becomes a peer from its request headers", () => {
+test("RaftEndpoint learns the ID and peer URLs of an unknown member from the headers of its stream request", () => {
   assert.deepEqual(learntFrom(stranger), ["2 at http://10.0.0.2:2380 http://10.0.1.2:2380"]);
 });
 

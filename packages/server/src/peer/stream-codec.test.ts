@@ -119,7 +119,7 @@ test("message streams decode for any split of the bytes", () => {
   );
 });
 
-test("a run of entries is encoded once for all followers", () => {
+test("EntriesEncoder returns the same buffer for the same entries, so they are encoded once for all followers", () => {
   const entries = new EntriesEncoder();
   const message = append({ term: 1, index: 0, datas: ["a", "b"], commit: 0 });
   const bytes = entries.encode(message.entries);

@@ -50,7 +50,7 @@ test("startServer() rejects with RemovedError if the member is removed after pub
     },
     reaches: () => false,
     stats: undefined,
-    // This is the last call before the listeners open.
+    // startServer() calls this hook last before it opens the listeners.
     showPages: () => {
       isWaiting = false;
       network.receiverOf(memberId)!.onRemoved();

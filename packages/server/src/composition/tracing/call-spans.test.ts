@@ -41,7 +41,7 @@ test("a Put produces an RPC span and a child span, which records the key but not
   assert.deepEqual(work?.traceId, whole.traceId);
 });
 
-test("a caller's sampled trace is continued, and other calls are sampled at random", () => {
+test("a call whose traceparent is sampled joins the caller's trace, and other calls are subject to the sampling rate", () => {
   const { spans, observer, call } = fixture({ samplesPerMillion: 500_000 });
   observer.onCallHandled(put, 0, call(putMessage));
   observer.onCallHandled(put, 0, call(putMessage, traceparent("00")));

@@ -44,14 +44,14 @@ test("with the default settings, the autopilot ignores slow disks, dead members 
   assert.equal(decided(members), "nothing");
 });
 
-test("a joined learner is promoted after 5 s of health, if a majority is healthy", () => {
+test("a learner that wants promotion is promoted once it has been healthy for 5 s, if a majority is healthy", () => {
   assert.equal(decided([{}, { ...joined, healthyMs: 4_999 }]), "nothing");
   assert.equal(decided([{}, { ...joined, healthyMs: 5_000 }]), "promote 2");
   assert.equal(decided([{}, {}, { healthyMs: undefined }, joined]), "promote 4");
   assert.equal(decided([{}, down, joined]), "nothing");
 });
 
-test("at the target size, a learner takes the place of a voter that was unreachable for 20 s", () => {
+test("if the cluster has its expected number of voters, a voter that is unreachable for 20 s is removed to make room for a learner", () => {
   assert.equal(decided([{}, {}, { ...down, unreachableMs: 19_999 }, joined]), "nothing");
   assert.equal(decided([{}, {}, { ...down, unreachableMs: 20_000 }, joined]), "remove 3");
   assert.equal(decided([{}, {}, { ...dead, isGo: true }, joined]), "promote 4");
@@ -59,7 +59,7 @@ test("at the target size, a learner takes the place of a voter that was unreacha
   assert.equal(decided([{}, {}, {}, joined]), "promote 4");
 });
 
-test("with --target-voters, further learners stand by, and only dead voters beyond the target are removed", () => {
+test("with --target-voters, learners are promoted only up to the target, and only dead voters beyond the target are removed", () => {
   const settings = { ...defaultSettings, targetVoters: 3 };
   assert.equal(decided([{}, {}, joined], { settings }), "promote 3");
   assert.equal(decided([{}, {}, {}, joined], { settings }), "nothing");
@@ -69,7 +69,7 @@ test("with --target-voters, further learners stand by, and only dead voters beyo
   assert.equal(decided([{}, {}, {}, dead], { settings }), "remove 4");
 });
 
-test("a dead member is removed after the timeout, never below the minimum or without a healthy majority", () => {
+test("a dead member is removed after --dead-member-timeout, but only if --min-voters remain and a majority is healthy", () => {
   const settings = removing;
   assert.equal(decided([{}, {}, {}, { ...dead, unreachableMs: 59_999 }], { settings }), "nothing");
   assert.equal(decided([{}, {}, {}, dead, { ...dead, unreachableMs: 70_000 }], { settings }), "remove 5");
@@ -99,7 +99,7 @@ test("leadership moves to the highest-priority voter that has been healthy for 1
   assert.equal(decided([{ priority: 0 }, { priority: 2 }, {}], { isLeaderPinned: true }), "nothing");
 });
 
-test("a member that keeps losing the leadership it was given waits twice as long each time, up to 10 minutes", () => {
+test("the wait before the next leadership transfer to a member doubles with repeated failed transfers, up to 10 minutes", () => {
   const after = (failedTransfers: number, healthyMs: number) =>
     decided([{}, { priority: 2, failedTransfers, healthyMs }]);
   assert.equal(after(2, 15_000), "transfer-leadership 2");
@@ -108,7 +108,7 @@ test("a member that keeps losing the leadership it was given waits twice as long
   assert.equal(after(2_000, 600_000), "transfer-leadership 2");
 });
 
-test("a leader of priority 0 transfers leadership at once, but not to a voter that just started, has priority 0 or failed transfers", () => {
+test("a leader of priority 0 transfers leadership at once, but not to a voter that just connected, has priority 0 or failed to take over", () => {
   const last = { priority: 0 };
   const fresh = { healthyMs: 0 };
   assert.equal(decided([last, fresh, { priority: 5, healthyMs: 9_000, connectedMs: 9_000 }]), "transfer-leadership 2");
@@ -116,7 +116,7 @@ test("a leader of priority 0 transfers leadership at once, but not to a voter th
   assert.equal(decided([last, { ...fresh, failedTransfers: 3 }]), "nothing");
 });
 
-test("leadership leaves a slow disk, and priority does not bring it back until the disk has recovered", () => {
+test("a leader with a slow disk transfers leadership, and does not regain it by priority until its disk has recovered", () => {
   const settings = watchingDisks;
   const slow = { priority: 5, fsyncMs: 80 };
   assert.equal(decided([slow, { fasterDiskMs: 59_999 }, { priority: 0, fasterDiskMs: 1e6 }], { settings }), "nothing");
@@ -126,7 +126,7 @@ test("leadership leaves a slow disk, and priority does not bring it back until t
   assert.equal(decided([{}, slow, {}]), "transfer-leadership 2");
 });
 
-test("members leave only if the rest keeps a quorum: those that are down first, the leader after a transfer", () => {
+test("leaving members are removed only if a quorum remains, unreachable ones first, and a leaving leader first transfers leadership", () => {
   const leaving = { isLeaving: true };
   assert.equal(decided([{}, {}, {}, leaving, { ...leaving, ...down }]), "remove 5");
   assert.equal(decided([{}, leaving, down]), "nothing");

@@ -19,14 +19,14 @@ test("endpoints without weights are used round-robin", () => {
   assert.deepEqual(draws(pool, 9), { a: 3, b: 3, c: 3 });
 });
 
-test("weights set each endpoint's share, and one with weight 0 is tried occasionally", () => {
+test("endpoints are chosen in proportion to their weights, and an endpoint with weight 0 is chosen occasionally", () => {
   const endpoints = [endpoint("a", 0, 3), endpoint("b", 0, 1), endpoint("c")];
   const { a = 0, b = 0, c = 0 } = draws(new EndpointPool(endpoints, { random: new SeededRandom(1) }), 10_000);
   assert.ok(a / b > 2.7 && a / b < 3.3, `${a} to ${b}`);
   assert.ok(c > 50 && c < 150, `${c}`);
 });
 
-test("a lower priority is used while all endpoints of the higher one are unreachable", () => {
+test("an endpoint of lower priority is used only while all endpoints of higher priority are unreachable", () => {
   const first = endpoint("first", 1);
   const second = endpoint("second", 2, 10);
   const pool = new EndpointPool([second, first], { random: new SeededRandom(1) });

@@ -75,7 +75,7 @@ test("joinByPeers() retries until there is a leader", async () => {
   assert.equal(cluster.asked.filter((line) => line.startsWith("POST")).length, 4);
 });
 
-test("joinByPeers() sends no join request if it is already a member", async () => {
+test("joinByPeers() sends no join request if the machine is already a member", async () => {
   const cluster = new Cluster();
   await join(cluster, ["http://a:1"]);
   const before = cluster.asked.length;
@@ -83,14 +83,14 @@ test("joinByPeers() sends no join request if it is already a member", async () =
   assert.deepEqual(cluster.asked.slice(before), ["GET http://a:1/members"]);
 });
 
-test("joinByPeers() requests a new membership after losing its data", async () => {
+test("joinByPeers() asks to replace the machine's old member if the machine has lost its data", async () => {
   const cluster = new Cluster();
   cluster.members.push({ id: "9", name: "n3", peerURLs: ["http://c:1"], clientURLs: ["http://c:2"] });
   await join(cluster, ["http://a:1"]);
   assert.deepEqual(cluster.wishes, [{ name: "n3", raftURL: "http://c:1", etcdURL: "http://c:2", replaces: "9" }]);
 });
 
-test("joinByPeers() reports a full cluster at once, with its addresses", async () => {
+test("joinByPeers() does not retry if the cluster is full, and throws ClusterFullError with the members' peer URLs", async () => {
   const cluster = new Cluster();
   cluster.refusals = 1;
   cluster.refusal = answer(
@@ -119,7 +119,7 @@ for (const [when, peers, line] of refused) {
   });
 }
 
-test("joinByPeers() does not take the name of another machine", async () => {
+test("joinByPeers() fails if another machine in the cluster has the same name", async () => {
   const cluster = new Cluster();
   cluster.members.push({ id: "9", name: "n3", peerURLs: ["http://d:1"], clientURLs: ["http://d:2"] });
   const line = "the cluster has a machine n3 at http://d:1: remove that machine first, or choose another name";
@@ -127,7 +127,7 @@ test("joinByPeers() does not take the name of another machine", async () => {
   assert.deepEqual(cluster.wishes, []);
 });
 
-test("joinByPeers() does not take the address of another machine", async () => {
+test("joinByPeers() fails if another machine in the cluster has the same peer URL", async () => {
   const cluster = new Cluster();
   cluster.members.push({ id: "9", name: "n9", peerURLs: ["http://c:1"], clientURLs: ["http://c:2"] });
   const line = "n3 is not allowed to join the cluster with http://c:1, the address of n9";

@@ -71,7 +71,7 @@ test("discovery fails if the cluster is initialized but no other machine is regi
   await assert.rejects(discoveryOf(service, "a").peers(), { message: line });
 });
 
-test("an unavailable service and an invalid URL are reported in one line", async () => {
+test("an unavailable discovery service and an invalid discovery URL each cause a one-line error", async () => {
   const service = new FakeService();
   service.isDown = true;
   await assert.rejects(discoveryOf(service, "a").peers(), { message: "connect ECONNREFUSED" });

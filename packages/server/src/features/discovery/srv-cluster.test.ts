@@ -58,7 +58,7 @@ test("--discovery-srv-name is appended to both _etcd-server-ssl and _etcd-server
   assert.deepEqual(asked, ["_etcd-server-ssl-prod._tcp.example.com", "_etcd-server-prod._tcp.example.com"]);
 });
 
-test("an initial member that does not resolve is left out", async () => {
+test("an SRV record whose host does not resolve is left out of the initial cluster", async () => {
   const dns = dnsOf({ "_etcd-server._tcp.example.com": [...three, { host: "gone.example.com", port: 2380 }] });
   assert.equal((await ask(dns)).split(",").length, 3);
 });
@@ -89,4 +89,4 @@ const refusals: readonly (readonly [string, () => Promise<string>, string])[] = 
       "error querying DNS SRV records for _etcd-server lookup _etcd-server._tcp.example.com: no such host",
   ],
 ];
-for (const [name, run, message] of refusals) test(`SRV error: ${name}`, () => assert.rejects(run(), { message }));
+for (const [name, run, message] of refusals) test(`clusterFromSrv() fails: ${name}`, () => assert.rejects(run(), { message }));

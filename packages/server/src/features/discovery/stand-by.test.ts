@@ -48,7 +48,7 @@ class World {
   }
 }
 
-test("StandBy knows the leader once it has started, and stores updates", async () => {
+test("StandBy.start() finds the leader, and stores the cluster's machine list and sync interval", async () => {
   const world = new World();
   const standBy = world.standBy();
   assert.equal(standBy.leaderUrl, undefined);

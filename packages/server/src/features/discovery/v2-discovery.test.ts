@@ -18,7 +18,7 @@ class FakeService implements WebClient {
   readonly #nodes = new Map<string, Node>();
   #index = 10;
   #waiting: (() => void)[] = [];
-  /** The number of upcoming requests that fail without effect. `lost` counts writes that take effect but get no response. */
+  /** The number of upcoming requests that fail without effect. `lost` is the number of upcoming writes whose response is lost. */
   failures = 0;
   lost = 0;
   override: ((url: string) => WebResponse | undefined) | undefined;
@@ -53,7 +53,7 @@ class FakeService implements WebClient {
     return node === undefined ? this.#refuse(100, "Key not found") : this.#tell({ node });
   }
 
-  /** Some services list the configuration together with the initial members. */
+  /** Returns the registered members together with the `_config` node, which some discovery services also list. */
   #listed(): Node[] {
     const bootstrapMembers = [...this.#nodes.values()].filter(({ key }) => !key.includes("_config"));
     return [{ key: "/token/_config", value: "", createdIndex: 1 }, ...bootstrapMembers];
@@ -126,7 +126,7 @@ test("a member registers under its hexadecimal ID below the discovery URL, whose
   );
 });
 
-test("with too many members, a late one is rejected without registering, and the first ones proceed", async () => {
+test("a member that arrives after the cluster has reached its size is rejected without registering", async () => {
   const fixture = new Fixture("2");
   const first = fixture.join(1n);
   const second = fixture.join(2n);
@@ -145,7 +145,7 @@ test("in a race for the last slot, the member that registered later is rejected"
   await assert.rejects(fixture.join(1n), { message: "discovery: cluster is full" });
 });
 
-test("a service that is unavailable is retried after 2, 4 and 8 seconds", async () => {
+test("an unavailable v2 discovery service is retried after 2, 4 and 8 seconds", async () => {
   const fixture = new Fixture("1");
   fixture.service.failures = 3;
   const joining = fixture.join(1n);
@@ -154,7 +154,7 @@ test("a service that is unavailable is retried after 2, 4 and 8 seconds", async 
   assert.ok(tookMs >= 14_000 && tookMs < 15_000, `${tookMs} ms`);
 });
 
-test("a registration whose response was lost is found on retry", async () => {
+test("v2 discovery succeeds if the response to the member's registration is lost", async () => {
   const fixture = new Fixture("1");
   fixture.service.lost = 1;
   const joining = fixture.join(1n);

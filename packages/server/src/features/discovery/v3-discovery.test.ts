@@ -105,7 +105,7 @@ test("a member registers under its hexadecimal ID below the token, whose extra s
   assert.equal(await fixture.keys.get(`${root}/members/beef`), "m=http://10.0.0.1:2380");
 });
 
-test("a late member is rejected without registering, and one that registered earlier proceeds", async () => {
+test("if the cluster is full, a new member is rejected without registering, and an already registered member gets the member list", async () => {
   const fixture = await Fixture.of("2");
   for (const id of [1n, 2n]) await fixture.keys.put(`${root}/members/${id}`, entryOf(id));
   await assert.rejects(fixture.join(3n), { message: "discovery: cluster is full" });
@@ -124,7 +124,7 @@ test("in a race for the last slot, the member that registered later is rejected"
   await assert.rejects(fixture.join(1n), { message: "discovery: cluster is full" });
 });
 
-test("a key space that is unavailable is retried after 2, 4 and 8 seconds", async () => {
+test("an unavailable v3 discovery service is retried after 2, 4 and 8 seconds", async () => {
   const fixture = await Fixture.of("1");
   fixture.keys.failures = 3;
   const joining = fixture.join(1n);

@@ -1,4 +1,4 @@
-/** The diagnosis of situations that are hard to produce with processes; `test/src/cluster/doctor.test.ts` has the others. */
+/** Tests the diagnosis of situations that are hard to produce with real processes. See also `test/src/cluster/doctor.test.ts`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { backuppb, doctorpb, witnesspb } from "@etcd-ts/proto";
@@ -54,7 +54,7 @@ test("a cluster whose two followers cannot reach each other tolerates no failure
   assert.match(findings[0]!.message, /^m2 has no peer connection to m3/);
 });
 
-test("a member without a report is unchecked, and lagging if the leader says so", () => {
+test("a member that sends no report is listed as unchecked, and is diagnosed as lagging from the leader's report", () => {
   const foreign = member(3, {}, { report: undefined, clock: undefined });
   const { status, unchecked } = examine(member(1), member(2), foreign);
   assert.equal(status, "unknown");
@@ -66,7 +66,7 @@ test("a member without a report is unchecked, and lagging if the leader says so"
   assert.match(findings[0]!.message, /^m3 is lagging by 7 log entries/);
 });
 
-test("a learner that remembers a leader is no proof of a quorum", () => {
+test("the status is critical if the only voter is down, even if a learner still reports it as leader", () => {
   const learner = member(2, { unchecked: ["settings"] }, { isLearner: true });
   assert.equal(examine(member(1, {}, { report: undefined, error: "refused" }), learner).status, "critical");
 });
@@ -80,7 +80,7 @@ test("network latency is not mistaken for clock skew", () => {
   );
 });
 
-test("a backup that is behind or has no snapshot is reported, although it has no error", () => {
+test("a backup that is behind or has no snapshot is a finding, even if the backup status reports no error", () => {
   const point = { revision: 1, timeMs: 1 };
   const messageOf = (status: Partial<backuppb.BackupStatusResponse>, backupIntervalMs = 1_000) => {
     const backup = backuppb.BackupStatusResponse.create({ url: "s3://b", uploading: true, ...status });
@@ -132,7 +132,7 @@ test("endpoints that do not respond are reported and count as failures, although
   assert.match(findings[0]!.message, /m2:2379 does not respond \(reset\), although m2 runs/);
 });
 
-test("two leaders or two copies of a member are critical even if checks are skipped, and the advice is read-only", () => {
+test("two leaders or two copies of a member are critical even if the quorum check is skipped, and the advised actions change nothing", () => {
   const majority = [unreachable(1), member(2, { leaderId: 2n }), member(3, { leaderId: 2n })];
   const copies = [1n, 2n].map((runId) => resultAt(Number(runId), [member(1, { runId }), member(2)]));
 
@@ -182,7 +182,7 @@ test("quorum recovery is advised only after a backup and a plan, and not if anot
   assert.deepEqual(kindsFor(besideEmptiedHolder), ["saveSnapshot", "planRecovery"]);
 });
 
-test("a server that waits for an operator gives one finding, with its command and a data loss warning, whichever endpoint reports it", () => {
+test("a quarantined server causes one finding, with a recovery command and a data loss warning, whichever endpoints report it", () => {
   const waiting = doctorpb.Problem.create({ message: "it is a copy", command: "etcdutl rejoin", loses: "its data" });
   const endpoint = { endpoint: "m3:2379", error: "closed", waiting };
   const peer = resultAt(1, [member(1), member(2), { ...unreachable(3), waiting }]);
@@ -195,12 +195,12 @@ test("a server that waits for an operator gives one finding, with its command an
   }
 });
 
-test("a member's name cannot escape from the shell comment of a command", () => {
+test("a member's name cannot inject shell code through the comment of a suggested command", () => {
   const { commands } = examine(member(1), member(2), { ...unreachable(3), name: "x\n$(id);" }).findings[0]!;
   assert.match(commands[1]!, /member remove 3 {2}# [\w ]+$/);
 });
 
-test("a learner that has caught up is no problem once the voters have reached their target", () => {
+test("a learner that has caught up causes a warning unless the number of voters has reached --target-voters", () => {
   const learner = member(4, {}, { isLearner: true });
   const statusAt = (targetVoters: number) => examine(member(1, { targetVoters }), member(2), member(3), learner).status;
   assert.deepEqual([0, 3, 5].map(statusAt), ["warning", "ok", "warning"]);
@@ -214,7 +214,7 @@ test("a server that waits for an operator is critical if it may have writes that
   assert.deepEqual(["its writes", ""].map(statusOf), ["critical", "warning"]);
 });
 
-test("a member's own report is preferred to one that an earlier release has passed on", () => {
+test("a member's own report is preferred to a copy that was relayed by a member of an earlier release", () => {
   const own = [member(1), member(2), member(3, { version: "3.7.1", ownVersion: "1.2.0" })];
   assert.equal(diagnoseEndpoints([resultAt(1, healthy), resultAt(3, own)]).members[2]!.ownVersion, "1.2.0");
 });
@@ -237,7 +237,7 @@ test("if several endpoints all wait for an operator, the advice is recover-quoru
   assert.match(diagnoseEndpoints(results.slice(1)).findings[0]!.commands[0]!, /^etcdutl rejoin/);
 });
 
-test("the security check gives notes, and changes the status only if it is required", () => {
+test("the security check only adds notes by default, and produces findings and a warning status with requiresSecurity", () => {
   const plain = doctorpb.Listener.create({});
   const members = [member(1, { security: doctorpb.Security.create({ clients: [plain], peers: [plain] }) })];
 
@@ -250,7 +250,7 @@ test("the security check gives notes, and changes the status only if it is requi
   assert.doesNotMatch(diagnose({ members, finishedMs: 0 }, { skipped: ["security"] }).notes.join(), /port of m1/);
 });
 
-test("a member of an earlier release is unchecked for security only if that is required", () => {
+test("a member that reports no security settings is listed as unchecked only with requiresSecurity", () => {
   const { status, unchecked } = diagnose({ members: [member(1)], finishedMs: 0 }, { requiresSecurity: true });
   assert.deepEqual([status, unchecked], ["unknown", [{ check: "security", members: ["m1"] }]]);
   assert.equal(examine(member(1)).status, "ok");

@@ -23,19 +23,19 @@ test("only the member with the lowest name bootstraps", () => {
   assert.equal(kindOf(response("a"), { self: participant("c") }), "wait");
 });
 
-test("an empty peer that has not seen the same IDs blocks the bootstrap, because it may be adopting an earlier one", () => {
+test("an empty peer that reports different emptyIds blocks the bootstrap, because it may be part of an earlier bootstrap", () => {
   assert.equal(kindOf(response("c", { emptyIds: [] })), "wait");
   assert.equal(kindOf(response("c", { emptyIds: ["b", "c", "f"] })), "wait");
 });
 
-test("an earlier release, old data or another --bootstrap-expect blocks the bootstrap", () => {
+test("the bootstrap is blocked by old data, and by a peer that is removed, runs an earlier release or has another --bootstrap-expect", () => {
   assert.equal(kindOf({ url: "http://c:2380", error: "HTTP 404", hasResponded: true }), "wait");
   assert.equal(kindOf(response("c", { state: "removed" })), "wait");
   assert.equal(kindOf(response("c"), { hasOldData: true }), "wait");
   assert.equal(kindOf(response("c", { bootstrapExpect: 0 })), "wait");
 });
 
-test("a member joins only if the listed peers name one cluster, and only under an unused ID", () => {
+test("a member joins only if all peers report the same cluster ID, and takes a new member ID if its ID was used before", () => {
   const leader = { state: "member", clusterId: "1", isLeader: true } as const;
   assert.equal(kindOf(response("c", leader)), "join");
   assert.equal(kindOf(response("c", { ...leader, hasRequesterServed: true })), "newId");

@@ -84,7 +84,7 @@ test("only an admitted peer can make this member quarantine itself", async () =>
   assert.equal(verdicts[0], "copy");
 });
 
-test("after a brief run on the wrong volume the right volume is admitted, but after a longer run the other volume is refused", async () => {
+test("a peer may switch to another copy of its data directory after a brief run, but after a longer run the unused copy is refused", async () => {
   const { call, tick } = guarded();
   await call("2,c,a");
   tick(2);

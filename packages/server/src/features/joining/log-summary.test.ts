@@ -4,7 +4,7 @@ import { EntryType, MemoryStorage, noBytes } from "@etcd-ts/raft";
 import fc from "fast-check";
 import { findConflict, formatLogSummary, type LogSummary, parseLogSummary, termStartsUpTo } from "./log-summary.ts";
 
-/** The terms of a log's entries, from index 1 on. */
+/** Generates Raft logs, each as the list of its entries' terms from index 1 on. */
 const logs = fc
   .array(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 20 })
   .map((terms) => terms.sort((left, right) => left - right));
@@ -17,7 +17,7 @@ function summaryOf(terms: readonly number[]): LogSummary {
   return { end, commit: end, termStarts: termStartsUpTo(raftLog, end.index) };
 }
 
-test("a position conflicts with a summary if that log has a later term at its index, and never if it has the same", () => {
+test("findConflict() reports a conflict if the summarized log has a later term at the given index, and none if it has the same term", () => {
   fc.assert(
     fc.property(logs, fc.nat(), fc.integer({ min: 1, max: 6 }), (terms, seed, term) => {
       const at = seed % terms.length;

@@ -3,7 +3,10 @@ import { test } from "node:test";
 import type { PeerClient } from "../../ports/index.ts";
 import { jsonResponse, statusOf, surveyPeers } from "./protocol.ts";
 
-/** Surveys `http://peers:2380`. `hosts` maps each of its addresses to the host that is advertised there, or to "" if nobody listens. */
+/**
+ * Runs surveyPeers() on `http://peers:2380`, and returns each response's member name or "down".
+ * `hosts` maps each IP address of `peers` to the name of the member that listens there, or to "" if none does.
+ */
 async function survey(hosts: Readonly<Record<string, string>>): Promise<string[]> {
   const client: PeerClient = {
     resolve: async () => Object.keys(hosts),

@@ -23,7 +23,7 @@ function scheduleOf(serverCount: number, { hasHints = true } = {}) {
   return { schedule, pollsDuring };
 }
 
-test("a single server neither polls nor sends hints", () => {
+test("the only server on a journal neither polls for changes nor sends change hints", () => {
   const { schedule, pollsDuring } = scheduleOf(1, { hasHints: false });
   assert.equal(schedule.sendsHint, false);
   schedule.onChanged();
@@ -39,7 +39,7 @@ test("with four servers, each sends hints even right after a change, and polls o
   }
 });
 
-test("many servers together poll 2,000 times per second, however many they are", () => {
+test("10, 50 or 100 servers poll the journal 2,000 times per second in total", () => {
   for (const count of [10, 50, 100]) {
     const { schedule, pollsDuring } = scheduleOf(count);
     schedule.onChanged();

@@ -13,7 +13,7 @@ async function* checkpointOf(...pairs: BackendPair[]): AsyncGenerator<BackendPai
   yield* pairs;
 }
 
-test("a checkpoint with a lower revision is refused, and the store keeps its data", async () => {
+test("requireRevision() refuses a checkpoint below the required revision, and the store keeps its data", async () => {
   const backend = newBackend();
   await backend.replace(checkpointOf(write(4)));
 
@@ -21,7 +21,7 @@ test("a checkpoint with a lower revision is refused, and the store keeps its dat
   assert.notEqual(backend.get(buckets.key, keyOf(4)), undefined);
 });
 
-test("a checkpoint with the same revision is accepted, also if it is empty or compacted", async () => {
+test("requireRevision() accepts a checkpoint at the required revision, even if the checkpoint is empty or compacted", async () => {
   const compaction = { bucket: buckets.meta, key: new TextEncoder().encode("finishedCompactRev"), value: keyOf(9) };
 
   await assert.doesNotReject(newBackend().replace(requireRevision(checkpointOf(), 1)));

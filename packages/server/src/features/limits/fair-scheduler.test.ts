@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FairScheduler } from "./fair-scheduler.ts";
 
-/** A scheduler on a clock that only work and timers advance. */
+/** Returns a scheduler with a fake clock, which advances only when simulated work runs or a timer fires. */
 function fixture() {
   const world = { nowMs: 0, sliceMs: 0.5, writes: 0, isWriting: false, isInFlight: (): boolean => false };
   const turns: (() => void)[] = [];
@@ -62,7 +62,7 @@ test("a connection with a hundred scans gets no more time than one with a single
   assert.ok(Math.abs(workedMs.get("many")! - workedMs.get("one")!) <= 2, String([...workedMs]));
 });
 
-test("a new connection gets half of the time against fifty connections that have been scanning", () => {
+test("a new connection gets half of the scan time when it competes with fifty connections that have long been scanning", () => {
   const { scan, runFor, workedMs } = fixture();
   for (let i = 0; i < 50; i++) scan(`noisy${i}`);
   runFor(5000);
@@ -95,7 +95,7 @@ test("a scan with 8 ms slices also gets only a quarter of the time while writes 
   assert.ok(Math.abs(workedMs.get("noisy")! - 250) < 20, String([...workedMs]));
 });
 
-test("bytes that a scan hands over to I/O threads count toward its share of the time, with less weight on more cores", () => {
+test("the work that a scan passes to I/O threads counts toward its time share, and counts less the more cores there are", () => {
   // Each slice takes 0.5 ms on the main thread, and 1.5 ms on an I/O thread.
   for (const [cores, expectedMs] of [
     [2, 62],
@@ -118,7 +118,7 @@ test("bytes that a scan hands over to I/O threads count toward its share of the 
   }
 });
 
-test("throttled scans run between writes, and keep their share if there is no gap", () => {
+test("throttled scans run between writes, and still get a quarter of the time if a write is always in flight", () => {
   const { world, scheduler, runFor, workedMs, work } = fixture();
   let collisions = 0;
   const scan = () =>
@@ -140,7 +140,7 @@ test("throttled scans run between writes, and keep their share if there is no ga
   assert.ok(Math.abs(workedMs.get("noisy")! - 250) < 6, String([...workedMs]));
 });
 
-test("a connection that overfills its queue is rejected, and others are not", () => {
+test("reads are rejected on a connection whose queue is full, but not on other connections", () => {
   const { scheduler, work } = fixture();
   assert.throws(() => {
     for (let i = 0; i < 20_000; i++) scheduler.runShort("noisy", () => work("noisy"));

@@ -9,7 +9,7 @@ import { limitPendingWrites, takesUploads } from "./proposal-budget.ts";
 
 const mebibyte = 1024 * 1024;
 
-/** A guard over a process with a limit of 100 MiB, whose use the test sets in MiB. */
+/** Returns a MemoryGuard for a fake process with a limit of 100 MiB. The test sets the memory usage, in MiB, through `use`. */
 function fixture() {
   const use = { live: 10, garbage: 0, young: 0, mapped: 0, buffers: 0, heapShare: 0, collections: 0 };
   const memory = {
@@ -49,7 +49,7 @@ test("as memory fills up, large requests are held back before small ones, and bo
   assert.deepEqual(after({ live: 10, garbage: 75 }, 1100), [true, true]);
 });
 
-test("a nearly full JavaScript heap sheds load although the process is far below its limit", () => {
+test("requests are held back if the JavaScript heap is nearly full, even if the process is far below its memory limit", () => {
   assert.deepEqual(fixture().after({ heapShare: 0.95 }), [false, false]);
 });
 
@@ -67,7 +67,7 @@ test("young-generation garbage is freed without a full garbage collection", () =
   assert.equal(use.collections, 1);
 });
 
-test("a burst of allocation sheds connections without waiting for a timer", () => {
+test("after a burst of buffer allocations, MemoryGuard sheds connections at once, without waiting for its timer", () => {
   const { use, guard } = fixture();
   const limits: number[] = [];
   guard.watch({ shed: (bytesMax) => limits.push(bytesMax) });
@@ -76,7 +76,7 @@ test("a burst of allocation sheds connections without waiting for a timer", () =
   assert.deepEqual(limits, [12.5 * mebibyte]);
 });
 
-/** Submits writes to a guard's admission check, and records the outcome of each. */
+/** Returns functions that submit a write to the guard's admission check, and return an object that tracks the write's state. */
 function writes(guard: MemoryGuard) {
   const admission = new Admission();
   limitPendingWrites(admission, { memory: guard, proposals: { count: 0 } });
@@ -104,7 +104,7 @@ function writes(guard: MemoryGuard) {
   return { submit, put: (bytes: number) => submit({ method: services.KV.Put.path, message: new Uint8Array(bytes) }) };
 }
 
-test("large writes beyond their budget wait in order and stop further uploads, while smaller ones pass", () => {
+test("large writes over their memory budget wait in order and pause further uploads, while smaller writes are admitted", () => {
   const { guard, after } = fixture();
   const { put } = writes(guard);
   const large = Array.from({ length: 8 }, () => put(mebibyte));

@@ -51,9 +51,9 @@ function fixture() {
     else outcome.abandon = verdict.start(timeoutMs === undefined ? undefined : startedMs + timeoutMs, done);
     return outcome;
   };
-  /** Returns the refusal of a request that has no time to wait. */
+  /** Submits a request with a timeout of zero, and returns the refusal, or undefined if the request is admitted. */
   const check = (request: ClientRequest) => submit(request, 0).refusal;
-  /** Returns how many of 100 requests at one instant pass. */
+  /** Submits 100 requests at the same instant, and returns how many are admitted. */
   const passing = (kind: RequestKind, client: Client) =>
     Array.from({ length: 100 }).filter(() => check(requestOf(kind, client)) === undefined).length;
   return { clock, limiter, queue, rules, submit, check, set, passing };
@@ -76,7 +76,7 @@ test("a rate limit allows a burst of one second's requests, and retryAfterMs is 
   assert.equal(passing("write", alice), 4);
 });
 
-test("requests over the limit wait in order, and delay neither reads nor other clients", () => {
+test("writes over the rate limit wait in order, and delay neither reads nor other clients", () => {
   const { clock, submit, set, passing } = fixture();
   set("default", { writes: 4 });
   passing("write", alice);
@@ -114,7 +114,7 @@ test("a waiting request is rejected before its deadline, or at once if the wait 
   assert.equal(queue.count, 0);
 });
 
-test("clients that flood the queue leave room for another", () => {
+test("two clients that flood the wait queue still leave room for the requests of a third client", () => {
   const { queue, submit, set } = fixture();
   set("default", { writes: 1 });
   for (const client of [alice, bob]) for (let count = 0; count < 1000; count++) submit(requestOf("write", client));
@@ -122,7 +122,7 @@ test("clients that flood the queue leave room for another", () => {
   assert.equal(queue.count, 256 + 128 + 10);
 });
 
-test("waits end when the limit is deleted, and with Unavailable when the member stops", () => {
+test("a waiting request is admitted when its limit is deleted, and fails with Unavailable when the member stops", () => {
   const { clock, queue, rules, submit, set, passing } = fixture();
   set("default", { writes: 1 });
   set("bob", { writes: 1 });
@@ -136,7 +136,7 @@ test("waits end when the limit is deleted, and with Unavailable when the member 
   assert.deepEqual([first.afterMs, first.refusal, second.refusal?.code], [250, undefined, 14]);
 });
 
-test("reads that wait for the readBytes budget are admitted one by one, as it refills by the size of a response", () => {
+test("reads that wait for the readBytes budget are admitted one at a time, whenever it has refilled by the size of one response", () => {
   const { clock, limiter, submit, set } = fixture();
   set("alice", { readBytes: 1000 });
   for (let count = 0; count < 3; count++)
@@ -149,7 +149,7 @@ test("reads that wait for the readBytes budget are admitted one by one, as it re
   );
 });
 
-test("the default limit gives each other client its own budget, and exempts root, keep-alives, health checks and administration", () => {
+test("the default limit applies separately to each client without its own limit, and exempts root and requests such as keep-alives", () => {
   const { set, passing } = fixture();
   set("default", { writes: 2, reads: 2 });
   set("user:bob", { writes: 10 });
@@ -162,7 +162,7 @@ test("the default limit gives each other client its own budget, and exempts root
     assert.equal(passing(kind, alice), 100);
 });
 
-test("every named limit that matches applies, and a rejected request costs nothing", () => {
+test("all named limits that match a client apply, and a rejected request consumes no tokens", () => {
   const { set, passing } = fixture();
   set("addr:10.0.0.1", { writes: 5 });
   set("cn:web", { writes: 3 });
@@ -204,7 +204,7 @@ test("an HTTP long poll counts against the limits on reads and read bytes", () =
   assert.match(check(pollOf(bob))?.message ?? "", /10 read bytes per second/);
 });
 
-test("watches count across streams, including those opened before the limit was set", () => {
+test("the watch limit counts a client's watches on all streams, including watches opened before the limit was set", () => {
   const { limiter, set } = fixture();
   const first = {};
   const second = {};
@@ -218,7 +218,7 @@ test("watches count across streams, including those opened before the limit was 
   assert.equal(limiter.refusalOfWatch(alice), undefined);
 });
 
-test("statistics keep the busiest of very many addresses, and expire after ten seconds", () => {
+test("ClientStats keeps the busiest client among 20,000 addresses, and discards its counts after ten seconds", () => {
   const clock = new FakeClock();
   const stats = new ClientStats(clock);
   const result = { code: 0, message: "", responseBytes: 10 };

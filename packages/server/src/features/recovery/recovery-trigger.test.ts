@@ -34,7 +34,7 @@ test("a recover-quorum file is ignored if the WAL was written a minute after it"
   assert.equal(await touch(cluster, cluster.hosts[0]!, { ageMs: 60_000 }).restart(), undefined);
 });
 
-test("a member with a quorum discards the recover-quorum file, and a leader that has just lost its quorum keeps it", async () => {
+test("discardIfQuorate() deletes the recover-quorum file if there is a quorum, and keeps it on a leader that just lost its quorum", async () => {
   const cluster = await BareCluster.start(2);
   const leader = cluster.leader!;
   const shutDown = async (text: string) => {

@@ -34,7 +34,7 @@ async function start(count: number, { hasClientCertAuth = false } = {}) {
   };
 }
 
-test("the leader and a member that is down leave by name or URL, and a repeated request succeeds", async () => {
+test("a leave request removes members by name or peer URL, including the leader and a member that is down, and is idempotent", async () => {
   const { cluster, leader, followers, leave, names } = await start(5);
   await cluster.kill(followers[3]!);
   assert.equal(await leave(leader.name, followers[3]!.url), "left");
@@ -45,7 +45,7 @@ test("the leader and a member that is down leave by name or URL, and a repeated 
   );
 });
 
-test("a member does not leave while the rest would have no quorum, nor after the request has timed out", async () => {
+test("a leave request times out if the remaining members would have no quorum, and is not carried out later", async () => {
   const { cluster, followers, leave, names } = await start(3);
   await cluster.kill(followers[1]!);
   assert.match(await leave(followers[0]!.name), /timed out.*majority of the remaining voters/);

@@ -68,7 +68,7 @@ class World {
 
 const removing = { autopilot: { ...defaultSettings, deadMemberMs: 10_000 } };
 
-test("a cluster without flags takes no action, and never promotes a learner that was added by hand", async () => {
+test("without autopilot flags, a cluster neither removes a dead member nor promotes a manually added learner", async () => {
   const world = await World.start({}, {}, {}, {});
   await world.wait(5_000);
   await world.addLearner("m5", {});
@@ -77,7 +77,7 @@ test("a cluster without flags takes no action, and never promotes a learner that
   assert.deepEqual([world.members, world.actions], ["m1 m2 m3 m4 m5?", []]);
 });
 
-test("a leader without flags promotes a learner that asks for it, but not while it keeps restarting", async () => {
+test("a leader without autopilot flags promotes a learner that wants promotion, but not while the learner keeps restarting", async () => {
   const world = await World.start({});
   const learner = await world.addLearner("m2", { wantsPromotion: true });
   for (let restart = 0; restart < 4; restart++) {
@@ -109,7 +109,7 @@ test("dead members are removed down to --min-voters, even by a new leader that w
   assert.deepEqual([world.members, world.actions], ["m2 m3 m4", ["transfer-leadership", "remove", "remove"]]);
 });
 
-test("an automatic removal is not proposed again through the next leader", async () => {
+test("an automatic member removal fails if the leader changes, and is not forwarded to the new leader", async () => {
   const world = await World.start({}, {}, {}, {});
   const [leader, ...others] = world.cluster.hosts.map(({ member }) => member!);
   await world.wait(6_000);
@@ -122,7 +122,7 @@ test("an automatic removal is not proposed again through the next leader", async
   assert.equal(world.members, "m1 m2 m3 m4");
 });
 
-test("a preferred member leads again within 30 s of a restart, and never while it crashes every 10 s", async () => {
+test("the member with the highest --leader-priority leads again within 30 s of a restart, and never while it crashes every 10 s", async () => {
   const world = await World.start({}, {}, { leaderPriority: 5 });
   const preferred = world.host(3);
   const restart = async () => {
@@ -142,7 +142,7 @@ test("a preferred member leads again within 30 s of a restart, and never while i
   }
 });
 
-test("move-leader is respected for 10 minutes, also after the former leader has restarted", async () => {
+test("move-leader overrides --leader-priority for 10 minutes, even if the former leader restarts", async () => {
   const world = await World.start({ leaderPriority: 5 }, {});
   const preferred = world.host(1);
   const chosen = world.host(2);
@@ -181,7 +181,7 @@ test("a member of priority 0 becomes leader only if no other voter can, and late
   assert.equal(world.leader, behind);
 });
 
-test("leadership leaves a preferred member while its disk is slow, and returns when it has recovered", async () => {
+test("the member with the highest priority gives up leadership while its disk is slow, and regains it when the disk recovers", async () => {
   const watching = { autopilot: { ...defaultSettings, slowDiskMs: 20_000 } };
   const world = await World.start({ ...watching, leaderPriority: 5 }, watching, watching);
   const preferred = world.host(1);
@@ -198,7 +198,7 @@ test("leadership leaves a preferred member while its disk is slow, and returns w
   assert.deepEqual(world.actions, ["store-settings", "transfer-leadership", "transfer-leadership"]);
 });
 
-test("a member whose reports are always late does not delay actions for the others", async () => {
+test("a member whose autopilot reports are always late does not prevent a leadership transfer to another member", async () => {
   const world = await World.start({}, {}, {});
   const slow = world.host(2).member!.autopilot!;
   const servePeer = slow.servePeer.bind(slow);

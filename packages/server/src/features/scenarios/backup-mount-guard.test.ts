@@ -27,7 +27,7 @@ async function setUp() {
 }
 
 for (const when of ["while the members run", "when the members start"]) {
-  test(`nothing is written to a share that is not mounted ${when}, and the backup fails until it is`, async () => {
+  test(`if the backup's file share is unmounted ${when}, the backup writes nothing and fails until it is mounted`, async () => {
     const { archive, errorsAfter, restart } = await setUp();
     const mounted = new Map(archive.objects);
     archive.objects.clear();

@@ -70,7 +70,7 @@ test("a restore to a revision gives the last state with that revision, and a res
   await assert.rejects(restored({ toIndex: 999 }), /does not reach index 999/);
 });
 
-test("the revision before a missing segment is restored with a warning", async () => {
+test("a restore to the last revision before a missing segment succeeds with a warning", async () => {
   const { archive, write, settle } = await fixture();
   for (let i = 0; i < 3; i++) await write().then(settle);
   archive.objects.delete(archive.names(".segment").at(-2)!);
@@ -110,7 +110,10 @@ for (const offsetMs of [hourMs, -hourMs]) {
   }
 }
 
-/** Builds an archive that gains a second checkpoint, and loses all before it, when an object with this suffix is first read. */
+/**
+ * Returns an archive that is pruned when an object with this suffix is first read.
+ * At that moment a second checkpoint appears, and the objects that it supersedes are deleted.
+ */
 async function prunedAt(suffix: string): Promise<WatchedArchive> {
   const { host, archive, write, settle } = await fixture(1_000);
   await write().then(settle);

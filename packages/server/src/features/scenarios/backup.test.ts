@@ -1,4 +1,4 @@
-/** Continuous backup of a single member on fakes. Clusters and crashes are covered by `test/src/sim/backup-simulation.ts`. */
+/** Tests continuous backup of one member on fakes. Clusters and crashes are covered by `test/src/sim/backup-simulation.ts`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -60,7 +60,7 @@ async function fixture(
 const down = () => new ObjectStoreError("unavailable", "the destination is down");
 const smallMemory = { recentLimits: { bytesMax: 1_000, stampsMax: 1_000 } };
 
-test("every revision of a new cluster is restorable, also if the destination was down at its start", async () => {
+test("every revision of a new cluster is restorable, even if the backup destination was down when the cluster started", async () => {
   const { archive, destination, start } = await fixture();
   destination.fault = down;
   const { member, write, settle } = await start();
@@ -121,7 +121,7 @@ test("if the WAL was trimmed during an outage, the backup resumes with a new sna
   assert.match(archive.warnings.join(), /nothing between revision 3 .* and revision 103 /);
 });
 
-test("a destination that never responds delays neither writes nor the shutdown", async () => {
+test("a backup destination that never responds blocks neither writes nor the shutdown", async () => {
   const { destination, start } = await fixture();
   destination.fault = () => "hangs";
   const { member, write, stop } = await start();
@@ -170,7 +170,7 @@ test("with unlimited retention, no archive object is deleted", async () => {
   assert.deepEqual(deleted, []);
 });
 
-test("encryption stays on after the key is removed, even in an emptied archive, until plain text is allowed", async () => {
+test("if the encryption key is removed, the backup fails until plaintext is explicitly allowed, even if the archive was emptied", async () => {
   const archive = new MemoryArchive();
   const host = new FakeHost();
   const run = async (backup: Partial<BackupOptions>) => {
@@ -231,7 +231,7 @@ test("two clusters with the same ID write separate timelines, and a restore requ
     assert.equal((await first.archive.restore({ timeline })).state.store.keyCount, at + 1);
 });
 
-test("--force-new-cluster starts a timeline, from which earlier revisions are found in the parent", async () => {
+test("--force-new-cluster starts a new timeline, and earlier revisions are restored from its parent timeline", async () => {
   const { archive, start } = await fixture();
   const before = await start();
   await before.write(5).then(before.stop);
@@ -243,7 +243,7 @@ test("--force-new-cluster starts a timeline, from which earlier revisions are fo
   assert.equal((await archive.restore({ toRevision: 3 })).state.store.keyCount, 2);
 });
 
-test("restore and verify fail with the name of a missing segment, and the newest restorable point before it", async () => {
+test("if a segment is missing, restore and verify fail with an error that names the segment and the newest restorable point", async () => {
   const { archive, start } = await fixture();
   const { write, settle } = await start();
   for (let i = 0; i < 3; i++) await write(1).then(settle);
@@ -315,7 +315,7 @@ for (const source of ["changes", "snapshot"]) {
   });
 }
 
-test("a compaction does not bring back a key whose older versions were dropped only from the index", async () => {
+test("in a restore that drops history only from the key index, a replayed compaction does not bring back a deleted key", async () => {
   const { host, archive, start } = await fixture();
   const { member, write, settle } = await start();
   const propose = (kind: "deleteRange" | "compaction", request: Uint8Array) =>
@@ -337,7 +337,7 @@ test("a compaction does not bring back a key whose older versions were dropped o
   assert.equal(store.keyCount, 51);
 });
 
-test("a burst is uploaded before the interval ends, instead of overflowing the buffer", async () => {
+test("a burst of writes is uploaded before the backup interval ends, instead of overflowing the backup buffer", async () => {
   const { start } = await fixture({ intervalMs: hourMs, recentLimits: { bytesMax: 2_000, stampsMax: 1_000 } });
   const { member, write } = await start();
   await write(100);

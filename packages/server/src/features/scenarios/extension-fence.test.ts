@@ -8,7 +8,7 @@ import { type CoreState, Extensions } from "../../state/apply/index.ts";
 import { quotaExtension } from "../limits/index.ts";
 import { type ReplicaMachine, replicaExtension } from "../replica/index.ts";
 
-/** Member 2 runs this release, 3 an earlier one, 4 Go etcd, and 5 is not identified yet. */
+/** Map from member ID to release: 2 runs this release, 3 an earlier one, and 4 Go etcd. Member 5 is not identified yet. */
 const releases = new Map<bigint, PeerRelease>([
   [2n, { version: "3.7.1", isOurs: true, extensions: ["quota", "replica"] }],
   [3n, { version: "3.7.1", isOurs: true }],
@@ -36,7 +36,7 @@ test("while a quota exists, messages are accepted only from members that are kno
   assert.deepEqual(fence.filter(votes), votes);
 });
 
-test("a paused member is sent a snapshot only by the leader, after the last quota is deleted, and not again right away", () => {
+test("a member that cannot enforce quotas is sent a snapshot only by the leader, once no quota exists, and again only after a delay", () => {
   const { leader, state, clock, sent, fence } = fixture();
   fence.paused(4n);
   leader.isSelf = false;
@@ -52,7 +52,7 @@ test("a paused member is sent a snapshot only by the leader, after the last quot
   assert.equal(sent.length, 2);
 });
 
-test("a replica ignores members that would accept writes, and sends them a snapshot once it is promoted", () => {
+test("a replica ignores members whose release has no replica support, and sends them a snapshot once the replica is promoted", () => {
   const { state, sent, fence } = fixture();
   state.quotas.isEmpty = true;
   state.replica.readOnlyRefusal = new Error("read-only");

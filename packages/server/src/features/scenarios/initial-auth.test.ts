@@ -25,7 +25,7 @@ async function run(cluster: FakeCluster, host: ClusterHost, root?: InitialRoot):
   return cluster.run(host);
 }
 
-/** Starts one member for each element, which is its root user or undefined. */
+/** Starts one member for each element of `roots`, which is that member's initial root setting, or undefined for none. */
 async function start(cluster: FakeCluster, roots: readonly (InitialRoot | undefined)[]): Promise<void> {
   const hosts = roots.map((_, at) => cluster.add(`m${at + 1}`));
   for (const [at, host] of hosts.entries()) await run(cluster, host, roots[at]);
@@ -47,7 +47,7 @@ async function restartAll(cluster: FakeCluster, root: InitialRoot): Promise<void
 }
 
 for (const [log, Cluster] of Object.entries({ Raft: FakeCluster, "a journal": FakeJournalCluster })) {
-  test(`on ${log}, members with different passwords agree on one before any of them serves`, async () => {
+  test(`on ${log}, members with different initial root passwords agree on one before any member serves clients`, async () => {
     const cluster = new Cluster();
     await start(cluster, ["one", "two", "three"].map(withHash));
     await untilSecured(cluster);

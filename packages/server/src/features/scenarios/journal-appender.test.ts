@@ -70,7 +70,7 @@ test("writes of clients that cancel during an outage are dropped, whether in fli
   assert.equal(appliedCount(), 1);
 });
 
-test("a batch whose only attempt is refused is proposed again", async (t) => {
+test("a batch is proposed again if the journal refuses its first append", async (t) => {
   const { member, pass, refuseOnce, appliedCount } = await fixture(t);
   refuseOnce();
   trackedPut(member);
@@ -79,7 +79,7 @@ test("a batch whose only attempt is refused is proposed again", async (t) => {
   assert.equal(appliedCount(), 1);
 });
 
-test("a batch whose retry is refused is not proposed again", async (t) => {
+test("a batch is not proposed again if the journal refuses a retry of its append, because the first attempt may still be stored", async (t) => {
   const { member, pass, refuseOnce, deliverFirstAttempt, appliedCount } = await fixture(t);
   trackedPut(member);
   await pass(10);

@@ -1,4 +1,4 @@
-/** Faults of single journal servers, inside whole members on fakes. */
+/** Tests faults that affect one server of a journal cluster. Complete members run on a fake clock, disk and database. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EntryApplier } from "../../member/index.ts";
@@ -19,7 +19,7 @@ test("a leader that sends heartbeats but cannot read the journal is replaced", a
   await cluster.until(() => other.member!.isLeader);
 });
 
-test("a batch that fails halfway does not advance the stored position", async (t) => {
+test("the journal position in the backend does not advance if applying a batch of entries throws", async (t) => {
   const cluster = new FakeJournalCluster();
   const put = t.mock.method(MemoryBackend.prototype, "put");
   const host = cluster.add("a");
@@ -31,7 +31,7 @@ test("a batch that fails halfway does not advance the stored position", async (t
   assert.equal(readPosition(put.mock.calls[0]!.this as MemoryBackend)?.index, member.appliedIndex);
 });
 
-test("the leader writes another checkpoint after a failover has lost its last one", async () => {
+test("the leader writes another checkpoint after a database failover has lost the last checkpoint", async () => {
   const cluster = new FakeJournalCluster({ snapshotCount: 5, snapshotCatchupEntries: 1_000 });
   const { journal } = cluster;
   const member = await cluster.run(cluster.add("a"));
@@ -43,7 +43,7 @@ test("the leader writes another checkpoint after a failover has lost its last on
   assert.notEqual(journal.tables.head!.checkpoint, undefined);
 });
 
-test("an idle leader that cannot write is replaced, and has no leader until it can write again", async (t) => {
+test("an idle leader that cannot write to the journal is replaced, and reports no leader until it can write again", async (t) => {
   const cluster = new FakeJournalCluster();
   const connect = t.mock.method(cluster.journal, "connect");
   const leader = await cluster.run(cluster.add("a"));
@@ -74,7 +74,7 @@ for (const [what, origin, isStopped] of [
   ["a loaded dump", { tables: "copy" }, false],
   ["the original of its physical copy", { startedMs: -1 }, false],
 ] as const) {
-  test(`a server that is ahead of ${what} stops ${isStopped ? "the journal" : "only itself"}`, async () => {
+  test(`a server that has applied more entries than exist in ${what} stops ${isStopped ? "the journal" : "only itself"}`, async () => {
     const cluster = new FakeJournalCluster();
     const { journal } = cluster;
     const host = cluster.add("a");

@@ -1,4 +1,7 @@
-/** A primary with continuous backup and a replica of three members, on fakes. `REPLICA_SEEDS=50` runs more seeds of the test with faults. */
+/**
+ * Tests a three-member replica that follows the continuous backup of a primary, on fakes.
+ * Set `REPLICA_SEEDS=50` to run the fault injection test with more seeds.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -21,7 +24,7 @@ import { MemoryObjectStore } from "../backup/testing/index.ts";
 import type { FullMember } from "../index.ts";
 import { FakeCluster } from "../testing/index.ts";
 
-/** Two clusters that share an archive and advance together. */
+/** A primary and a replica cluster, which share a backup archive and whose fake clocks advance together. */
 class Sites {
   readonly objects = new Map<string, Uint8Array>();
   readonly primary = new FakeCluster();
@@ -70,7 +73,7 @@ class Sites {
     return settled;
   }
 
-  /** Resolves to the error's message, or to "ok". */
+  /** Proposes a request on `member`, and resolves to the error message, or to "ok" on success. */
   propose(member: FullMember, [field, raw]: readonly [RequestField, Uint8Array]): Promise<string> {
     return this.finish(
       new Promise((resolve) => member.propose(field, raw, (error) => resolve(error?.message ?? "ok"))),
@@ -159,7 +162,7 @@ test("a replica's leases expire only after its promotion, which needs --force if
   assert.equal(await sites.propose(member, put("own")), "ok");
 });
 
-test("a promotion first reads the rest of the archive", async () => {
+test("promoting a replica first applies the archived entries that the replica has not read yet", async () => {
   const sites = new Sites();
   const primary = await sites.startPrimary();
   await sites.startReplica();
@@ -170,7 +173,7 @@ test("a promotion first reads the rest of the archive", async () => {
   assert.equal(sites.replicas[0]!.store.currentRevision, 2);
 });
 
-test("a promotion bumps the revision once, on every member and across a restart", async () => {
+test("a promotion with bumpRevision raises the revision exactly once on every member, even if it is repeated or a member restarts", async () => {
   const sites = new Sites();
   const primary = await sites.startPrimary();
   await sites.startReplica();

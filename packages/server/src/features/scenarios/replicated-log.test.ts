@@ -1,4 +1,4 @@
-/** The contract of `ReplicatedLog`, which Raft and the journal both fulfil. The logs run inside whole members on fakes. */
+/** Tests that Raft and the journal both fulfil the contract of `ReplicatedLog`. Each log runs in a complete member on fakes. */
 import assert from "node:assert/strict";
 import { describe, type TestContext, test } from "node:test";
 import { PutRequest, wrapInternalRequest } from "@etcd-ts/proto";
@@ -84,7 +84,7 @@ async function start(t: TestContext, { Cluster, prototype }: (typeof subjects)[n
 
 for (const subject of subjects) {
   describe(`${subject.name} as a replicated log`, () => {
-    test("delivers each entry once, in one gapless order, and keeps a batch together", async (t) => {
+    test("the log delivers each entry once, in the same gapless order on every member, and keeps the entries of a batch adjacent", async (t) => {
       const { cluster, tapOf } = await start(t, subject);
       const taps = cluster.hosts.map(tapOf);
       for (const [at, { log }] of taps.entries()) log.propose([entryFor(`${at}a`), entryFor(`${at}b`)]);
@@ -102,7 +102,7 @@ for (const subject of subjects) {
       }
     });
 
-    test("returns a read index that covers what was committed while the member was paused", async (t) => {
+    test("the log returns a read index that covers the entries committed while the member was paused", async (t) => {
       const { cluster, leader, follower, tapOf, commit } = await start(t, subject);
       follower.clock.pause();
       const { index } = await commit(leader, "a");
@@ -113,7 +113,7 @@ for (const subject of subjects) {
       assert.ok(readIndexes[0]! >= index);
     });
 
-    test("replaces a dead leader in a later term, and keeps what was committed", async (t) => {
+    test("the log replaces a dead leader in a later term, and keeps the committed entries", async (t) => {
       const { cluster, leader, follower, other, tapOf, commit } = await start(t, subject);
       const before = await commit(leader, "before");
       await cluster.kill(leader);
@@ -123,7 +123,7 @@ for (const subject of subjects) {
       assert.equal(find(tapOf(follower), "before")[0]!.index, before.index);
     });
 
-    test("delivers a proposal that is tied to the leader's term, but drops it if a later term has begun", async (t) => {
+    test("the log delivers a proposal that is tied to the leader's term, but drops it if a later term has begun", async (t) => {
       const { cluster, leader, follower, other, tapOf, commit } = await start(t, subject);
       const { log } = tapOf(leader);
       const { term } = log.leader;
@@ -139,7 +139,7 @@ for (const subject of subjects) {
       for (const host of cluster.hosts) assert.deepEqual(find(tapOf(host), "too late"), []);
     });
 
-    test("gives a member that is behind the trimmed log a snapshot, then the entries after it", async (t) => {
+    test("a member that needs trimmed entries receives a snapshot, and then the entries after the snapshot", async (t) => {
       const { cluster, leader, follower, tapOf, run, commit } = await start(t, subject);
       await cluster.kill(follower);
       for (let i = 0; i < 70; i++) await commit(leader, `key ${i}`);
@@ -152,7 +152,7 @@ for (const subject of subjects) {
       assert.equal(later.length, last.index - snapshotIndexes.at(-1)!);
     });
 
-    test("drops proposals and delivers nothing once it has stopped", async (t) => {
+    test("a stopped log drops proposals and delivers no entries", async (t) => {
       const { leader, follower, other, tapOf, commit } = await start(t, subject);
       const tap = tapOf(follower);
       tap.log.stop();

@@ -1,4 +1,4 @@
-/** Tests reads, saves and recovery while a large entry is applied. The simulation covers leases and probes. */
+/** Tests reads, snapshots and recovery during a sliced entry: a large entry that is applied in several steps (slices). */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, LeaseGrantRequest, PutRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
@@ -14,7 +14,7 @@ const options = { applySliceKeys: 1, snapshotCount: 5, snapshotCatchupEntries: 1
 const putOf = (key: string, lease = 0n) => PutRequest.create({ key: text(key), lease });
 const ignore = () => {};
 
-/** Runs the fakes of a host or a cluster. */
+/** A fake host or cluster, whose `until` advances the fake clock until a condition holds. */
 type Time = Pick<FakeHost, "until">;
 
 async function fill(time: Time, member: Member, lease = 0n): Promise<void> {
@@ -25,7 +25,7 @@ async function fill(time: Time, member: Member, lease = 0n): Promise<void> {
   await time.until(() => member.store.keyCount === keyCount);
 }
 
-/** Proposes a put, the large delete and another put in one batch, and returns after a few slices. */
+/** Proposes a put, the large delete and another put in one batch, and returns while the delete is partly applied. */
 async function beginDelete(time: Time, member: Member): Promise<void> {
   const range = DeleteRangeRequest.create({ key: text("big/"), rangeEnd: text("big0") });
   member.propose("put", PutRequest.encode(putOf("before")), ignore);
@@ -84,7 +84,7 @@ for (const log of ["Raft", "a journal"]) {
       ["big/2", 78],
       ["big/", 0],
     ] as const) {
-      // A read that is confirmed together with the entry resumes after its first slice.
+      // If a read is confirmed together with the delete entry, the read resumes after the entry's first slice.
       countKeys();
       const range = DeleteRangeRequest.create({ key: text(prefix), rangeEnd: text(`${prefix}~`) });
       member.propose("deleteRange", DeleteRangeRequest.encode(range), ignore);
@@ -95,7 +95,7 @@ for (const log of ["Raft", "a journal"]) {
   });
 }
 
-test("a member that is killed during a sliced entry has committed none of it to the backend, and applies it again", async () => {
+test("a member that is killed while it applies an entry in slices has stored no part of the entry, and applies it after the restart", async () => {
   const cluster = await FakeCluster.start(3, options);
   const host = cluster.leader!;
   await fill(cluster, host.member!);
@@ -109,7 +109,7 @@ test("a member that is killed during a sliced entry has committed none of it to 
   await assertEqualAfterDelete(cluster);
 });
 
-test("a Raft snapshot that is requested during a sliced entry contains the whole entry", async () => {
+test("a Raft snapshot that is requested while an entry is applied in slices contains all changes of that entry", async () => {
   const cluster = await FakeCluster.start(3, options);
   const member = cluster.leader!.member!;
   const behind = cluster.hosts.find((host) => host !== cluster.leader)!;
@@ -132,7 +132,7 @@ test("a Raft snapshot that is requested during a sliced entry contains the whole
   assert.deepEqual(installedCounts, [2]);
 });
 
-test("journal servers renew leases during a sliced entry, and store a position that matches their state", async () => {
+test("journal servers renew leases while an entry is applied in slices, and store a journal position equal to the applied index", async () => {
   const cluster = await new FakeJournalCluster(options).found(3);
   const members = cluster.hosts.map(({ member }) => member!);
   await cluster.finish(Promise.all(members.map((member) => member.published())));
@@ -171,7 +171,7 @@ async function startWithBackup(snapshotIntervalMs: number) {
   return { host, archive, member };
 }
 
-test("a backup restores every revision around a sliced entry, and a time during the entry gives the state before it", async () => {
+test("the revisions around an entry applied in slices are all restorable, and a restore to a time during it gives the state before it", async () => {
   const { host, archive, member } = await startWithBackup(200);
   const toTimeMs = host.clock.wallMs();
   await host.until(() => member.backupStatus()!.lastSnapshot?.revision === 5);
@@ -182,7 +182,7 @@ test("a backup restores every revision around a sliced entry, and a time during 
   assert.ok((await archive.verify()).comparedCount > 0);
 });
 
-test("a graceful shutdown during a sliced entry completes the entry, and backs it up", async () => {
+test("a graceful shutdown while an entry is applied in slices completes the entry, and backs it up", async () => {
   const { host, archive, member } = await startWithBackup(3_600_000);
   await host.done((done) => void member.stop().then(() => done(), done));
   assert.equal((await archive.restore()).state.store.keyCount, 1);

@@ -4,7 +4,7 @@ import { detachFromCluster } from "../backup/index.ts";
 import { FakeCluster, MemoryArchive } from "../testing/index.ts";
 import { witnessExtension } from "../witness/index.ts";
 
-test("a restored cluster and a replica do not get the primary's witness, and an export warns of it", async () => {
+test("a restored cluster and a replica do not inherit the primary's witness, and an export warns that the witness is left out", async () => {
   const archive = new MemoryArchive();
   const primary = new FakeCluster();
   const schedule = { intervalMs: 100, snapshotIntervalMs: 1_000, retentionMs: 1e9 };
@@ -18,7 +18,7 @@ test("a restored cluster and a replica do not get the primary's witness, and an 
   assert.equal(warning(), undefined);
   await set(1n);
   assert.match(warning()!, /no witness/);
-  // The first witness is then in a checkpoint, and the second in a segment.
+  // Wait for a checkpoint, so that the archive has the first witness in a checkpoint and the second in a segment.
   const { appliedIndex } = source;
   await primary.until(() => source.backupStatus()!.lastSnapshot!.index >= appliedIndex);
   await set(2n);

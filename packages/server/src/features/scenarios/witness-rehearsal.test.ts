@@ -1,4 +1,4 @@
-/** Tests the guarantees of `ready` and `/readyz`, and graceful shutdowns, when each member has its own view of the store. */
+/** Tests the witness state `ready`, `/readyz` and graceful shutdowns, when members can see different witness stores. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
@@ -10,10 +10,10 @@ import { type ClusterHost, FakeCluster } from "../testing/index.ts";
 const url = "memory://witness";
 const electionMs = 500;
 
-/** A cluster whose hosts can mount different stores. */
+/** A cluster whose hosts can mount different witness stores. */
 class Site extends FakeCluster {
   readonly objects = new Map<string, Uint8Array>();
-  /** The objects that a host sees in place of the shared ones. */
+  /** Map from a host to the objects that it sees instead of the shared `objects`. */
   readonly mounts = new Map<ClusterHost, Map<string, Uint8Array>>();
   delayMs = 20;
   isStoreDown = false;
@@ -86,7 +86,7 @@ for (const victim of ["leader", "follower"] as const) {
     [600, /^$/],
     [1_100, /too slow/],
   ] as const) {
-    test(`with ${delayMs} ms of store latency and a short election timeout, writes resume after the loss of the ${victim}`, async () => {
+    test(`with ${delayMs} ms of witness latency and a short election timeout, writes resume after the loss of the ${victim}`, async () => {
       const { site, [victim]: lost, [other]: survivor } = await readySite();
       site.delayMs = delayMs;
       await site.wait(16_000);
@@ -124,7 +124,7 @@ for (const victim of ["leader", "follower"] as const) {
     await site.putMs(restarted);
   });
 
-  test(`if the ${victim} mounts a copy of the store, neither member leads alone, even after a restart`, async () => {
+  test(`if the ${victim} mounts a copy of the witness store, neither member leads alone, even after a restart`, async () => {
     const { site, [victim]: moved } = await readySite();
     site.mounts.set(moved, new Map(site.objects));
     await site.wait(11_000);
@@ -153,7 +153,7 @@ test("the first status request detects a copied witness store, and setting a new
   assert.equal(await site.statusAt(leader), "ready");
 });
 
-test("a member whose share is not mounted does not keep the other from taking over", async () => {
+test("the follower takes over from a crashed leader on which the witness's file share was not mounted", async () => {
   const { site, leader, follower } = await readySite();
   site.mounts.set(leader, new Map());
   assert.match(await site.statusAt(follower), /^not-ready; [^;]* is missing$/);
@@ -174,7 +174,7 @@ test("without a leader, the witness status is stopped rather than degraded, and 
   assert.equal(follower.member!.witness.report().isDegraded, false);
 });
 
-test("an outage of the store delays no shutdown, and fails the readiness only of a follower that has restarted", async () => {
+test("an outage of the witness store delays no shutdown, and makes only a restarted follower report that it is not ready", async () => {
   const { site, leader, follower } = await readySite();
   site.isStoreDown = true;
   await site.wait(11_000);
@@ -190,7 +190,7 @@ test("an outage of the store delays no shutdown, and fails the readiness only of
   assert.match((await site.whyNotReady(follower))!, /cannot use the witness/);
 });
 
-test("a store that hangs delays a shutdown by at most five seconds", async () => {
+test("a witness store that hangs delays a shutdown by at most five seconds", async () => {
   const { site, follower } = await readySite();
   site.delayMs = 1e9;
 
@@ -209,7 +209,7 @@ test("writes do not pause when two of four members shut down gracefully, and the
   for (const host of [leader, followers[2]!]) assert.equal(await site.whyNotReady(host), undefined);
 });
 
-test("a follower is ready and shuts down promptly even if the leader lacks the routes for store comparison and handover", async () => {
+test("a follower is ready and shuts down promptly even if the leader lacks the peer routes for witness store comparison and handover", async () => {
   const { site, leader, follower } = await readySite();
   const { witness, report } = leader.member!;
   const servePeer = report.servePeer.bind(report);

@@ -8,7 +8,7 @@ import { type ClusterHost, FakeCluster, FakeJournalCluster } from "../testing/in
 
 const url = "memory://witness";
 
-/** A cluster on fakes whose members share a store in memory. */
+/** A cluster on fakes whose members share an in-memory witness store. */
 class Site {
   readonly cluster = new FakeCluster();
   readonly objects = new Map<string, Uint8Array>();
@@ -30,7 +30,7 @@ class Site {
     return [...this.objects.keys()].findLast((name) => name.endsWith("/record"))!;
   }
 
-  /** Polls the status until its state and problems match. */
+  /** Polls the witness status for up to 30 s, and asserts that its state and problems match `pattern`. */
   async expect(pattern: RegExp): Promise<void> {
     let text = "";
     for (let second = 0; second < 30 && !pattern.test(text); second++) {
@@ -66,7 +66,7 @@ class Site {
 }
 
 for (const victim of ["leader", "follower"]) {
-  test(`after the loss of the ${victim}, the survivor writes the record once, and the witness is ready again when both run`, async () => {
+  test(`after the loss of the ${victim}, the survivor writes the witness record once, and the witness is ready once both run`, async () => {
     const site = await new Site().found(2);
     await site.expect(/^ready$/);
     const host = site.cluster.hosts.find((one) => (one === site.cluster.leader) === (victim === "leader"))!;
@@ -109,7 +109,7 @@ test("if the witness record is missing, a lone survivor cannot become leader, an
   await site.expect(/^ready$/);
 });
 
-test("a degraded leader reports a record that was rolled back", async () => {
+test("a leader that holds the witness reports a problem if the witness record is rolled back to an earlier version", async () => {
   const site = await new Site().found(2);
   await site.expect(/^ready$/);
   const free = site.objects.get(site.recordName)!;
@@ -119,7 +119,7 @@ test("a degraded leader reports a record that was rolled back", async () => {
   await site.expect(/^degraded; .*is not the one that this leader wrote/);
 });
 
-test("--witness-url is retried until the store responds, and does not undo a removal", async () => {
+test("the witness of --witness-url is set up once its store responds, and is not set up again after it has been removed", async () => {
   const site = new Site();
   site.mode = "down";
   await site.found(2);
@@ -144,7 +144,7 @@ test("a store that does not enforce conditional writes is refused by witness.set
   await site.expect(/^not-ready; member m2 cannot use the witness: .*does not enforce conditional writes/);
 });
 
-test("the witness is idle with three voters, and counts once one is removed", async () => {
+test("the witness is idle with three voters, and becomes ready when one voter is removed", async () => {
   const site = await new Site().found(3, {});
   await site.expect(/^none$/);
   await site.cluster.finish(site.member.witness.set(url));
@@ -164,7 +164,7 @@ test("witness.set() is refused while another call is in progress", async () => {
   await cluster.finish(first);
 });
 
-test("a journal cluster has no witness, and reports the reason", async () => {
+test("a journal cluster refuses witness.set() with an error that names the PostgreSQL journal", async () => {
   const cluster = await new FakeJournalCluster().found(1);
   const { witness } = cluster.hosts[0]!.member!;
   await assert.rejects(witness.set(url), /PostgreSQL journal/);

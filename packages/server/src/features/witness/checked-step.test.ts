@@ -15,7 +15,7 @@ test("checkedStep() accepts a member's own witness record with a higher sequence
     assert.deepEqual(write(recordOf({}), recordOf(changes))(), recordOf(changes));
 });
 
-test("a write that breaks an invariant of the record fails an assertion", () => {
+test("checkedStep() throws if a write breaks an invariant of the witness record", () => {
   assert.throws(write(recordOf({}), recordOf({})), /only grow/);
   assert.throws(write(recordOf({}), recordOf({ term: 4, sequence: 9 })), /only grow/);
   assert.throws(write(recordOf({}), recordOf({ from: 2n, term: 6 })), /its own name/);

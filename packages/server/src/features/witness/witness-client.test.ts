@@ -42,7 +42,10 @@ async function setUp(store = new MemoryWitnessStore()) {
   return { store, place, disk, start, client: start(), record: objectName(place, "record") };
 }
 
-/** Makes the next swap of an object fail, and returns a function that lets it take effect. */
+/**
+ * Makes the next swap of the object `name` throw. With `takesEffect` the swap is applied nevertheless.
+ * Returns a function that delivers the swap late.
+ */
 function holdNextSwap(store: MemoryWitnessStore, { name, takesEffect }: { name: string; takesEffect: boolean }) {
   let held: (() => unknown) | undefined;
   store.intercept = async (operation, act) => {
@@ -55,7 +58,7 @@ function holdNextSwap(store: MemoryWitnessStore, { name, takesEffect }: { name: 
 }
 
 for (const one of witnessStoreContract) {
-  test(`in memory, ${one.name}`, () => {
+  test(`MemoryWitnessStore: ${one.name}`, () => {
     const objects = new Map<string, Uint8Array>();
     return one.run(async () => new MemoryWitnessStore(objects), assert);
   });
@@ -68,14 +71,14 @@ test("concurrent updates by two members are each applied once", async () => {
   assert.deepEqual(results.map(([count]) => count).sort(), [1, 2, 3, 4]);
 });
 
-test("a write whose response is lost is found by reading, and not repeated", async () => {
+test("if the response to a write is lost, update() reads the record back and does not repeat the write", async () => {
   const { store, client, record } = await setUp();
   holdNextSwap(store, { name: record, takesEffect: true });
   assert.deepEqual(await client.update(increment), Uint8Array.of(1));
   assert.deepEqual(await client.check(), Uint8Array.of(1));
 });
 
-test("a write that did not arrive fails, and cannot overwrite a later one", async () => {
+test("update() fails if its write does not reach the store, and the delayed write cannot overwrite a later one", async () => {
   const { store, client, record } = await setUp();
   const deliver = holdNextSwap(store, { name: record, takesEffect: false });
   await assert.rejects(
@@ -134,7 +137,7 @@ const faults: Record<string, Fault> = {
     (await honest(store, swap, name)) || !(await overwrite(store, swap, name)),
 };
 for (const [title, fault] of Object.entries(faults)) {
-  test(`a store that ${title} is refused until a restart`, async () => {
+  test(`a witness store that ${title} is refused as unsafe until the member restarts`, async () => {
     const { store, client, start } = await setUp();
     store.swap = (name, swap) => fault(store, swap, name);
     await assert.rejects(client.update(increment), { failure: "unsafe" });
@@ -156,14 +159,14 @@ test("a copy of a data directory cannot use the witness, and does not disturb th
   assert.deepEqual(await client.update(increment), Uint8Array.of(1));
 });
 
-test("of a member and a fresh copy, only one can use the witness", async () => {
+test("once an up-to-date copy of a data directory has used the witness, the original member is refused as a clone", async () => {
   const { client, disk, start } = await setUp();
   await client.check();
   await start(await newDisk(disk)).check();
   await assert.rejects(client.update(increment), { failure: "cloned" });
 });
 
-test("a store that was restored from a backup is refused", async () => {
+test("a witness store that was restored from a backup is refused", async () => {
   const { store, client } = await setUp();
   await client.check();
   const backup = new Map(store.objects);
@@ -174,7 +177,7 @@ test("a store that was restored from a backup is refused", async () => {
 });
 
 for (const arrival of ["at once", "after the restart", "after the next check"]) {
-  test(`a member that crashes while it renews its token is no clone, if the write arrives ${arrival}`, async () => {
+  test(`a member that crashes while it renews its token is not refused as a clone, if the write arrives ${arrival}`, async () => {
     const { store, place, client, start } = await setUp();
     await client.check();
     const deliver = holdNextSwap(store, { name: objectName(place, "token"), takesEffect: arrival === "at once" });

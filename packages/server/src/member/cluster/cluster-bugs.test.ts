@@ -99,14 +99,14 @@ test("a second snapshot that arrives during the first one crashes no member (etc
   assert.equal(await cluster.finish(late.member!.store.hash()), await cluster.finish(leader.member!.store.hash()));
 });
 
-/** Requests a linearizable read. Its outcome is the revision that it may be served at, or the error message. */
+/** Requests a linearizable read. Resolves with the revision at which the read may be served, or with the error message. */
 function read(member: Member): Promise<number | string> {
   return new Promise((resolve) =>
     member.linearizableRead((error) => resolve(error?.message ?? member.store.currentRevision)),
   );
 }
 
-/** Pauses a leader's process and drops all its connections, until another member is the leader. */
+/** Pauses and partitions the leader, waits until another member is elected, and returns the new leader and its follower. */
 async function stopAndReplace(cluster: BareCluster, leader: BareClusterHost) {
   const rest = others(cluster, leader);
   leader.clock.pause();
@@ -181,7 +181,7 @@ async function restart(cluster: BareCluster, host: BareClusterHost, inOrder: boo
   await cluster.run(host);
 }
 
-test("a request that is rejected at apply time is rejected on all members: live, in a replay and after a snapshot (etcd-io/etcd#14571)", async () => {
+test("members agree on requests rejected at apply time, even after a WAL replay or a snapshot (etcd-io/etcd#14571)", async () => {
   const { cluster, leader } = await started(3, { snapshotCount: 25, snapshotCatchupEntries: 5 });
   const { member } = leader;
   const [first, second] = others(cluster, leader);

@@ -34,7 +34,7 @@ test("a leader whose disk hangs transfers leadership, and the others keep writin
 test("a stopping leader transfers leadership first, so that no election timeout has to pass", async () => {
   const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
-  // Peers count as connected since the members started.
+  // No wait is needed here: the peers have counted as connected since the members started.
   const leader = cluster.leader!;
   const startedMs = cluster.clock.nowMs();
   await cluster.finish(leader.member!.stop());
@@ -43,7 +43,7 @@ test("a stopping leader transfers leadership first, so that no election timeout 
   assert.ok(cluster.clock.nowMs() - startedMs < 500, "an election timeout passed");
 });
 
-test("a member that was removed while it was down learns that from its peers, and stops", async () => {
+test("a member that was removed while it was down learns of its removal from its peers, and stops", async () => {
   const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   const gone = others(cluster, cluster.leader!)[0]!;
@@ -131,7 +131,7 @@ for (const [how, options] of [
   });
 }
 
-test("writes resume within two election timeouts after the leader stops responding, every time, without etcd's split votes", async () => {
+test("writes resume within two election timeouts after the leader stops responding, in each of 12 runs", async () => {
   for (let round = 0; round < 12; round++) {
     const cluster = await BareCluster.start(3);
     await cluster.pass(round * 37);
@@ -166,8 +166,8 @@ test("a leader transfers leadership before its removal, whichever member gets th
   }
 });
 
-test("a follower that must remove a busy leader takes over, and retries the removal until it commits", async () => {
-  // With these latencies the new leader still has unapplied entries, and accepts no membership change yet.
+test("a follower that is asked to remove a leader under write load completes the removal within a second", async () => {
+  // At these offsets the new leader still has unapplied entries and refuses membership changes, so the removal must be retried.
   for (const offsetMs of [4, 9]) {
     const cluster = await BareCluster.start(3);
     await cluster.until(() => cluster.leader !== undefined);
@@ -202,7 +202,7 @@ test("concurrent membership changes at different members all succeed without a t
   assert.deepEqual(urls.sort(), ["http://m1:2381", "http://m2:2381", "http://m3:2381"]);
 });
 
-test("a member stops before an entry that it cannot apply and reports the entry's index, again after a restart", async () => {
+test("a member stops before an entry that it cannot apply and reports the entry's index, and does the same after a restart", async () => {
   const cluster = await BareCluster.start(1);
   const [host] = cluster.hosts;
   await cluster.until(() => cluster.leader !== undefined);

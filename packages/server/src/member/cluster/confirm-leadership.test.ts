@@ -14,7 +14,7 @@ function confirmAfter(change: { isSelf?: boolean; term?: number }): Promise<bool
   return confirmLeadership({ leader, requests: { linearizableRead: read } } as MemberCore);
 }
 
-test("leadership is confirmed only if the member leads the same term after the read", async () => {
+test("leadership is confirmed only if the member is still leader in the same term after a linearizable read", async () => {
   assert.equal(await confirmAfter({}), true);
   assert.equal(await confirmAfter({ isSelf: false }), false);
   assert.equal(await confirmAfter({ term: 4 }), false);

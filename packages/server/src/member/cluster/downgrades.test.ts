@@ -1,9 +1,9 @@
-/** `etcdctl downgrade` in a whole cluster on fakes. */
+/** Tests the operations of `etcdctl downgrade` in a complete cluster on fakes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BareCluster } from "../testing/bare-cluster.ts";
 
-test("a downgrade is validated, enabled once, lowers the cluster version on all members, and is cancelled", async () => {
+test("a downgrade needs a valid target and cannot be enabled twice, and it lowers the cluster version until it is cancelled", async () => {
   const cluster = await BareCluster.start(3);
   await cluster.until(() => cluster.leader !== undefined);
   const { downgrades } = cluster.hosts.find((host) => host !== cluster.leader)!.member!.cluster;

@@ -9,7 +9,7 @@ const v3 = (field: "put" | "authEnable" | "authUserDelete" | "authenticate" | "a
   wrapInternalRequest({ headerId: 1n, field, raw: new Uint8Array(0) });
 const v2 = (path: string) => Request.encode(Request.create({ id: 1n, method: "PUT", path }));
 
-/** A member that has applied the first entry of its log, an `auth enable`, and not the second. */
+/** Returns the `Isolation` of a member whose log has two entries: an applied `auth enable`, and then `unapplied`. */
 function isolationWith(unapplied: Uint8Array, clientUrls = ["http://m1:2379"]): Isolation {
   const raftLog = new MemoryStorage();
   raftLog.append(

@@ -28,7 +28,7 @@ function memberWith(confirmed: boolean) {
   return { calls, lessor };
 }
 
-test("a confirmed leader renews a lease, and reports a missing one", async () => {
+test("a leader whose leadership is confirmed renews an existing lease, and returns leaseNotFound for an unknown one", async () => {
   const { calls } = memberWith(true);
   assert.deepEqual(await calls.renewHere(1n), { ttl: 10 });
   assert.equal(await calls.renewHere(2n), "leaseNotFound");

@@ -12,7 +12,7 @@ function member(id: bigint, isLearner = false): ReadonlyMember {
   return { id, name: `m${id}`, peerUrls: [`http://m${id}:2380`], clientUrls: [], isLearner };
 }
 
-/** Member 1 leads voters 2 and 3, and all have long been connected. Member 4 is a learner that is in sync. */
+/** Returns the `MembershipChanges` of leader 1. Its peers, voters 2 and 3 and learner 4, are in sync and have been connected for 60 s. */
 function fixture({ strict = true } = {}) {
   const clock = new FakeClock();
   clock.advance(60_000);
@@ -58,7 +58,7 @@ function fixture({ strict = true } = {}) {
 const textOf = (outcome: unknown) => (outcome instanceof Error ? outcome.message : "done");
 const newMember = { peerUrls: ["http://new:2380"], isLearner: false };
 
-test("a member is added when a quorum of the larger cluster is connected", async () => {
+test("a voter is added only if the connected members form a quorum of the enlarged cluster", async () => {
   const { since, configured, changes } = fixture();
   assert.equal(textOf(await changes.add(newMember)), "done");
   assert.equal(configured[0]!.type, ConfChangeType.addNode);

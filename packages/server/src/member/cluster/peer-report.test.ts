@@ -17,7 +17,7 @@ report.provide(section, () => ({ count: 7 }));
 report.provide({ name: "costly", codec }, () => assert.fail("a section is read only on request"));
 const send = async (request: PeerRequest) => report.servePeer(request) ?? response(404);
 
-test("a section is read from the report, or from the older route of a peer that has no report", async () => {
+test("requestSection() reads a section from the peer's report, and falls back to the section's older route if the peer has no report", async () => {
   const older = async (request: PeerRequest) => (request.path === section.olderPath ? send(request) : response(404));
 
   for (const way of [send, older])

@@ -37,14 +37,14 @@ test("a member publishes its attributes once the cluster has any version", async
   }
 });
 
-test("nothing is published while the cluster has no version", async () => {
+test("a member does not publish its attributes while the cluster has no version", async () => {
   const { member, log, clock, cluster } = fixture(undefined);
   void publishSelf(member, { clock, clientUrls, cluster });
   for (let hop = 0; hop < 10; hop++) await undefined;
   assert.deepEqual(log, []);
 });
 
-test("a proposal that fails synchronously is retried after a heartbeat interval, not in a busy loop", async () => {
+test("publishSelf() retries a proposal that fails synchronously after a heartbeat interval, not in a busy loop", async () => {
   const { member, log, clock, state } = fixture("3.5.0");
   state.hasLeader = false;
   const published = publishSelf(member, { clock, clientUrls });
@@ -59,7 +59,7 @@ test("a proposal that fails synchronously is retried after a heartbeat interval,
   assert.equal(log.length, 2);
 });
 
-test("a proposal that was lost on its way to the leader is repeated after two heartbeats", async () => {
+test("publishSelf() repeats a proposal that has had no result for two heartbeat intervals", async () => {
   const { member, log, clock, state } = fixture("3.5.0");
   state.isLost = true;
   const published = publishSelf(member, { clock, clientUrls });

@@ -4,7 +4,7 @@ import { silentLogger } from "../../ports/index.ts";
 import { FakeClock } from "../../ports/testing/index.ts";
 import { EarlyElection } from "./early-election.ts";
 
-/** Member 1 follows member 2, and its random delay is 40 of 100 ms. */
+/** Returns the `EarlyElection` of member 1, which follows member 2. Its random delay, at most 100 ms, is always 40 ms. */
 function follower({ preVote = true, leader = 2n } = {}) {
   const clock = new FakeClock();
   const facts = { leader, campaigns: 0 };
@@ -44,7 +44,7 @@ test("the early election is cancelled if a leader is known again before the dela
   assert.equal(facts.campaigns, 0);
 });
 
-test("there is no early election for the loss of a follower, on the leader, without pre-vote, or after stop()", () => {
+test("no early election starts if the lost member is not the leader or is the local member, if pre-vote is off, or after stop()", () => {
   const other = follower();
   other.early.gone(3n);
   const self = follower({ leader: 1n });

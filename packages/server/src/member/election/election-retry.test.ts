@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { FakeClock } from "../../ports/testing/index.ts";
 import { ElectionRetry } from "./election-retry.ts";
 
-/** A voter whose random numbers are the middle of every range. */
+/** Returns the `ElectionRetry` of a voter, with a random source that always returns the middle of the range. */
 function fixture({ preVote = true, mayStand = true } = {}) {
   const clock = new FakeClock();
   const facts = { leader: 2n, campaigns: 0, mayStand };
@@ -47,7 +47,7 @@ test("a member retries a campaign at most eight times, and the count resets once
   assert.equal(facts.campaigns, 9);
 });
 
-test("a new term restarts the delay, so a member that has just voted does not disturb the election", () => {
+test("a new term restarts the campaign retry delay, so a member that has just voted does not disturb the election", () => {
   const { clock, facts, retry, lose } = fixture();
   lose();
   clock.advance(300);
@@ -56,7 +56,7 @@ test("a new term restarts the delay, so a member that has just voted does not di
   assert.equal(facts.campaigns, 0);
 });
 
-test("the retries end once a leader is known", () => {
+test("a member stops retrying its campaign once a leader is known", () => {
   const { clock, facts, retry, lose } = fixture();
   lose();
   facts.leader = 3n;

@@ -9,7 +9,7 @@ const voters = [1n, 2n, 3n].map((id): ReadonlyMember => {
   return { id, name: `m${id}`, peerUrls: [], clientUrls: [], isLearner: false };
 });
 
-/** Returns one of three members, and the times at which it advanced ticks or campaigned. */
+/** Starts the `FirstElection` of one of three members. The returned `facts` record when it advances ticks or campaigns. */
 function started({ memberId = 1n, advance = true, preVote = true, active = [] as bigint[], leader = 0n }) {
   const clock = new FakeClock();
   const startMs = clock.nowMs();
@@ -68,7 +68,7 @@ test("without pre-vote there is no early campaign: once both peers are connected
   assert.deepEqual([facts.ticks, facts.tickedMs, facts.stoodMs], [8, 410, []]);
 });
 
-test("there is no early campaign with the flag off, with a leader, without a peer for 5 s, or after stop()", () => {
+test("no early campaign starts if --initial-election-tick-advance is off, a leader is known, no peer connects in 5 s, or after stop()", () => {
   const both = [2n, 3n];
   for (const preVote of [true, false]) {
     const off = started({ preVote, advance: false, active: both });

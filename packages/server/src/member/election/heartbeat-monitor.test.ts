@@ -26,7 +26,7 @@ test("a heartbeat is late when more than two intervals passed since the last one
   assert.equal(counted.late, 1);
 });
 
-test("other messages do not count as heartbeats, and a new leadership resets the monitor", () => {
+test("an append message is never counted as a late heartbeat, and neither is the first heartbeat after reset()", () => {
   const { clock, heartbeats, counted, send } = fixture();
   send(2n);
   clock.advance(1_000);

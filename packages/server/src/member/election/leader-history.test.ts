@@ -29,7 +29,7 @@ function fixture({ unknownDeadlines = false } = {}) {
   return { clock, activeSince, state, history, textAt };
 }
 
-test("a timeout is attributed to the previous leader if the request began within two election timeouts before the new one", () => {
+test("a timeout is attributed to a leader failure if the request began less than two election timeouts before the last election", () => {
   const { clock, activeSince, history, textAt } = fixture();
   activeSince.set(2n, 0);
   clock.advance(10_000);
@@ -58,7 +58,7 @@ test("without a leader, a timeout is not attributed to a cause", () => {
   assert.equal(textAt(50), timeout);
 });
 
-test("a request that never had a leader fails with a deadline error, as in etcd", () => {
+test("a request that was never proposed because there is no leader fails with 'context deadline exceeded', as in etcd", () => {
   const { state, history } = fixture();
   const textOf = () => history.timeoutError({ startedMs: 50, wasProposed: false }).text;
   assert.equal(textOf(), connectionLost);
@@ -66,7 +66,7 @@ test("a request that never had a leader fails with a deadline error, as in etcd"
   assert.equal(textOf(), "context deadline exceeded");
 });
 
-test("under 3.4, a request that never had a leader fails with code Unknown, which its clients do not retry", () => {
+test("under 3.4, a request that was never proposed for lack of a leader fails with code Unknown, which 3.4 clients do not retry", () => {
   const codeWith = (unknownDeadlines: boolean) => {
     const { state, history } = fixture({ unknownDeadlines });
     state.leader = 0n;
@@ -75,7 +75,7 @@ test("under 3.4, a request that never had a leader fails with code Unknown, whic
   assert.deepEqual([codeWith(false), codeWith(true)], [grpcCodes.deadlineExceeded, grpcCodes.unknown]);
 });
 
-test("a missing leader is reported once per outage of three election timeouts", () => {
+test("onMissing() calls its listener once each time the cluster has had no leader for three election timeouts", () => {
   const { clock, state, history } = fixture();
   let told = 0;
   const end = history.onMissing(() => told++);
@@ -103,7 +103,7 @@ test("a missing leader is reported once per outage of three election timeouts", 
   assert.equal(told, 2);
 });
 
-test("an outage shorter than three election timeouts is not reported", () => {
+test("onMissing() does not call its listener if the cluster has no leader for less than three election timeouts", () => {
   const { clock, state, history } = fixture();
   history.onMissing(() => assert.fail("told"));
   for (let round = 0; round < 40; round++) {

@@ -6,7 +6,7 @@ import { FakeClock } from "../../ports/testing/index.ts";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
 import { Leadership } from "./leadership.ts";
 
-/** Member 1 leads 2, 3 and the learner 4. All are up to date and connected, 2 for the longest time. */
+/** Returns the `Leadership` of leader 1, with voters 2 and 3 and learner 4. All are up to date, and 2 connected before 3. */
 function fixture() {
   const clock = new FakeClock();
   clock.advance(1_000);
@@ -102,7 +102,7 @@ test("if a transfer does not finish within an election timeout, the next candida
   assert.ok(clock.nowMs() <= 1_000 + 1_000 + 200);
 });
 
-test("a transfer ends if no candidate takes over, and a second call joins the first", async () => {
+test("transferToSuccessor() resolves even if no candidate takes over, and concurrent calls share one promise", async () => {
   const { state, obedient, leadership, finish } = fixture();
   obedient.clear();
   const first = leadership.transferToSuccessor();
@@ -111,7 +111,7 @@ test("a transfer ends if no candidate takes over, and a second call joins the fi
   assert.deepEqual([state.transfers, state.leader], [[2n, 3n], 1n]);
 });
 
-test("a follower starts no transfer", async () => {
+test("transferToSuccessor() does nothing on a follower", async () => {
   const { state, leadership, finish } = fixture();
   state.leader = 3n;
   await finish(leadership.transferToSuccessor());

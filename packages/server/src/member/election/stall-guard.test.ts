@@ -45,7 +45,7 @@ test("a leader that is the only voter starts no leadership transfer when its dis
   assert.equal(state.given, 0);
 });
 
-test("the transfer is retried once per election timeout while the leader's disk hangs", () => {
+test("the leadership transfer is retried once per election timeout while the leader's disk hangs", () => {
   const { state, append, finish, pass } = fixture();
   append();
   pass(3_100);
@@ -82,7 +82,7 @@ test("a leader whose event loop stalled transfers leadership at the next tick", 
   assert.equal(state.given, 1);
 });
 
-test("a member that was deposed during its stall starts no transfer", () => {
+test("a leader that was deposed while its event loop stalled starts no leadership transfer", () => {
   const { clock, state, guard, pass } = fixture();
   clock.advance(5_000);
   guard.tick();
@@ -91,7 +91,7 @@ test("a member that was deposed during its stall starts no transfer", () => {
   assert.equal(state.given, 0);
 });
 
-test("a stall of the event loop does not make the disk look stuck", () => {
+test("an event loop stall during a WAL append causes one leadership transfer, and is not also treated as a hung disk", () => {
   const { clock, state, guard, append, finish, pass } = fixture();
   append();
   clock.advance(5_000);
@@ -103,7 +103,7 @@ test("a stall of the event loop does not make the disk look stuck", () => {
   assert.equal(state.given, 1);
 });
 
-test("after a slow mass deletion a leader keeps leadership and assumes busy peers, but after another slow entry it transfers", () => {
+test("a leader stalled by a mass deletion stays leader and assumes its peers are busy too, but other slow entries cause a transfer", () => {
   for (const deleted of [3_000_000, 1]) {
     const { clock, state, guard, pass } = fixture();
     guard.applyBegan();

@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkBootstrapData } from "./bootstrap-check.ts";
 
-/** Checks a member that catches up to revision `applied`, with peers at `theirs`. `undefined` is a peer that does not respond. */
+/**
+ * Runs checkBootstrapData() for a member that catches up to revision `applied`.
+ * `theirs` has the revision of each peer, or undefined for a peer that does not respond.
+ */
 function check(applied: number, theirs: readonly (number | undefined)[]): Promise<void> {
   const store = { currentRevision: 1 };
   const others = theirs.map((currentRevision, at) => ({
@@ -17,7 +20,7 @@ function check(applied: number, theirs: readonly (number | undefined)[]): Promis
   return checkBootstrapData({ store, peers: { at: async () => others }, catchUp });
 }
 
-test("a bootstrapping member passes the check if it reaches the revision of every peer that responds", async () => {
+test("a bootstrapping member passes checkBootstrapData() if it reaches the revision of every peer that responds", async () => {
   await check(7, [7, 5, undefined]);
   await check(1, [1]);
 });

@@ -1,4 +1,4 @@
-/** Corrupts a member's data in a whole cluster. The corruption must be detected, attributed, and block writes until it is resolved. */
+/** Tests that a cluster detects a corrupt member, names it in a CORRUPT alarm, and blocks writes until the alarm is disarmed. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmAction, AlarmRequest, AlarmType, CompactionRequest, KeyValue, PutRequest } from "@etcd-ts/proto";
@@ -89,7 +89,7 @@ test("--corrupt-check-time: a leader that differs from all others raises the ala
   assert.deepEqual(raised(bad), [{ memberId, alarm: AlarmType.CORRUPT }]);
 });
 
-test("if the two members of a cluster differ, the alarm is raised for member 0", async () => {
+test("if the data of the members of a two-member cluster differs, the CORRUPT alarm has member ID 0, as neither can be blamed", async () => {
   const cluster = await startWith(10, 2, { corruptCheckMs: 1_000 });
   await damage(cluster, follower(cluster));
   await cluster.until(() => cluster.hosts.every((host) => raised(host).length > 0));

@@ -8,7 +8,7 @@ import { type AutoCompactionPolicy, AutoCompactor } from "./auto-compactor.ts";
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 
-/** Returns a member whose revision grows by one per minute, and its compactions with their times in minutes. */
+/** Starts an AutoCompactor whose store gains one revision per minute. `compacted` records each compaction's minute and revision. */
 function scripted(policy: AutoCompactionPolicy) {
   const clock = new FakeClock();
   const state = { isLeader: true, error: undefined as Error | undefined, frozenAt: undefined as number | undefined };
@@ -31,8 +31,8 @@ function scripted(policy: AutoCompactionPolicy) {
   return { clock, state, compacted, compactor };
 }
 
-describe("AutoCompactor, periodic", () => {
-  it("with a retention of an hour, compacts hourly up to the revision that was current 1.1 hours earlier", () => {
+describe("AutoCompactor in periodic mode", () => {
+  it("with a retention of one hour, the compactor compacts hourly, up to the revision that was current 1.1 hours earlier", () => {
     const { clock, compacted } = scripted({ mode: "periodic", retentionMs: hourMs });
     clock.advance(3 * hourMs);
     assert.deepEqual(compacted, [
@@ -42,7 +42,7 @@ describe("AutoCompactor, periodic", () => {
     ]);
   });
 
-  it("keeps a longer retention and compacts every hour once it has passed", () => {
+  it("with a retention of five hours, the first compaction comes after five hours, and later ones follow hourly", () => {
     const { clock, compacted } = scripted({ mode: "periodic", retentionMs: 5 * hourMs });
     clock.advance(7 * hourMs);
     assert.deepEqual(compacted, [
@@ -52,7 +52,7 @@ describe("AutoCompactor, periodic", () => {
     ]);
   });
 
-  it("compacts every ten minutes with a retention of ten minutes", () => {
+  it("with a retention of ten minutes, the compactor compacts every ten minutes", () => {
     const { clock, compacted } = scripted({ mode: "periodic", retentionMs: 10 * minuteMs });
     clock.advance(30 * minuteMs);
     assert.deepEqual(compacted, [
@@ -62,7 +62,7 @@ describe("AutoCompactor, periodic", () => {
     ]);
   });
 
-  it("leaves compaction to the leader but keeps sampling revisions, so that a new leader loses no window", () => {
+  it("a follower does not compact but keeps sampling revisions, so that it can compact without delay once it becomes leader", () => {
     const { clock, state, compacted } = scripted({ mode: "periodic", retentionMs: hourMs });
     state.isLeader = false;
     clock.advance(3 * hourMs - minuteMs);
@@ -72,7 +72,7 @@ describe("AutoCompactor, periodic", () => {
     assert.deepEqual(compacted, [[180, 115]]);
   });
 
-  it("retries a failed compaction after a tenth of the period", () => {
+  it("a failed compaction is retried after a tenth of the period", () => {
     const { clock, state, compacted } = scripted({ mode: "periodic", retentionMs: hourMs });
     state.error = etcdError("timeout");
     clock.advance(hourMs);
@@ -84,14 +84,14 @@ describe("AutoCompactor, periodic", () => {
     ]);
   });
 
-  it("treats an already compacted revision as a successful compaction", () => {
+  it("a compaction that fails because the revision is already compacted is not retried", () => {
     const { clock, state, compacted } = scripted({ mode: "periodic", retentionMs: hourMs });
     state.error = etcdError("compacted");
     clock.advance(2 * hourMs - minuteMs);
     assert.deepEqual(compacted, [[60, 1]]);
   });
 
-  it("does not compact again at the same revision while nothing is written", () => {
+  it("the compactor does not compact the same revision again while nothing is written", () => {
     const { clock, state, compacted } = scripted({ mode: "periodic", retentionMs: hourMs });
     state.frozenAt = 7;
     clock.advance(hourMs);
@@ -105,7 +105,7 @@ describe("AutoCompactor, periodic", () => {
     assert.deepEqual(compacted.slice(1), [[120, 7]]);
   });
 
-  it("does not compact after stop()", () => {
+  it("the compactor does not compact after stop()", () => {
     const { clock, compacted, compactor } = scripted({ mode: "periodic", retentionMs: hourMs });
     compactor.stop();
     clock.advance(10 * hourMs);
@@ -113,8 +113,8 @@ describe("AutoCompactor, periodic", () => {
   });
 });
 
-describe("AutoCompactor, revision", () => {
-  it("keeps the last revisions, checking every five minutes", () => {
+describe("AutoCompactor in revision mode", () => {
+  it("every five minutes, the compactor compacts all but the configured number of newest revisions", () => {
     const { clock, compacted } = scripted({ mode: "revision", retentionRevisions: 8 });
     clock.advance(16 * minuteMs);
     assert.deepEqual(compacted, [
@@ -123,7 +123,7 @@ describe("AutoCompactor, revision", () => {
     ]);
   });
 
-  it("proposes the same revision once only, unless it failed", () => {
+  it("the compactor proposes a compaction of the same revision again only if the first one failed", () => {
     const { clock, state, compacted } = scripted({ mode: "revision", retentionRevisions: 8 });
     state.frozenAt = 100;
     state.error = etcdError("timeout");
@@ -136,7 +136,7 @@ describe("AutoCompactor, revision", () => {
     ]);
   });
 
-  it("is paused while another member leads", () => {
+  it("the compactor does not compact while another member is the leader", () => {
     const { clock, state, compacted } = scripted({ mode: "revision", retentionRevisions: 1 });
     state.isLeader = false;
     clock.advance(hourMs);
@@ -144,8 +144,8 @@ describe("AutoCompactor, revision", () => {
   });
 });
 
-describe("AutoCompactor, off", () => {
-  it("never compacts", () => {
+describe("AutoCompactor with auto compaction off", () => {
+  it("the compactor never compacts if its mode is off", () => {
     const { clock, compacted } = scripted({ mode: "off" });
     clock.advance(100 * hourMs);
     assert.deepEqual(compacted, []);

@@ -7,7 +7,7 @@ import { Lessor } from "../../state/lease/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { LeaseExpiry } from "./lease-expiry.ts";
 
-/** A leader with leases 1 and 2, each of ten seconds. The callbacks in `asked` complete its quorum checks. */
+/** Returns a leader with leases 1 and 2, each with a TTL of ten seconds. The callbacks in `asked` complete its quorum checks. */
 function fixture() {
   const clock = new FakeClock();
   const common = { clock, log: silentLogger, metrics: new RecordedMetrics() };
@@ -50,7 +50,7 @@ test("a deposed leader revokes no lease when it resumes from a long pause (etcd-
   assert.deepEqual(revoked, []);
 });
 
-test("a leader that is re-elected during its quorum check revokes no lease that expired before", () => {
+test("a leader that is re-elected during its quorum check revokes no lease that expired in its earlier term", () => {
   const { clock, expiry, asked, revoked } = fixture();
   clock.advance(11_000);
   expiry.follow();

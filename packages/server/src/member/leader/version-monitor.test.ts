@@ -5,7 +5,7 @@ import { FakeClock } from "../../ports/testing/index.ts";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
 import { clusterVersionOf, VersionMonitor } from "./version-monitor.ts";
 
-/** Member 1 of three, on release 3.7.1. `releases` are those that its peers report. */
+/** Returns the `VersionMonitor` of member 1 of three, which runs 3.7.1. `releases` maps each peer's ID to the release it reports. */
 function fixture(releases: Record<string, string>, clusterVersion: string | undefined) {
   const clock = new FakeClock();
   const members = [1n, 2n, 3n].map(
@@ -55,14 +55,14 @@ test("the cluster's version is the lowest minor release of all members", async (
   assert.deepEqual(state.proposed, ["3.6.0"]);
 });
 
-test("members that emulate an older release count with their real one, and the cluster version is set at once", async () => {
+test("the cluster version is computed from the real release of members that emulate an older one", async () => {
   const { state, monitor, pass } = fixture({ 2: "2.3.8 really 3.7.1", 3: "0.4.9 really 3.7.1" }, undefined);
   monitor.look();
   await pass(100);
   assert.deepEqual(state.proposed, ["3.7.0"]);
 });
 
-test("while a member's version is unknown, a new cluster gets the oldest version and an existing one keeps its own", async () => {
+test("while a member's version is unknown, a new cluster gets version 3.0.0 and an existing cluster keeps its version", async () => {
   const fresh = fixture({ 2: "3.7.0" }, undefined);
   fresh.monitor.look();
   await fresh.pass(100);
@@ -73,7 +73,7 @@ test("while a member's version is unknown, a new cluster gets the oldest version
   assert.deepEqual(old.state.proposed, []);
 });
 
-test("the version is raised when the last old member has been replaced, and never lowered", async () => {
+test("the cluster version is raised when the last old member has been replaced, and never lowered", async () => {
   const { releases, state, monitor, pass } = fixture({ 2: "3.6.5", 3: "3.7.0" }, "3.6.0");
   monitor.look();
   await pass(6_000);
@@ -86,7 +86,7 @@ test("the version is raised when the last old member has been replaced, and neve
   assert.deepEqual(state.proposed, ["3.7.0"]);
 });
 
-test("a downgrade lowers the cluster version by one minor release, and the version rises again once it is cancelled", async () => {
+test("a downgrade lowers the cluster version by one minor release, and cancelling the downgrade raises the version again", async () => {
   const { releases, membership, state, monitor, pass } = fixture({ 2: "3.8.0", 3: "3.7.0" }, "3.7.0");
   membership.downgrade = { enabled: true, targetVersion: "3.6.0" };
   monitor.look();

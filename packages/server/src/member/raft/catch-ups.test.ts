@@ -19,7 +19,7 @@ function afterTransfer(transferMs: number) {
   return { peer, needsLogAfter };
 }
 
-test("the log is kept while a peer installs its snapshot, until it has caught up", () => {
+test("the leader keeps its Raft log after sending a snapshot, until the receiving peer has caught up", () => {
   const { peer, needsLogAfter } = afterTransfer(1000);
   assert.ok(needsLogAfter(20_000));
   peer.isFarBehind = false;

@@ -1,4 +1,4 @@
-/** Whole members on fakes: a power cut at any point of a membership change leaves a cluster that can elect a leader. */
+/** Tests, with complete members on fakes, that a cluster can elect a leader after a power cut during a membership change. */
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
@@ -25,18 +25,21 @@ async function started(count: number): Promise<BareCluster> {
 interface Removal {
   readonly removed: "leader" | "follower";
   readonly asked: "survivor" | "removed member";
-  /** The survivor's power is cut at this disk operation, or after the removal if it takes fewer. */
+  /** The ordinal of the survivor's disk operation at which its power is cut. If the removal ends earlier, the cut follows it. */
   readonly operation: number;
 }
 
-/** Removes one member of two, and checks that the other one serves after its power cut; returns whether the cut came first. */
+/**
+ * Removes one of two members, cuts the survivor's power, and checks that the survivor accepts writes after its restart.
+ * Returns whether the power cut interrupted the removal.
+ */
 async function removeWithPowerCut({ removed, asked, operation }: Removal): Promise<boolean> {
   const cluster = await started(2);
   const leaver = cluster.hosts.find((host) => (host === cluster.leader) === (removed === "leader"))!;
   const survivor = cluster.hosts.find((host) => host !== leaver)!;
   const { memberId, membership } = leaver.member!;
   const { changes, leadership } = (asked === "survivor" ? survivor : leaver).member!.cluster as MemberCluster;
-  // The leadership transfer before a removal may fail, and a Go member that is asked does not try one.
+  // The leadership transfer before a removal may fail, and Go etcd attempts none, so this test skips the transfer.
   mock.method(leadership, "release", async () => {});
   survivor.disk.cutPowerAt(survivor.disk.operationCount + operation);
   let isAcknowledged = false;
@@ -67,7 +70,7 @@ for (const removed of ["follower", "leader"] as const) {
   }
 }
 
-test("a member that has applied a membership change still has it after a power cut, without any peer", async () => {
+test("a member that has applied a membership change still has it after a power cut, even if it restarts with no peer running", async () => {
   const cluster = await started(3);
   const { member: leader } = cluster.leader!;
   void leader!.cluster.changes.add({ peerUrls: ["http://m4:2380"], isLearner: true });

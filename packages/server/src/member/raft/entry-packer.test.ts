@@ -5,7 +5,7 @@ import { EntryPacker } from "./entry-packer.ts";
 
 const slabBytes = 16 * 1024;
 
-/** Returns entries of `dataBytes` each, which lie `strideBytes` apart in slabs. */
+/** Returns entries of `dataBytes` each, whose data lies `strideBytes` apart in shared 16 KiB buffers (slabs). */
 function entriesInSlabs({ dataBytes, strideBytes }: { dataBytes: number; strideBytes: number }): Entry[] {
   let slab = new Uint8Array(0);
 
@@ -17,7 +17,7 @@ function entriesInSlabs({ dataBytes, strideBytes }: { dataBytes: number; strideB
   });
 }
 
-test("entries that use a small part of their slabs are copied unchanged into buffers with no spare bytes", () => {
+test("EntryPacker copies entries that use a small part of their underlying buffers into buffers with no spare bytes", () => {
   for (const dataBytes of [30, 300, 3000]) {
     const entries = entriesInSlabs({ dataBytes, strideBytes: slabBytes });
     const before = entries.map(({ data }) => data.slice());
@@ -32,7 +32,7 @@ test("entries that use a small part of their slabs are copied unchanged into buf
   }
 });
 
-test("entries that fill their slabs are not copied", () => {
+test("EntryPacker does not copy entries that nearly fill their underlying buffers", () => {
   const entries = entriesInSlabs({ dataBytes: 500, strideBytes: 512 });
   const before = entries.map(({ data }) => data);
 

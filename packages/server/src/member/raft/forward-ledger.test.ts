@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { ForwardLedger } from "./forward-ledger.ts";
 
-/** Sequences of forwarded proposals, drawn from few distinct ones so that most are duplicates. */
+/** Generates sequences of forwarded proposals. There are few distinct proposals, so duplicates are frequent. */
 const deliveries = fc.array(
   fc
     .record({ vote: fc.bigInt(1n, 4n), index: fc.nat(12), window: fc.nat(12) })

@@ -9,7 +9,7 @@ import { LogTrimmer } from "./log-trimmer.ts";
 const mebibyte = 1024 * 1024;
 const data = new Uint8Array(mebibyte);
 
-/** A log of entries of one mebibyte, so that the number of entries is its size in MiB. */
+/** Returns a Raft log with a LogTrimmer. Each entry is 1 MiB, so the number of entries equals the log's size in MiB. */
 function fixture(bytesMax = Number.POSITIVE_INFINITY) {
   const raftLog = new MemoryStorage();
   const member = { replicatedIndex: Number.POSITIVE_INFINITY, storeBytes: 0, isSnapshotting: false };
@@ -20,7 +20,7 @@ function fixture(bytesMax = Number.POSITIVE_INFINITY) {
     storeBytes: () => member.storeBytes,
     isSnapshotting: () => member.isSnapshotting,
   });
-  /** Applies more entries, and returns how many the log holds then. */
+  /** Appends and applies `count` entries, trims the log, and returns the number of entries that remain. */
   const apply = (count: number): number => {
     for (let i = 0; i < count; i++) {
       const index = raftLog.lastIndex() + 1;
@@ -45,7 +45,7 @@ test("the retained log tail grows with the store's size, from 8 to 64 MiB, and a
   assert.equal(apply(100), 64);
 });
 
-test("a leader keeps what a follower lacks, up to a bound, and drops it when the follower has caught up", () => {
+test("a leader keeps up to 256 MiB of entries that a follower lacks, and trims them when the follower has caught up", () => {
   const { member, apply } = fixture();
   member.replicatedIndex = 10;
   assert.equal(apply(100), 90);
@@ -62,7 +62,7 @@ test("the log is not trimmed while a snapshot is in progress", () => {
   assert.equal(apply(0), 8);
 });
 
-test("the log is trimmed to bytesMax, even below the usual tail and if a follower lacks the entries", () => {
+test("the log is trimmed to bytesMax, even if that is less than the usual 8 MiB and a follower lacks the entries", () => {
   const { member, apply } = fixture(4 * mebibyte);
   member.replicatedIndex = 0;
   assert.equal(apply(50), 4);
@@ -93,7 +93,7 @@ test("a member that is behind the trimmed log of a new leader catches up from a 
   assert.equal(sends.mock.callCount(), 1);
 });
 
-test("small applied entries do not keep the buffers alive that they arrived in", () => {
+test("small applied entries are copied, so that they do not retain the large buffer in which they arrived", () => {
   const raftLog = new MemoryStorage();
   const parts = { replicatedIndex: () => 0, storeBytes: () => 0, isSnapshotting: () => false };
   const trimmer = new LogTrimmer({ raftLog, bytesMax: mebibyte, ...parts });

@@ -1,4 +1,4 @@
-/** Proposals through leader changes and lost messages, in whole members on fakes. */
+/** Tests how proposals survive leader changes and lost messages, with complete members on fakes. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { LeaseGrantRequest, LeaseRevokeRequest, Request } from "@etcd-ts/proto";
@@ -53,7 +53,7 @@ const isForward = ({ type }: Message) => type === forwardTypes.forward;
 const once = { outcome: "ok", applied: 1 };
 
 for (const fault of ["killLeader", "isolateLeader"] as const) {
-  test(`a put is applied once wherever ${fault} interrupts it`, async (t) => {
+  test(`a put is applied exactly once, at whatever point ${fault}() interrupts it`, async (t) => {
     const repeatCounts = new Set<number>();
     for (let steps = 0; steps < 7; steps++) {
       const made = await fixture(t);
@@ -68,7 +68,7 @@ for (const fault of ["killLeader", "isolateLeader"] as const) {
   });
 }
 
-test("lease grants, revocations and v2 writes are repeated in their order", async (t) => {
+test("after the leader crashes, a follower proposes its pending lease grant, lease revocation and v2 write again, in order", async (t) => {
   const { cluster, follower, killLeader } = await fixture(t);
   const errors: unknown[] = [];
   const done = (error: unknown) => void errors.push(error);
@@ -83,7 +83,7 @@ test("lease grants, revocations and v2 writes are repeated in their order", asyn
   assert.deepEqual(errors, [undefined, undefined, undefined]);
 });
 
-test("a deposed leader repeats its clients' proposals, but not its own tasks", async (t) => {
+test("a deposed leader proposes its clients' requests again, but fails proposals made with proposeWhileLeading()", async (t) => {
   const { cluster, leader, follower, other, isolateLeader, resultOf } = await fixture(t);
   isolateLeader();
   const put = trackedPut(leader);
@@ -130,7 +130,7 @@ test("a late copy of a proposal forwarded in an earlier term is not applied, eve
   assert.deepEqual(await resultOf(put), once);
 });
 
-test("a put survives a leadership transfer that fails", async (t) => {
+test("a put that is sent during a failing leadership transfer is applied exactly once", async (t) => {
   const { leader, follower, other, wire, resultOf } = await fixture(t);
   wire.drops = ({ type }) => type === MessageType.timeoutNow;
   void leader.cluster.leadership.moveTo(other.memberId);

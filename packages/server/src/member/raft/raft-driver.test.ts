@@ -162,7 +162,7 @@ test("after a log failure, no more entries are applied in the same turn", () => 
   assert.deepEqual(applied, []);
 });
 
-test("a commit index without later entries is written at the next tick, once, and without an fsync", () => {
+test("a new commit index that no entry follows is written to the WAL once, at the next tick, and without an fsync", () => {
   const { driver, appended, applied, commits, synced, propose } = leader();
   propose();
   propose();
@@ -172,7 +172,7 @@ test("a commit index without later entries is written at the next tick, once, an
   assert.deepEqual([commits, synced], [[4], []]);
 });
 
-/** A leader of three with entry 3 in flight, then one proposal from each member, each in a separate turn. */
+/** Returns the leader of three members. Entry 3 is in flight, and each member has since made one proposal, in separate turns. */
 function withBatchUnderWay({ isBusy, sizeBytes = 1 }: { isBusy: boolean; sizeBytes?: number }) {
   const made = leader([2n, 3n]);
   const { clock, driver, propose, hear } = made;
@@ -209,7 +209,7 @@ test("after a commit, a busy leader sends all queued proposals in one batch, wit
   assert.equal(clock.pendingTimers, 0);
 });
 
-test("proposals wait for a commit no longer than five milliseconds", () => {
+test("a busy leader holds queued proposals for at most 5 ms while it waits for the batch in flight to commit", () => {
   const { clock, appended } = withBatchUnderWay({ isBusy: true });
   clock.advance(5);
   assert.deepEqual(appended, [1, 3]);
@@ -249,7 +249,7 @@ test("without waiting writers, the WAL write is not deferred, and messages are s
   assert.deepEqual(member.steps, ["flush", "append", "flush", "apply"]);
 });
 
-test("a leader sends heartbeats and does not step down while its silent peers are busy", () => {
+test("a leader sends heartbeats and does not step down while it assumes that its unresponsive peers are busy", () => {
   const stalls = noStalls();
   const { driver, sent } = leader([2n, 3n], stalls);
   const roleAfter = (ticks: number) => {
@@ -263,7 +263,7 @@ test("a leader sends heartbeats and does not step down while its silent peers ar
   assert.notEqual(roleAfter(20), Role.leader);
 });
 
-/** A leader of three that has committed four batches from four writers, of which three have proposed again. */
+/** Returns the leader of three members, after four batches from the same four writers. Three writers have proposed again. */
 function withOneWriterMissing({ isBusy }: { isBusy: boolean }) {
   const made = leader([2n, 3n]);
   const { clock, driver, propose, hear } = made;
@@ -297,7 +297,7 @@ test("a busy leader starts the next batch when all its writers have proposed aga
   }
 });
 
-test("entries sent to a follower that is catching up do not make writers count twice", () => {
+test("resending entries to a lagging follower does not increase the number of writers that the leader waits for", () => {
   const { clock, driver, appended, hear } = withOneWriterMissing({ isBusy: true });
   driver.run((node) => node.reportUnreachable(3n));
   for (let i = 0; i < 5; i++) driver.run((node) => node.step(hear(3n, MessageType.heartbeatResp, 0)));
@@ -306,11 +306,11 @@ test("entries sent to a follower that is catching up do not make writers count t
   assert.deepEqual(appended, [3]);
 });
 
-test("a leader that is not busy does not wait for writers", () => {
+test("a leader that is not busy starts a batch at once, without waiting for the writers of the last batch", () => {
   assert.deepEqual(withOneWriterMissing({ isBusy: false }).appended, [1, 1, 1]);
 });
 
-/** A leader that is transferring leadership to member 2 when member 3 forwards a proposal. */
+/** Returns a leader that is transferring leadership to member 2 when member 3 forwards a proposal. */
 function forwardedDuringTransfer() {
   const made = leader([2n, 3n]);
   made.driver.run((node) => node.transferLeader(2n));

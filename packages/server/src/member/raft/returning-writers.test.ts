@@ -21,7 +21,7 @@ function waitsInVain(writers: ReturningWriters, { count, nowMs }: { count: numbe
   return areMissing;
 }
 
-test("the expected number of writers is that of recent batches, including those already queued", () => {
+test("the leader expects as many writers as recent batches had, and counts proposals that were queued before the commit", () => {
   const writers = behindBatchesOf(8);
   writers.arrived(5);
   writers.batchCommitted(0);
@@ -36,7 +36,7 @@ test("the leader waits for writers to return only if recent batches had 4 to 32 
   assert.deepEqual(waits, [false, false, true, true, false]);
 });
 
-test("intermittent writers cause only a few waits per second", () => {
+test("writers that are regularly absent cause only 1 to 4 timed-out waits per second", () => {
   const writers = behindBatchesOf(8);
   let vain = 0;
   for (let nowMs = 0; nowMs < 10_000; nowMs++) {
@@ -45,7 +45,7 @@ test("intermittent writers cause only a few waits per second", () => {
   assert.ok(vain >= 10 && vain <= 40, `${vain} waits`);
 });
 
-test("steady writers are still waited for when some are late now and then", () => {
+test("the leader keeps waiting for returning writers if some of them are late in only one batch of ten", () => {
   const writers = behindBatchesOf(8);
   for (let nowMs = 1; nowMs <= 200; nowMs++) {
     const isLate = nowMs % 10 === 0;
@@ -53,7 +53,7 @@ test("steady writers are still waited for when some are late now and then", () =
   }
 });
 
-test("five writers are not throttled by a sixth that arrives only when awaited and in every third batch", () => {
+test("the leader soon stops waiting for a sixth writer that, unless it is waited for, joins only every third batch", () => {
   const writers = behindBatchesOf(6);
   let waits = 0;
   for (let nowMs = 0; nowMs < 100; nowMs++) {

@@ -1,4 +1,4 @@
-/** Whole members with a witness in memory. The simulation covers partitions and an unreliable witness. */
+/** Tests complete members with an in-memory witness. The simulation covers partitions and an unreliable witness. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
@@ -71,7 +71,7 @@ test("if the follower's disk hangs, the leader holds the witness and commits wri
   assert.equal(linkOf(leader).role, "holding");
 });
 
-test("a lost member can be removed while the cluster is degraded, but the witness cannot", async () => {
+test("while one of two members is down, that member can be removed but the witness cannot", async () => {
   const { cluster, leader, follower } = await start(2);
   const { memberId } = follower.member!;
   await cluster.kill(follower);
@@ -82,7 +82,7 @@ test("a lost member can be removed while the cluster is degraded, but the witnes
   assert.deepEqual([linkOf(leader).setting?.id, linkOf(leader).epoch], [setting.id, 0]);
 });
 
-test("the witness is idle with three voters, and counts again with two", async () => {
+test("the witness is idle with three voters, and becomes active when one voter is removed", async () => {
   const { cluster, leader, follower } = await start(3);
   assert.equal(linkOf(follower).epoch, 0);
   const { memberId } = follower.member!;
@@ -103,7 +103,7 @@ test("a removed witness is not restored by setting the same ID or by a bootstrap
     assert.deepEqual([link.setting, link.wasEverSet, link.role], [undefined, true, "none"]);
 });
 
-test("earlier releases cannot read the store until the witness is removed", async () => {
+test("while a witness is set, the backend has a key that makes earlier releases refuse to open it", async () => {
   const { cluster, leader } = await start(2);
   const { backend } = leader.member!.state;
   // Earlier releases reject a key in this bucket that is not a member ID.
@@ -116,7 +116,7 @@ test("earlier releases cannot read the store until the witness is removed", asyn
   assert.ok(isReadable());
 });
 
-test("a snapshot file, which restores and Go etcd start from, has no witness", async () => {
+test("a snapshot file in etcd's format contains no witness setting", async () => {
   const { cluster, leader } = await start(2);
   const { backend } = leader.member!.state;
   await cluster.finish(backend.commit());

@@ -7,7 +7,7 @@ import type { QuotaUsage } from "./quota-usage.ts";
 const put = (valueBytes: number) => PutRequest.create({ key: Uint8Array.of(1), value: new Uint8Array(valueBytes) });
 const putOp = (valueBytes: number) => RequestOp.create({ requestPut: put(valueBytes) });
 
-test("admits() compares the used bytes plus the cost with the quota", () => {
+test("admits() is true if the used bytes plus the request's cost stay below the quota", () => {
   const usage = { bytes: 0 };
   const quota = new BackendQuota(1000, usage as QuotaUsage);
   assert.equal(quota.admits(999), true);

@@ -23,7 +23,7 @@ function fixture() {
 
 const settled = () => new Promise<void>((resolve) => setImmediate(resolve));
 
-test("once enough is staged, one commit starts after the interval and covers all writes", () => {
+test("once worthwhileBytes are staged, a single backend commit starts after intervalMs, however many writes follow", () => {
   const { clock, backend, commits, commitScheduler } = fixture();
   backend.stagedBytes = 100;
   commitScheduler.staged();
@@ -34,7 +34,7 @@ test("once enough is staged, one commit starts after the interval and covers all
   assert.equal(commits.length, 1);
 });
 
-test("a small write is committed after the maximum delay", () => {
+test("a write smaller than worthwhileBytes is committed after delayMaxMs", () => {
   const { clock, backend, commits, commitScheduler } = fixture();
   backend.stagedBytes = 99;
   commitScheduler.staged();
@@ -44,7 +44,7 @@ test("a small write is committed after the maximum delay", () => {
   assert.equal(commits.length, 1);
 });
 
-test("further writes shorten the delay once enough is staged", () => {
+test("the commit starts before delayMaxMs if further writes bring the staged bytes up to worthwhileBytes", () => {
   const { clock, backend, commits, commitScheduler } = fixture();
   backend.stagedBytes = 10;
   commitScheduler.staged();
@@ -56,7 +56,7 @@ test("further writes shorten the delay once enough is staged", () => {
   assert.equal(commits.length, 1);
 });
 
-test("a commit starts at once at the staging limit, and twice the limit holds proposals back", () => {
+test("a commit starts at once when stagedBytesMax is reached, and the scheduler is overloaded at twice that size", () => {
   const { backend, commits, commitScheduler } = fixture();
   backend.stagedBytes = 1000;
   assert.equal(commitScheduler.overloaded, false);

@@ -18,7 +18,7 @@ async function queuesOf(cluster: BareCluster): Promise<unknown[]> {
   return cluster.hosts.map(({ member }) => [member!.v2.index, member!.v2.peek("/1/queue")?.nodes]);
 }
 
-/** Replaces the member's backend by etcd's database file, and restarts it. */
+/** Stops the member, replaces its backend with a database file in Go etcd's format, and restarts the member. */
 async function takeOver(cluster: BareCluster, host: BareClusterHost): Promise<void> {
   await cluster.finish(host.member!.stop());
   await cluster.kill(host);

@@ -31,7 +31,7 @@ test("expire() fails only the proposals that are past their deadline", () => {
   assert.equal(pending.count, 1);
 });
 
-test("full is true at the limit, and failAll() removes all proposals", () => {
+test("PendingRequests is full at countMax proposals, and failAll() fails and removes all of them", () => {
   const { seen, done } = collect();
   const pending = new PendingRequests({ timeoutMs: 100, countMax: 2 });
   pending.add(1n, { done: done("a"), nowMs: 0 });

@@ -108,7 +108,7 @@ test("a proposal is rejected at once if too many are pending", () => {
   assert.deepEqual(outcomes, ["2:etcdserver: too many requests"]);
 });
 
-test("a timeout reports whether the proposal was submitted", () => {
+test("expire() reports wasProposed for a proposal that timed out after it was submitted to the log", () => {
   const { clock, proposer, outcomes, add } = fixture();
   add(1);
   clock.advance(1000);
@@ -116,7 +116,7 @@ test("a timeout reports whether the proposal was submitted", () => {
   assert.deepEqual(outcomes, ["1:proposed true"]);
 });
 
-test("a proposal that is no longer wanted at submission fails instead", () => {
+test("a proposal whose isWanted() returns false is not submitted, and fails with 'leader changed'", () => {
   const { clock, batches, state, proposer, outcomes, add } = fixture();
   let leads = true;
   state.ready = false;
@@ -198,14 +198,14 @@ test("a proposal is refused when more than 5,000 committed entries wait to be ap
   assert.deepEqual([within.outcomes, beyond.outcomes], [[], ["1:etcdserver: too many requests"]]);
 });
 
-test("a proposal may be as large as the limit, and no larger", () => {
+test("a proposal of exactly entryBytesMax is accepted, and a larger one fails with 'request is too large'", () => {
   const { addSized, outcomes } = fixture({ entryBytesMax: 10 });
   addSized(1, 10);
   addSized(2, 11);
   assert.deepEqual(outcomes, ["2:etcdserver: request is too large"]);
 });
 
-test("the apply lag is checked before the size, as in etcd", () => {
+test("an oversized proposal fails with 'too many requests' if the apply lag is also too high, as in etcd", () => {
   const { addSized, outcomes } = fixture({ applyLag: 5_001, entryBytesMax: 10 });
   addSized(1, 11);
   assert.deepEqual(outcomes, ["1:etcdserver: too many requests"]);

@@ -10,7 +10,7 @@ function queue() {
   return { reads, add, seen };
 }
 
-test("the reads of one turn share a round, and wait until its index is confirmed and applied", () => {
+test("reads that are queued together share a read index round, and wait until its index is confirmed and applied", () => {
   const { reads, add, seen } = queue();
   add("a");
   add("b");
@@ -24,7 +24,7 @@ test("the reads of one turn share a round, and wait until its index is confirmed
   assert.deepEqual(seen, ["a", "b"]);
 });
 
-test("a read never joins a round that started before it arrived", () => {
+test("a read never joins a read index round that started before the read arrived", () => {
   const { reads, add, seen } = queue();
   add("early");
   const first = reads.startRound(0);
@@ -35,7 +35,7 @@ test("a read never joins a round that started before it arrived", () => {
   assert.equal(reads.collecting, true);
 });
 
-test("expire() fails old rounds and frees their capacity", () => {
+test("expire() fails the reads of timed-out rounds, which makes room in a full queue", () => {
   const { reads, add, seen } = queue();
   add("a");
   reads.startRound(0);
@@ -52,7 +52,7 @@ test("expire() fails old rounds and frees their capacity", () => {
   assert.equal(reads.unconfirmed, 2);
 });
 
-test("failAll() fails collected and waiting reads", () => {
+test("failAll() fails both the reads of started rounds and the reads that are not in a round yet", () => {
   const { reads, add, seen } = queue();
   add("a");
   reads.startRound(0);
@@ -61,7 +61,7 @@ test("failAll() fails collected and waiting reads", () => {
   assert.deepEqual(seen, ["a:stopped", "b:stopped"]);
 });
 
-test("confirming a round also confirms earlier rounds, but no later one", () => {
+test("confirming a read index round also confirms earlier rounds, but no later one", () => {
   const { reads, add, seen } = queue();
   for (const name of ["a", "b", "c"]) {
     add(name);

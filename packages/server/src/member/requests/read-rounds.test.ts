@@ -67,7 +67,7 @@ test("an unconfirmed read is sent to a new leader at once, instead of failing", 
   assert.deepEqual(seen, ["a"]);
 });
 
-test("an unconfirmed round is retried every half second, and fails after the request timeout", () => {
+test("an unconfirmed read index request is retried every half second, and fails after the request timeout", () => {
   const { clock, rounds, seen, asked, counted, read } = fixture(1n);
   read("a");
   read("b");

@@ -16,7 +16,7 @@ const read: Call = (member, done) => member.linearizableRead(() => done());
 /** Returns the messages per request of closed-loop clients that are spread over the members. */
 async function messagesPerCall(call: Call, clients: number) {
   const cluster = await BareCluster.start(3);
-  // By then, the requests that members exchange at startup have finished.
+  // Wait until the requests that members exchange at startup have finished.
   await cluster.pass(200);
   const { clock, network, random } = cluster;
   Object.assign(network.faults, { delayMsMin: 0.1, delayMsMax: 0.1 });

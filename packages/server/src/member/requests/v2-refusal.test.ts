@@ -6,7 +6,7 @@ import { refusalOfV2 } from "./v2-refusal.ts";
 const ours = { version: "3.7.1", isOurs: true };
 const etcd = (version: string) => ({ version, isOurs: false });
 
-/** Returns member 1's refusal of a request, if any, while the others run these releases. */
+/** Returns member 1's refusal of a request, if any, while members 2, 3, … run `releases`. */
 function answer(releases: readonly (typeof ours | undefined)[], method = "PUT"): string | undefined {
   const members = [undefined, ...releases].map((_, at) => {
     const name = at === 2 ? "" : `m${at + 1}`;
@@ -20,7 +20,7 @@ function answer(releases: readonly (typeof ours | undefined)[], method = "PUT"):
   return failure.cause.replace("v2 keys are read-only: ", "");
 }
 
-test("v2 writes are accepted in a cluster of etcd-ts and of etcd before 3.6", () => {
+test("v2 writes are accepted if every member runs etcd-ts or a Go etcd release before 3.6", () => {
   for (const releases of [[], [ours, ours], [etcd("3.4.23"), etcd("3.5.21")], [ours, etcd("3.4.23")]])
     assert.equal(answer(releases), undefined);
 });

@@ -21,7 +21,7 @@ async function receive(freeMebibytes: number): Promise<{ left: number; error?: u
   }
 }
 
-test("receiving a snapshot fails before the disk is full if there is no room to install it too", async () => {
+test("requireRoom() stops receiving a snapshot before the disk is full, if the disk has no room to also install the snapshot", async () => {
   assert.deepEqual(await receive(260), { left: 160 });
   for (const free of [30, 90, 140, 250]) {
     const { left, error } = await receive(free);

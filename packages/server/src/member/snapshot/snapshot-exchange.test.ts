@@ -9,7 +9,7 @@ import { SnapshotExchange, type SnapshotExchangeParts } from "./snapshot-exchang
 import { SnapshotInbox } from "./snapshot-inbox.ts";
 import { encodeContent } from "./store-content.ts";
 
-/** Returns an exchange whose open views are counted, and the content that it passes to the network. */
+/** Returns a SnapshotExchange on fakes. `state.openViews` counts open backend views, and `contents` collects the snapshots sent. */
 function fixture() {
   const state = { openViews: 0, commitFails: false, metadataFails: false };
   const contents: AsyncIterable<Uint8Array>[] = [];
@@ -53,7 +53,7 @@ function fixture() {
   return { state, contents, notSent, exchange, send, auth, fence };
 }
 
-test("with authentication enabled, a peer on the first etcd-ts release gets no snapshot: it would apply writes that others deny", async () => {
+test("with authentication enabled, no snapshot is sent to a peer on the first etcd-ts release, which would apply denied writes", async () => {
   const { state, contents, notSent, send, auth } = fixture();
   auth.isEnabled = true;
   await send(3n);
@@ -79,7 +79,7 @@ test("a snapshot that repeatedly fails to reach a peer leaks no view of the stor
   }
 });
 
-test("the view of a snapshot that is being read stays open until the reader finishes", async () => {
+test("the backend view of an outgoing snapshot stays open until the network has finished reading it", async () => {
   const { state, contents, exchange, send } = fixture();
   await send(2n);
   await send(3n);
@@ -93,7 +93,7 @@ test("the view of a snapshot that is being read stays open until the reader fini
   assert.equal(state.openViews, 0);
 });
 
-test("an unreadable view is closed, and the snapshot is reported as not sent", async () => {
+test("if reading the backend view fails, the view is closed and the snapshot is reported as not sent", async () => {
   const { state, notSent, exchange, send } = fixture();
   state.metadataFails = true;
   await send(2n);

@@ -15,7 +15,7 @@ function snapshotAt(index: number): Snapshot {
   return { data: noBytes, metadata: { index, term: 2, confState } };
 }
 
-/** Returns a store whose content identifies its snapshot. */
+/** Returns the encoded content of a store with one key, whose value is `index`. */
 async function contentOf(index: number): Promise<AsyncIterable<Uint8Array>> {
   const backend = new MemoryBackend();
   backend.put(buckets.key, name, Uint8Array.of(index));
@@ -41,7 +41,7 @@ test("a snapshot that arrives while an older one is installed can be installed a
   assert.deepEqual(await disk.readdir(dir), []);
 });
 
-test("an installation removes older snapshots that were received but not installed", async () => {
+test("installing a snapshot removes older snapshots that were received but not installed", async () => {
   const { disk, inbox, backend } = await emptyInbox();
   await inbox.receive(snapshotAt(4), await contentOf(4));
   await inbox.receive(snapshotAt(5), await contentOf(5));
@@ -70,7 +70,7 @@ test("with a backend that stages replacement stores, a received snapshot needs n
   await inbox.complete(snapshotAt(5), backend);
   assert.deepEqual([backend.get(buckets.key, name)?.[0], stores.size], [5, 0]);
 
-  // A release that wrote content files may have been interrupted just before the upgrade.
+  // complete() must also install a snapshot file, which an earlier release may have left just before the upgrade.
   await new SnapshotInbox(parts).receive(snapshotAt(12), await contentOf(12));
   await inbox.complete(snapshotAt(12), backend);
   assert.deepEqual([backend.get(buckets.key, name)?.[0], await disk.readdir(dir)], [12, []]);

@@ -7,7 +7,7 @@ import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
 import { text } from "../testing/bare-host.ts";
 
 const options = { snapshotCount: 10, snapshotCatchupEntries: 2 };
-/** A lag of more entries than the leader retains. */
+/** The number of entries that a member misses while it is down. The leader retains fewer, so it must send a snapshot. */
 const lag = 14;
 
 /** A cluster of three in which one member repeatedly falls behind. */

@@ -10,7 +10,7 @@ const confState = () => ({ voters: [1n], learners: [], votersOutgoing: [], learn
 
 async function* noTree(): AsyncGenerator<Uint8Array> {}
 
-/** Returns a snapshotter whose backend commits the test controls, and its disk writes in order. */
+/** Returns a Snapshotter whose backend commits by calling `commit`. `seen` records the steps of each snapshot, in order. */
 function fixture(
   commit: () => Promise<void>,
   tree: (afterPause: () => void) => AsyncGenerator<Uint8Array> = noTree,
@@ -90,7 +90,7 @@ test("a snapshot is retried after a resource shortage; any other disk error is f
   assert.deepEqual(await attempt(), ["committed", "file", "closed", "recorded", "released"]);
 });
 
-test("a slow snapshot of the v2 tree postpones the next one, up to a bound", async () => {
+test("a slow snapshot of the v2 tree postpones the next snapshot, but at most until ten times snapshotCount entries are applied", async () => {
   const { seen, snapshotter, clock } = fixture(async () => {}, noTree, { workedMs: 100 });
   const filesAfter = async (index: number) => {
     snapshotter.applied(index, confState);
@@ -127,7 +127,7 @@ test("a snapshot is due at half of replayBytesMax, and a slow v2 tree postpones 
   assert.equal(await filesAfter(1), 3);
 });
 
-test("snapshots of a small v2 tree are not postponed until their total time is significant", async () => {
+test("quick snapshots of a small v2 tree are postponed only after several of them have added up to a significant time", async () => {
   const { seen, snapshotter, clock } = fixture(async () => {}, noTree, { workedMs: 7 });
   const filesAfter = async (count: number) => {
     for (let n = 0; n < count; n++) {

@@ -7,7 +7,10 @@ import type { PeerSpace } from "./space-report.ts";
 
 const mebibyte = 1024 * 1024;
 
-/** Members whose files are 100 MiB with 10 MiB in use, and whose defragmentation takes three seconds. `others` are further peers. */
+/**
+ * Returns `count` members, each with a 100 MiB backend file of which 10 MiB is in use. A defragmentation takes three seconds.
+ * `others` are the reports of additional peers.
+ */
 function fixture(count: number, others: PeerSpace["report"][] = []) {
   const world = { nowMs: 0, freeDiskBytes: 1024 * mebibyte, isRead: false, fails: false, mostRunning: 0, runs: 0 };
   const running: { endMs: number; end(): void }[] = [];
@@ -46,13 +49,13 @@ function fixture(count: number, others: PeerSpace["report"][] = []) {
   return { world, sizes, members, pass };
 }
 
-test("members that are due at the same time defragment one at a time, in a cluster with a Go member", async () => {
+test("members that all need defragmentation defragment one at a time, even if a Go etcd member sends no space report", async () => {
   const { world, pass } = fixture(5, ["unsupported"]);
   await pass(90);
   assert.deepEqual([world.runs, world.mostRunning], [5, 1]);
 });
 
-test("a file that is mostly in use, or fragmented only briefly, is not defragmented", async () => {
+test("a backend file that is fragmented only briefly, and then mostly in use, is not defragmented", async () => {
   const { world, sizes, pass } = fixture(1);
   await pass(3);
   sizes[0]!.sizeInUseBytes = 70 * mebibyte;
@@ -60,7 +63,7 @@ test("a file that is mostly in use, or fragmented only briefly, is not defragmen
   assert.equal(world.runs, 0);
 });
 
-test("a snapshot in progress and a nearly full disk postpone defragmentation until they are over", async () => {
+test("defragmentation is postponed while a snapshot is in progress or the disk is nearly full", async () => {
   const { world, members, pass } = fixture(1);
   Object.assign(world, { isRead: true, freeDiskBytes: 20 * mebibyte });
   await pass(20);
@@ -73,7 +76,7 @@ test("a snapshot in progress and a nearly full disk postpone defragmentation unt
   assert.equal(world.runs, 1);
 });
 
-test("an unreachable member postpones defragmentation for ten minutes, and a missing majority indefinitely", async () => {
+test("an unreachable member postpones defragmentation for ten minutes, and an unreachable majority postpones it indefinitely", async () => {
   const degraded = fixture(1, ["unreachable", "unsupported"]);
   const cutOff = fixture(1, ["unreachable", "unreachable"]);
   await degraded.pass(590);

@@ -6,7 +6,7 @@ import { BareCluster } from "../testing/index.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-/** Three members that have been filled until the NOSPACE alarm is active. */
+/** Starts three members, and writes to them until the NOSPACE alarm is active. */
 async function fullCluster(autoDisarmNospace: boolean) {
   const cluster = new BareCluster({ quotaBackendBytes: 1_000_000, autoDisarmNospace });
   const warnings: Record<string, unknown>[] = [];

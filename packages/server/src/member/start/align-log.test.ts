@@ -12,7 +12,10 @@ function hostWith({ disk, store }: { disk: FakeDisk; store: MemoryDisk }): BareH
   return Object.assign(new BareHost(), { disk: disk.cutPower({ survival: "all" }), store: store.copy() });
 }
 
-/** A member of two with three keys in its store, and an older copy of its log: of an earlier term, with one key and without the peer. */
+/**
+ * Returns the store of a member with three keys and one peer, together with a disk that has an older copy of its WAL.
+ * That WAL is from an earlier term, and has only the first key and no peer.
+ */
 async function storeAheadOfLog(): Promise<{ disk: FakeDisk; store: MemoryDisk }> {
   const host = new BareHost();
   const first = await host.start();
@@ -28,13 +31,13 @@ async function storeAheadOfLog(): Promise<{ disk: FakeDisk; store: MemoryDisk }>
   return { disk: older, store: host.store };
 }
 
-test("a log that ends before the store's index is refused, with the WAL directory and the advice to remove the member", async () => {
+test("a log that ends before the store's index is refused with an error that names the WAL directory and advises member remove", async () => {
   const host = hostWith(await storeAheadOfLog());
   const message = /^m1\.etcd\/member\/wal .*which the store holds.*etcdctl member remove/;
   await assert.rejects(host.begin(), { name: "WalCorruptionError", message });
 });
 
-test("--force-new-cluster recovers a store that is ahead of its log, with a power loss at any write", async () => {
+test("--force-new-cluster recovers a store that is ahead of its log, even after a power loss at any disk operation", async () => {
   const found = await storeAheadOfLog();
   for (let operation = 1, isDone = false; !isDone; operation++) {
     const host = hostWith(found);

@@ -1,6 +1,6 @@
 /**
- * Restore, v2 backup, take-over and export are interrupted at every file operation: by a kill, by a power cut that loses unsynced
- * writes, and by an I/O error. Afterwards the old state or the new one is whole, and running the operation again completes it.
+ * Restore, v2 backup, import and export are interrupted at every file operation: by a kill, by a power cut that loses unsynced
+ * writes, and by an I/O error. Afterwards the old state or the new one is intact, and running the operation again completes it.
  */
 
 import assert from "node:assert/strict";
@@ -28,7 +28,7 @@ const versions = new StoreVersions();
 const { dataDir } = baseOptions;
 const store = `${dataDir}/member/store`;
 const snap = `${dataDir}/member/snap`;
-/** Releases up to 3.5 keep v2 keys, so an export does too. */
+/** The options of every member in this file. The version is 3.4, because an export keeps v2 keys only for releases up to 3.5. */
 const settings = {
   version: "3.4.23",
   snapshotCount: 5,
@@ -64,7 +64,7 @@ async function stateOf({ store: keys, lessor, v2 }: Member) {
   return { v3, v2: tree.map(({ key, value }) => [key, value]) };
 }
 
-/** Starts a member on a copy of the disk; returns its state and the disk, or the message that refuses it. */
+/** Starts a member on a copy of the disk; returns its state and the disk, or the error message if the start is refused. */
 async function startedOn(disk: FakeDisk, options: Partial<MemberOptions> = {}) {
   const host = hostOn(copyOf(disk), `${options.dataDir ?? dataDir}/member/store`);
   try {
@@ -94,7 +94,7 @@ function runExport(host: BareHost): Promise<unknown> {
   return exportStore(portsOf(host), { options, backend: host.openBackend() });
 }
 
-/** Returns the disk as Go's etcd would have it: with a database and without a backend. */
+/** Returns a copy of the disk without the etcd-ts store, so that only the files that Go etcd reads remain. */
 async function withoutStore(disk: FakeDisk): Promise<FakeDisk> {
   const copy = copyOf(disk);
   await copy.remove(store);
@@ -108,12 +108,12 @@ async function goMember() {
   return { disk: await withoutStore(host.disk), state };
 }
 
-/** A partial power cut keeps a random part of the unsynced writes; a plain power cut keeps none. */
+/** The ways to interrupt an operation. A partial power cut keeps a random part of the unsynced writes; a plain power cut keeps none. */
 const interruptions = ["a kill", "a power cut", "a partial power cut", "an I/O error"] as const;
 
 interface Outcome {
   readonly disk: FakeDisk;
-  /** "failed": the operation reported the I/O error. */
+  /** How the operation ended. "failed" means that it reported the I/O error. */
   readonly end: "crashed" | "failed" | "done";
 }
 
@@ -159,7 +159,7 @@ async function filesIn(disk: FakeDisk, path: string): Promise<string[]> {
 interface Layout {
   readonly title: string;
   readonly walDir: string | undefined;
-  /** Files that the directories hold from the start. */
+  /** Paths of the files that exist before the restore, such as those in a volume's lost+found. */
   readonly volumes: readonly string[];
   readonly ends: readonly (typeof interruptions)[number][];
 }
@@ -177,7 +177,7 @@ const layouts: readonly Layout[] = [
 
 for (const { title, walDir, volumes, ends } of layouts) {
   for (const by of ends) {
-    test(`a restore into ${title} that is interrupted by ${by} never starts empty, and can be run again`, async () => {
+    test(`a restore into ${title} that is interrupted by ${by} never leaves a member with partial data, and can be rerun`, async () => {
       const source = await goMember();
       const file = await BoltFile.open(await source.disk.open(`${snap}/db`, "read"));
       const options = { ...baseOptions, walDir, revisionBump: 0 };
@@ -208,7 +208,7 @@ for (const { title, walDir, volumes, ends } of layouts) {
 }
 
 for (const by of ["a partial power cut"] as const) {
-  test(`a v2 backup that is interrupted by ${by} never starts with keys missing, and can be run again`, async () => {
+  test(`a v2 backup that is interrupted by ${by} never leaves a copy that starts with keys missing, and can be run again`, async () => {
     const source = await stoppedMember();
     const [from, to] = [dataDir, "copy"].map((dir) => ({ dataDir: dir, walDir: undefined }));
     const run = (host: BareHost) => backUpV2(portsOf(host), { from: from!, to: to! });
@@ -229,7 +229,7 @@ for (const by of ["a partial power cut"] as const) {
 }
 
 for (const by of interruptions) {
-  test(`an import that is interrupted by ${by} is completed by the next start, which removes the database`, async () => {
+  test(`an import that is interrupted by ${by} is completed by the next start, which removes Go etcd's database file`, async () => {
     const source = await goMember();
     const before = copyOf(source.disk);
     for (const name of ["0000000000000003.snap.db", "db.tmp.123"]) before.place(`${snap}/${name}`, Uint8Array.of(1));

@@ -32,7 +32,7 @@ async function putV2(host: BareHost, member: Member, key: string): Promise<void>
   await host.done((done) => member.proposeV2(request, done));
 }
 
-/** Keys with their revisions, members, and the v2 tree with its index. */
+/** Returns the member's state for comparison: the v3 hash and revision, the membership, and the v2 tree with its index. */
 async function stateOf({ store, membership, v2 }: Member): Promise<unknown> {
   const hashed = await store.hashKv(0);
   assert.ok(!isFailure(hashed));
@@ -73,7 +73,7 @@ for (const isKilled of [false, true]) {
   });
 }
 
-/** Returns a new host with this one's disk after a power loss. */
+/** Returns a new host that has the given host's disk and store as they are after a power loss. */
 function leftOf({ disk, store }: BareHost): BareHost {
   const copy = new BareHost();
   copy.disk = disk.cutPower();
@@ -81,7 +81,7 @@ function leftOf({ disk, store }: BareHost): BareHost {
   return copy;
 }
 
-test("an interrupted export leaves the member unchanged, and no incomplete directory that etcd would start from", async () => {
+test("an interrupted export leaves the member unchanged, and never leaves incomplete data that Go etcd would start from", async () => {
   const { host } = await leave(of34);
   await exported(host);
   const older = host.disk.contents(database);
@@ -134,7 +134,7 @@ test("an export is refused if the store is behind the compacted log", async () =
   await assert.rejects(exported(host), /the store is behind the WAL/);
 });
 
-test("an export asks for the WAL directory if the data directory has no log", async () => {
+test("an export fails with the advice to set --wal-dir if the data directory has no WAL", async () => {
   const { host } = await leave({ ...of34, walDir: "/fast/wal" });
   await assert.rejects(exported(host), /whose WAL is not in m1\.etcd\/member\/wal: set --wal-dir to its location/);
   assert.deepEqual(await exported(host, { walDir: "/fast/wal" }), {

@@ -27,7 +27,7 @@ function idAmong(...responses: (typeof waiting)[]): bigint | string {
   return place.ok ? place.value.self.id : place.error;
 }
 
-test("a joining member takes the ID that was added for it", () => {
+test("a joining member takes the member ID that the cluster has registered for its peer URL", () => {
   assert.equal(idAmong(waiting, waiting), 10n);
 });
 
@@ -36,7 +36,7 @@ test("a joining member does not take a removed member's ID from a lagging peer",
   assert.equal(idAmong(waiting, former), 10n);
 });
 
-test("a member with an empty disk is refused if its ID has been started before", () => {
+test("a member with an empty disk is refused if a member with its ID has already run", () => {
   assert.equal(idAmong(former), "member 9 has already been bootstrapped");
 });
 

@@ -20,7 +20,7 @@ import type { RequestDone } from "../requests/proposer.ts";
 import { BareHost, countOf, put, text } from "../testing/bare-host.ts";
 import { type ForcedStart, forceNewCluster } from "./force-new-cluster.ts";
 
-/** A member whose only peer never started, and which is then killed. `a` and `b` are acknowledged; `c` cannot commit. */
+/** Returns a member that lost its quorum by adding a peer that never starts. The puts of `a` and `b` committed; that of `c` cannot. */
 async function strand(host: BareHost): Promise<Member> {
   const member = await host.start();
   await put(host, member, "a");
@@ -88,7 +88,7 @@ test("a power cut at any write of --force-new-cluster loses no acknowledged writ
   assert.ok(cuts >= 2, `${cuts} cuts`);
 });
 
-test("forcing a single-member cluster loses no acknowledged write, although the commit index in the log lags", async () => {
+test("--force-new-cluster on a single-member cluster loses no acknowledged write, although the commit index in the WAL lags", async () => {
   const host = new BareHost();
   const first = await host.start();
   for (let i = 0; i < 50; i++) await put(host, first, `key ${i}`);
@@ -141,7 +141,7 @@ function found(entries: readonly Pick<Entry, "type" | "data">[], facts: { commit
   return { start, raftLog, written };
 }
 
-/** Returns the changes that follow the new generation, which must begin at index `from`. */
+/** Asserts that the entry at index `from` starts a new generation, and returns the data of the later entries as hex. */
 function changesIn({ raftLog }: { raftLog: MemoryStorage }, from: number): string[] {
   const entries = raftLog.entries(from, raftLog.lastIndex() + 1, Number.POSITIVE_INFINITY);
   assert.ok(typeof entries !== "string");
@@ -165,13 +165,13 @@ test("forceNewCluster() appends its membership changes after the last entry know
   );
 });
 
-test("entries that the store has applied count as committed, whatever the log's commit index", async () => {
+test("forceNewCluster() treats entries that the store has applied as committed, whatever the log's commit index", async () => {
   const log = found([...bootstrap, write, write, write], { commit: 3, appliedIndex: 5 });
   await forceNewCluster(log.start);
   assert.deepEqual(changesIn(log, 6), [removal(2n), removal(3n)]);
 });
 
-test("a surviving learner is promoted before the voters are removed", async () => {
+test("forceNewCluster() promotes a surviving learner before it removes the voters", async () => {
   const entries = [change(ConfChangeType.addNode, 2n), change(ConfChangeType.addLearnerNode, 1n), write];
   const log = found(entries, { commit: 3 });
   await forceNewCluster(log.start);
@@ -180,13 +180,13 @@ test("a surviving learner is promoted before the voters are removed", async () =
   assert.deepEqual(removals, [removal(2n)]);
 });
 
-test("members that are in the store but not in the Raft configuration are removed too (etcd-io/etcd#19557, #20967)", async () => {
+test("forceNewCluster() also removes members that are in the store but not in the Raft configuration (etcd-io/etcd#19557, #20967)", async () => {
   const log = found([change(ConfChangeType.addNode, 1n), write], { commit: 2 });
   await forceNewCluster({ ...log.start, members: [named(1n), named(7n)] });
   assert.deepEqual(changesIn(log, 3), [removal(7n)]);
 });
 
-test("a member that is not in the log, as after a backup, is added before the others are removed, and updated afterwards", async () => {
+test("if the local member is not in the log, as after a v2 backup, forceNewCluster() adds it, removes the others, then updates it", async () => {
   const entries = [change(ConfChangeType.addNode, 2n), write];
   const log = found(entries, { commit: 2 });
   await forceNewCluster({ ...log.start, members: [named(2n)] });
@@ -216,7 +216,7 @@ test("forceNewCluster() keeps the entries beyond the commit index if the member 
   assert.deepEqual(changesIn(log, 5), [removal(2n)]);
 });
 
-test("a recovery that keeps the whole log stops before the uncommitted removal of the survivor", async () => {
+test("even with keepsWholeLog, forceNewCluster() discards an uncommitted removal of the surviving member", async () => {
   const log = found([...bootstrap, write, change(ConfChangeType.removeNode, 1n)], { commit: 3 });
   await forceNewCluster({ ...log.start, terms: { ...log.start.terms, keepsWholeLog: true } });
   assert.deepEqual(changesIn(log, 5), [removal(2n), removal(3n)]);

@@ -32,7 +32,7 @@ async function write(host: BareHost, member: Member, name: string): Promise<void
   }
 }
 
-/** Everything that clients see: keys with their revisions, leases, members, and the v2 tree with its index. */
+/** Returns the state that clients can see: the hash of the v3 keys, the leases, the members, and the v2 tree with its index. */
 async function stateOf({ store, lessor, membership, v2 }: Member): Promise<unknown> {
   const hashed = await store.hashKv(0);
   assert.ok(!isFailure(hashed));
@@ -42,7 +42,7 @@ async function stateOf({ store, lessor, membership, v2 }: Member): Promise<unkno
 
 interface Left {
   readonly host: BareHost;
-  /** The database as it was in the middle of the log, and as it was at its end. */
+  /** The database file as of the middle of the log. `end` is the database file as of the last entry. */
   readonly middle: Uint8Array;
   readonly end: Uint8Array;
   readonly state: unknown;
@@ -83,7 +83,7 @@ for (const [name, options] of [
   });
 }
 
-test("a database that is behind the log catches up from it", async () => {
+test("an imported database that is behind the WAL catches up by replaying the WAL", async () => {
   const { host, middle, state } = await leave();
   host.disk.place(`${snapshots}/db`, middle);
   assert.deepEqual(await stateOf(await host.start()), state);
@@ -101,7 +101,7 @@ test("a Go member that crashed while installing a snapshot is imported from that
   assert.deepEqual(await stateOf(await host.start()), state);
 });
 
-test("a stale store from before the member ran Go etcd is replaced", async () => {
+test("an etcd-ts store that is older than the last snapshot is replaced by importing Go etcd's database", async () => {
   const { host, end, state } = await leave(early);
   const before = new MemoryBackend({ disk: host.store });
   writeApplied(before, { index: 3, term: 1 });
@@ -111,7 +111,7 @@ test("a stale store from before the member ran Go etcd is replaced", async () =>
   assert.deepEqual(await stateOf(await host.start()), state);
 });
 
-/** Crashes the process before or after a durable step of the import. Steps count from 0. */
+/** A backend that simulates a crash before or after its nth commit() or replace(). `step` is n, counted from 0. */
 class LostBackend extends MemoryBackend {
   #steps = 0;
   readonly #lost: { readonly step: number; readonly isDone: boolean };
@@ -150,7 +150,7 @@ for (const step of [0, 1, 2]) {
   }
 }
 
-test("a database that cannot be imported completely is refused with the reason, and nothing is kept", async () => {
+test("a database that cannot be imported completely is refused with the reason, and does not affect a later import", async () => {
   const { host, end, state } = await leave();
   const path = `${snapshots}/db`;
   host.disk.place(path, end);
@@ -163,7 +163,7 @@ test("a database that cannot be imported completely is refused with the reason, 
   assert.deepEqual(await stateOf(await host.start()), state);
 });
 
-test("a directory with a database but no log is not treated as empty", async () => {
+test("a data directory with a database but no WAL is refused instead of being treated as empty", async () => {
   const { end } = await leave();
   const host = new BareHost();
   host.disk.place(`${snapshots}/db`, end);
@@ -188,7 +188,7 @@ test("a database that is ahead of the log belongs to another member, and is move
   assert.deepEqual(await host.disk.readdir(snapshots), ["db.ignored"]);
 });
 
-test("a database that Go etcd has written since replaces the older etcd-ts store", async () => {
+test("a Go etcd database that is newer than the etcd-ts store replaces that store", async () => {
   const { host, end, state } = await leave();
   const before = new MemoryBackend({ disk: host.store });
   writeApplied(before, { index: 7, term: 2 });

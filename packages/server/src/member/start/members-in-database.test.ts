@@ -31,7 +31,7 @@ async function transfer(sent: Backend): Promise<Backend> {
   return backend;
 }
 
-test("a snapshot of etcd 3.8 has no v2 tree: the members and the cluster version come from its database", async () => {
+test("the members and the cluster version are read from the database of an etcd 3.8 snapshot, which has no v2 tree", async () => {
   const sent = new MemoryBackend();
   const members = new Membership({ backend: sent, maxLearners: 1 });
   members.apply({ type: "add", member: { ...learner, id: 0xcn } });
@@ -46,6 +46,6 @@ test("a snapshot of etcd 3.8 has no v2 tree: the members and the cluster version
   assert.equal(V2Store.open({ backend }).peek(indexMarkerPath)?.value, "local");
 });
 
-test("a database without members is rejected", async () => {
+test("an etcd 3.8 snapshot whose database lists no members is rejected", async () => {
   await assert.rejects(transfer(new MemoryBackend()), /lists no members/);
 });

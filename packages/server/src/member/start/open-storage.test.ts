@@ -31,7 +31,7 @@ for (const walDir of [undefined, "/logs/etcd/wal"]) {
   }
 }
 
-test("a data directory that other users can access is reported", async () => {
+test("openStorage() logs a warning if other users can access the data directory", async () => {
   const fake = new FakeDisk({ random: new SeededRandom(1) });
   const stat = async (path: string) => {
     const found = await fake.stat(path);
@@ -55,7 +55,10 @@ const options = { dataDir: "/data/etcd", walDir: undefined, maxWals: 5, walTunin
 const confState = { voters: [1n], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 const refuse = () => assert.fail("the log is gone and would be made anew");
 
-/** A log of 60 entries in several segments, with snapshots at 20 and 40; `unrecorded` adds a file for 50 without a WAL record. */
+/**
+ * Returns a disk with a WAL of 60 entries in several segments, and snapshots at indexes 20 and 40.
+ * `unrecorded` adds a snapshot file at index 50 that has no WAL record.
+ */
 async function writtenDisk({ unrecorded }: { unrecorded: boolean }): Promise<FakeDisk> {
   const disk = new FakeDisk({ random: new SeededRandom(1) });
   const { wal, snapshots, lock } = await openStorage(

@@ -21,7 +21,7 @@ const urls = { a: "http://10.0.0.1:2380", b: "http://10.0.0.2:2380", c: "http://
 const three = `a=${urls.a},b=${urls.b},c=${urls.c}`;
 const idOf = (url: string): bigint => computeMemberId([url], { token });
 
-/** Flags with which member `a` starts. */
+/** Returns the options with which member `a` starts, overridden by `more`. */
 function flags(more: Partial<MemberOptions> = {}): Partial<MemberOptions> {
   return { name: "a", initialCluster: three, advertisePeerUrls: [urls.a], ...more };
 }
@@ -33,7 +33,7 @@ interface Others {
 
 const clusterId = 0xabcn;
 
-/** The responses of a running cluster at every peer URL except that of `a`. */
+/** A fake network on which a running cluster responds at every peer URL except that of member `a`. */
 class RunningCluster extends LonelyNetwork {
   readonly #others: Others;
 
@@ -115,7 +115,7 @@ test("joining: peer URLs may use other host names for the same addresses", async
   await joined.stop();
 });
 
-test("discovery: the member ID derives from its own peer URLs, and the cluster from all registered members", async () => {
+test("discovery: the member ID derives from the member's peer URLs, and the cluster ID from the IDs of all registered members", async () => {
   const asked: DiscoveringMember[] = [];
   const join = async (self: DiscoveringMember) => {
     asked.push(self);
@@ -269,7 +269,7 @@ test("a restarted member ignores the bootstrap flags, valid or not", async () =>
   await second.stop();
 });
 
-test("an interrupted first start resumes with the same flags, and is refused with others", async () => {
+test("an interrupted first start resumes with the same flags, and is refused with flags that give a different member ID", async () => {
   const host = new BareHost();
   host.discovery = { kind: "join", token, join: async () => three };
   await madeLogOnly(host);
@@ -307,7 +307,7 @@ async function madeLogOnly(host: BareHost): Promise<void> {
   assert.fail("no log was made");
 }
 
-test("only complete version numbers are read from a peer's response", () => {
+test("versionsIn() and clusterVersionIn() parse a peer's version response, and ignore values that are not version numbers", () => {
   const encode = (text: string) => new TextEncoder().encode(text);
   assert.equal(clusterVersionIn(encode('{"etcdserver":"3.4.23","etcdcluster":"3.4.0"}')), "3.4.0");
   assert.deepEqual(versionsIn(encode('{"etcdserver":"3.4.23","etcdcluster":"not_decided"}')), {

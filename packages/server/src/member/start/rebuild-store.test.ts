@@ -17,7 +17,7 @@ async function putSome(cluster: BareCluster, count: number): Promise<void> {
   }
 }
 
-/** Kills a member, loses its store, and does what `etcdutl rebuild` does. */
+/** Kills a member, empties its store, and schedules a rebuild as `etcdutl rebuild` does. */
 async function loseStore(cluster: BareCluster, host: BareClusterHost): Promise<void> {
   await cluster.kill(host);
   Object.assign(host, { store: new MemoryDisk() });
@@ -60,7 +60,7 @@ test("a rebuilt member keeps the entries that it acknowledged, although the send
   await cluster.until(() => countOf(host.member!) === 14 && countOf(lagging.member!) === 14);
 });
 
-test("a member whose WAL begins at the first entry rebuilds its store alone", async () => {
+test("a member whose WAL begins at the first entry rebuilds its store from the WAL, without a peer", async () => {
   const cluster = await BareCluster.start(1);
   await putSome(cluster, 5);
   const [host] = cluster.hosts as [BareClusterHost];
@@ -69,7 +69,7 @@ test("a member whose WAL begins at the first entry rebuilds its store alone", as
   await cluster.until(() => countOf(host.member!) === 5);
 });
 
-test("a single member whose WAL was truncated recommends a restore, and keeps the corrupt store", async () => {
+test("the rebuild of a single member whose WAL was truncated fails with the advice to restore, and keeps the corrupt store", async () => {
   const cluster = await BareCluster.start(1, { snapshotCount: 10 });
   await putSome(cluster, 25);
   await cluster.pass(2_000);

@@ -1,4 +1,4 @@
-/** Members that are restored from one snapshot form one cluster, with the snapshot's data and new IDs. */
+/** Tests that members restored from the same snapshot form one cluster, with the snapshot's data and new IDs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { KeyValue } from "@etcd-ts/proto";
@@ -50,7 +50,7 @@ function restore(
   return host.done((done) => void restoring.then((identity) => done(undefined, identity), done));
 }
 
-test("a restored member serves the keys at their revisions, and continues from the last one", async () => {
+test("a restored member serves the snapshot's keys with their history, and starts at the snapshot's last revision", async () => {
   const host = new BareHost();
   const identity = await restore(host);
   const member = await host.start();
@@ -86,7 +86,7 @@ test("a member that joins a restored cluster receives the restored data, not onl
   assert.equal(member.membership.members.length, 4);
 });
 
-test("revisions that a bump skips count as compacted, as with etcd's tool", async () => {
+test("the revisions that --bump-revision skips count as compacted, as with Go etcd's etcdutl", async () => {
   const host = new BareHost();
   await restore(host, { revisionBump: 1000 });
   const member = await host.start();
@@ -137,7 +137,7 @@ for (const [where, isThere] of [
   });
 }
 
-test("revisions stay exact after the largest allowed bump", async () => {
+test("revisions lose no precision after the largest allowed --bump-revision", async () => {
   const host = new BareHost();
   await restore(host, { revisionBump: 9e15 - 5 });
   const member = await host.start();
@@ -145,7 +145,7 @@ test("revisions stay exact after the largest allowed bump", async () => {
   assert.equal(KeyValue.decode(member.store.get(text("later"), 9e15 + 1)!).modRevision, 9e15 + 1);
 });
 
-test("a revision bump works after a compaction that removed the last record", async () => {
+test("--bump-revision is added to the compacted revision if that is higher than the revision of the last record", async () => {
   const host = new BareHost();
   async function* compacted() {
     yield* snapshot([2]);
@@ -189,7 +189,7 @@ for (const isRetry of [false, true]) {
   });
 }
 
-test("a directory that an earlier release's interrupted restore left does not start as an empty cluster", async () => {
+test("a member refuses to start on a directory that an earlier release left behind after an interrupted restore", async () => {
   const host = new BareHost();
   await host.disk.mkdir("m1.etcd/member/store");
   await assert.rejects(host.begin(), /a restore was interrupted: remove m1.etcd\/member/);

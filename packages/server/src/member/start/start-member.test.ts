@@ -7,7 +7,7 @@ import type { Member } from "../member.ts";
 import type { RequestDone } from "../requests/proposer.ts";
 import { BareHost, countOf, put, text } from "../testing/bare-host.ts";
 
-test("a member bootstraps its cluster with etcd's IDs, and serves a put", async () => {
+test("a new member bootstraps a single-member cluster, and serves a put", async () => {
   const host = new BareHost();
   const member = await host.start();
   await put(host, member, "a");
@@ -67,7 +67,7 @@ test("a single member acknowledges a put only after the WAL fsync (etcd-io/etcd#
   await second.stop();
 });
 
-test("Raft snapshots compact the log, and a member restarts from the last one", async () => {
+test("old Raft snapshot files are pruned to maxSnapshots after a delay, and a member restarts from the newest with all its data", async () => {
   const host = new BareHost();
   const options = { snapshotCount: 20, snapshotCatchupEntries: 5, maxSnapshots: 2 };
   const first = await host.start(options);
@@ -145,13 +145,13 @@ test("a store that is ahead of the log is refused, because synced writes were lo
   await assert.rejects(host.start(), /entries up to 0: log segments are missing/);
 });
 
-test("a directory with a store but no log is not treated as empty, and gets no new log", async () => {
+test("a data directory with a store but no WAL is refused, and no new WAL is created in it", async () => {
   const host = new BareHost();
   const walDir = "/fast/wal";
   const first = await host.start({ walDir });
   await put(host, first, "a");
   await first.stop();
-  // The path of the backend, whose content the fake keeps elsewhere.
+  // The fake backend keeps its content in memory, so create the directory that a real backend would have.
   await host.disk.mkdir("m1.etcd/member/store");
   const refusal = /member\/store belongs to a member whose WAL is not in m1\.etcd\/member\/wal: .*--wal-dir/;
   await assert.rejects(host.start(), refusal);

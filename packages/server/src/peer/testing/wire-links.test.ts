@@ -14,7 +14,7 @@ function append(index: number, { term, count }: { term: number; count: number })
   return Object.assign(message, { from, term, logTerm: term, index, entries, commit: index });
 }
 
-test("WireLinks carry consecutive, repeated and rewound appends, and all other messages", () => {
+test("WireLinks.carry() delivers consecutive, repeated and rewound appends and a vote unchanged", () => {
   const links = new WireLinks(from);
   const run = {};
   const vote = Object.assign(newMessage(MessageType.vote, to), { from, term: 3, logTerm: 2, index: 9 });
@@ -30,7 +30,7 @@ test("WireLinks carry consecutive, repeated and rewound appends, and all other m
   for (const message of messages) assert.deepEqual(links.carry(message, run), message);
 });
 
-test("WireLinks share no bytes between members", () => {
+test("WireLinks.carry() copies entry data, so that members share no buffers", () => {
   const links = new WireLinks(from);
   const message = append(5, { term: 1, count: 1 });
   const [one, other] = [{}, {}].map((run) => links.carry(message, run));

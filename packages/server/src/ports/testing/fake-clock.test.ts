@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { FakeClock } from "./fake-clock.ts";
 
-test("timers run in order of due time, and equal times in order of setting", () => {
+test("timers run in order of due time, and timers with the same due time run in the order in which they were set", () => {
   const clock = new FakeClock();
   const ran: string[] = [];
   clock.setTimer(20, () => ran.push(`late at ${clock.nowMs()}`));
@@ -15,7 +15,7 @@ test("timers run in order of due time, and equal times in order of setting", () 
   assert.deepEqual(ran.at(-1), "late at 20");
 });
 
-test("a timer set by a timer runs in the same advance when it is due", () => {
+test("a timer that another timer sets runs in the same advance() call if it falls due within that call", () => {
   const clock = new FakeClock();
   const at: number[] = [];
   const tick = () => {
@@ -28,7 +28,7 @@ test("a timer set by a timer runs in the same advance when it is due", () => {
   assert.equal(clock.nextTimerMs(), 40);
 });
 
-test("a cancelled timer never runs and leaves nothing behind", () => {
+test("a cancelled timer never runs and no longer counts as pending", () => {
   const clock = new FakeClock();
   const timer = clock.setTimer(10, () => assert.fail("ran"));
   timer.cancel();

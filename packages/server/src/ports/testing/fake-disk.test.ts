@@ -38,7 +38,7 @@ test("a power cut always keeps synced data", async () => {
   assert.equal(text(disk.cutPower({ survival: "none" }).contents("d/f")), "new!");
 });
 
-test("a power cut keeps or drops each unsynced sector on its own, never a part of one", async () => {
+test("a power cut keeps or drops each unsynced sector independently, and never keeps only part of a sector", async () => {
   const seen = new Set<string>();
   for (let seed = 0; seed < 200; seed++) {
     const disk = new FakeDisk({ random: new SeededRandom(seed) });
@@ -81,7 +81,7 @@ test("killProcess() keeps unsynced writes and releases file locks", async () => 
   assert.equal((await next.open("f", "write")).tryLock(), true);
 });
 
-test("a failed sync loses its writes even if the next sync succeeds", async () => {
+test("the writes before a failed fsync are lost in a power cut, even if the next fsync succeeds", async () => {
   let failing = true;
   const fault = (operation: { kind: string }) => (failing && operation.kind === "datasync" ? "EIO" : undefined);
   const disk = new FakeDisk({ random: new SeededRandom(1), fault });
@@ -119,7 +119,7 @@ test("operations take the time that the delay hook returns, and never complete o
   assert.equal(ended.join(), "first");
 });
 
-test("cutPowerAt() turns the power off as that operation begins", async () => {
+test("cutPowerAt(n) turns the power off as the nth disk operation begins", async () => {
   const disk = new FakeDisk({ random: new SeededRandom(1) });
   const file = await disk.open("f", "create");
   disk.cutPowerAt(disk.operationCount + 2);
@@ -128,7 +128,7 @@ test("cutPowerAt() turns the power off as that operation begins", async () => {
   await disk.whenOff;
 });
 
-test("the trace names every operation that changes the disk, in order", async () => {
+test("trace() lists the file operations in order, with their paths and written byte ranges", async () => {
   const disk = new FakeDisk({ random: new SeededRandom(1) });
   const file = await disk.open("f", "create");
   file.writeNow([bytes("abc")], 2);

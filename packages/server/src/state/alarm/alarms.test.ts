@@ -7,7 +7,7 @@ import { RecordedMetrics } from "../../ports/testing/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { Alarms } from "./alarms.ts";
 
-test("an alarm shows in the metrics from the time it is raised, also after a restart", () => {
+test("the alarm metric is 1 while an alarm is raised, also after a restart, and 0 once the alarm is cleared", () => {
   const backend = new MemoryBackend();
   const metrics = new RecordedMetrics();
   const shown = (from: RecordedMetrics) =>
@@ -23,7 +23,7 @@ test("an alarm shows in the metrics from the time it is raised, also after a res
   assert.equal(shown(metrics), 0);
 });
 
-test("an alarm is stored as etcd stores it: the message is the key", () => {
+test("an alarm is stored as in etcd, with the encoded AlarmMember message as the key and an empty value", () => {
   const backend = new MemoryBackend();
   new Alarms({ backend, metrics: new RecordedMetrics() }).activate(1n, AlarmType.NOSPACE);
   const [entry] = backend.slice(buckets.alarm, { start: new Uint8Array(0), limit: 10 });

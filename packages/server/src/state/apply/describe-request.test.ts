@@ -25,11 +25,11 @@ test("a transaction's description shows its comparisons and operations, but no v
   assert.doesNotMatch(text, /secret/);
 });
 
-test("requests with credentials are not described", () => {
+test("describeRequest() returns an empty string for an authenticate request, which contains credentials", () => {
   assert.equal(describeRequest("authenticate", bytes("root:password")), "");
 });
 
-test("a description's length is bounded", () => {
+test("the description of a put with a 1 MB key is truncated to less than 3,000 characters", () => {
   const long = PutRequest.encode(PutRequest.create({ key: new Uint8Array(1_000_000) }));
   assert.ok(describeRequest("put", long).length < 3000);
 });

@@ -43,7 +43,7 @@ test("member attributes and the cluster version from 3.7 reach 3.4 as v2 writes,
   );
 });
 
-test("any other v2 request reaches a member of 3.6 or later wrapped in a read, for members that keep a v2 tree", () => {
+test("a v2 key request is wrapped in a Range request for 3.6 or later, and sent as it is to 3.4", () => {
   const request = Request.create({ id: 7n, method: "PUT", path: "/1/a", val: "é", prevExist: false, time: 5n });
   const bare = toHex(Request.encode(request));
   const carried = inForm(bare, "3.7.1");
@@ -67,7 +67,7 @@ test("entriesForRelease() returns the same array if no entry needs conversion fo
   assert.equal(entriesForRelease(own, "3.4.23"), own);
 });
 
-test("while the reader's release is unknown, no entry is sent that it might crash on or skip", () => {
+test("entriesForRelease() returns undefined for an unknown release if some release would crash on or skip one of the entries", () => {
   for (const said of [
     old.v2Attributes,
     old.v2Version,
@@ -93,7 +93,7 @@ test("3.6 is the first release that cannot read v2 requests", () => {
     assert.notEqual(inForm(old.v2Version, release), old.v2Version);
 });
 
-test("authStatus, which 3.4 does not support, reaches it wrapped in a range request, and decodes to the original request", () => {
+test("an authStatus request is wrapped in a Range request for 3.4, which does not support it, and decodes to the original", () => {
   const asked = toHex(wrapInternalRequest({ headerId: 7n, username: "root", field: "authStatus", raw: EMPTY_BYTES }));
   const carried = inForm(asked, "3.4.23");
   assert.equal(peekInternalRequest(fromHex(carried)).field, "range");
@@ -101,7 +101,7 @@ test("authStatus, which 3.4 does not support, reaches it wrapped in a range requ
   for (const release of ["3.5.21", "3.7.1"]) assert.equal(inForm(asked, release), asked);
 });
 
-test("3.4, which would treat a hashed password as empty, gets an unguessable password", () => {
+test("a request with only a hashed password gets an unguessable plaintext password for 3.4, which would otherwise set an empty one", () => {
   const passwordIn = (digits: string) => {
     const { password, hashedPassword } = AuthUserAddRequest.decode(peekInternalRequest(fromHex(digits)).raw);
     return { password, hashedPassword };

@@ -15,7 +15,7 @@ for (const { name, request, expected } of [
   { name: "a put two levels down", request: { success: [nested(nested(put))] }, expected: "grows" },
   { name: "reads alone", request: { success: [nested(range)], failure: [range] }, expected: "shrinks" },
 ] satisfies { name: string; request: Partial<TxnRequest>; expected: string }[]) {
-  test(`txnGrowth() of ${name}: ${expected}`, () => {
+  test(`txnGrowth() returns "${expected}" for a transaction with ${name}`, () => {
     assert.equal(txnGrowth(TxnRequest.create(request)), expected);
   });
 }

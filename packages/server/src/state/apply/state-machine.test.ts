@@ -9,14 +9,14 @@ import { StateMachine } from "./state-machine.ts";
 import { fromHex, recordedEntries } from "./testing/index.ts";
 import { UnknownRequestError } from "./unknown-request.ts";
 
-/** A state machine with only a membership, so that an entry that touches anything else throws. */
+/** Returns a state machine whose only state is the membership, so an entry that touches any other state throws. */
 function fixture() {
   const membership = new Membership({ backend: new MemoryBackend(), maxLearners: 1 });
   const state = { membership, auth: {} as Auth } as CoreState;
   return { membership, machine: new StateMachine(state, new Extensions([], state)) };
 }
 
-test("an entry from a future release is rejected with its field number, a malformed one as malformed, and neither is skipped", () => {
+test("apply() throws UnknownRequestError for a malformed entry, and for an unknown request type, whose field number it reports", () => {
   const { machine } = fixture();
   for (const [digits, kind] of [
     // The next field number that etcd may assign to a cluster request, and one with a single-byte tag.

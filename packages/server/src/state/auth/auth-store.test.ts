@@ -111,7 +111,7 @@ test("permissions are sorted by key, and granting one again changes its type", (
     [WRITE, "m", ""],
     [READ, "m", "n"],
   ]);
-  // As in etcd, only the first permission with the key is examined. All members must get the same result.
+  // As in etcd, only the first permission with the same key is compared, so this grant adds a duplicate range.
   store.grantPermission("r", permission("m", "n", READWRITE));
   assert.equal(granted().length, 4);
   store.revokePermission("r", permission("m", "n"));

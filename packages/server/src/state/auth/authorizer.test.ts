@@ -10,7 +10,7 @@ import type { AuthStore } from "./auth-store.ts";
 import { Authorizer } from "./authorizer.ts";
 import { UserPermissions } from "./user-permissions.ts";
 
-/** A lease, and a user who may write from "b" up to "d", and from "f" up to "h". */
+/** Returns a lease, and a user who may write from "b" up to "d", and from "f" up to "h". */
 function fixture() {
   const ports = { clock: new FakeClock(), log: silentLogger, metrics: new RecordedMetrics() };
   const leases = Lessor.open({ ...ports, backend: new MemoryBackend(), options: { minTtl: 1 } });
@@ -27,7 +27,7 @@ function fixture() {
   return { leases, permissions, refusal: () => authorizer.refusalOfLeaseUse({ username: "u", authRevision: 1 }, 1n) };
 }
 
-test("using a lease needs permission for exactly the keys that it has now", () => {
+test("using a lease requires write permission for every key that is currently attached to it", () => {
   const { leases, refusal } = fixture();
   for (const allowed of ["c", "b", "g"]) {
     leases.attach(1n, keyBytes(allowed));

@@ -30,7 +30,7 @@ test("after a user's tokens are invalidated, the old ones fail and new ones work
   assert.equal(tokens.use("c"), undefined);
 });
 
-test("issuing tokens evicts expired ones and keeps those in use, and their number is bounded", () => {
+test("assign() evicts expired tokens, keeps recently used ones, and never stores more than countMax tokens", () => {
   const clock = new FakeClock();
   const tokens = new SimpleTokens(clock, { ttlMs: 1000, countMax: 50 });
   for (let i = 0; i < 40; i++) tokens.assign(`old ${i}`, "u");

@@ -136,7 +136,7 @@ class Run {
   }
 }
 
-test("a lessor behaves like a plain list of leases under any history, clock and restart", () => {
+test("Lessor agrees with a naive model for any sequence of lease operations, clock advances and restarts", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 120, size: "max" }), (steps) => {
       const run = new Run();

@@ -21,7 +21,7 @@ function setUp(options: Partial<LessorOptions> = {}) {
 }
 
 describe("grant()", () => {
-  test("raises a TTL to the minimum, and rejects one above the maximum", () => {
+  test("grant() raises a short TTL to the minimum, and rejects a TTL above the maximum", () => {
     const { lessor } = setUp();
     const ttls = [1, 0, -1, 2, 3, 9_000_000_000].map((ttl, i) => lessor.grant(BigInt(i + 1), ttl));
     assert.deepEqual(
@@ -32,7 +32,7 @@ describe("grant()", () => {
     assert.equal(lessor.exists(7n), false);
   });
 
-  test("rejects an ID in use and ID 0, and accepts negative and extreme IDs", () => {
+  test("grant() rejects an ID in use and ID 0, and accepts negative and extreme IDs", () => {
     const { lessor } = setUp();
     for (const id of [-7n, 2n ** 63n - 1n, -(2n ** 63n)]) assert.equal(lessor.grant(id, 60).outcome, "granted");
     assert.deepEqual(lessor.grant(-7n, 60), { outcome: "leaseExists" });
@@ -79,7 +79,7 @@ describe("keys of a lease", () => {
     assert.deepEqual(texts(lessor.timeToLive(2n, { keys: true })?.keys), ["c"]);
   });
 
-  test("keys sort by their bytes, also above 127", () => {
+  test("a lease's keys are sorted by unsigned byte value, including bytes above 127", () => {
     const { lessor } = setUp();
     lessor.grant(1n, 60);
     for (const byte of [200, 3, 128, 255, 127]) lessor.attach(1n, Uint8Array.of(byte));
@@ -100,7 +100,7 @@ describe("keys of a lease", () => {
 });
 
 describe("expiry", () => {
-  test("only the leader expires leases, and it starts from the full TTL plus the extension", () => {
+  test("only the leader expires leases, and promote() restarts each lease at its full TTL plus the given extension", () => {
     const { lessor, clock } = setUp();
     lessor.grant(1n, 10);
     clock.advance(60_000);
@@ -144,7 +144,7 @@ describe("expiry", () => {
     assert.deepEqual(lessor.keepAlive(1n), { outcome: "leaseNotFound" });
   });
 
-  test("a lease whose revocation was lost is reported again after a pause, and a new leader restarts its TTL", () => {
+  test("expired() returns a lease again if it is still not revoked after 3 s, and a new leader restarts the lease's TTL", () => {
     const { lessor, clock } = setUp();
     lessor.promote(0);
     lessor.grant(1n, 2);
@@ -254,7 +254,7 @@ describe("restart and checkpoints", () => {
     assert.equal(lessor.checkpoint(2n, 50), false);
   });
 
-  test("checkpoints can be turned off", () => {
+  test("a checkpointIntervalMs of 0 turns lease checkpoints off", () => {
     const { lessor, clock } = setUp({ checkpointIntervalMs: 0 });
     lessor.promote(0);
     lessor.grant(1n, 1000);

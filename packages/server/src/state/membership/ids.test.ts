@@ -6,7 +6,7 @@ import { computeClusterId, computeMemberId, formatId, parseId } from "./ids.ts";
 import { bootstrapCluster, parseInitialCluster } from "./initial-cluster.ts";
 import { sha1Prefix64 } from "./sha1.ts";
 
-/** Flags, and the local-member-id, remote-peer-id and cluster-id that a real etcd 3.4.23 logged for them. */
+/** Values of --initial-cluster and its token, with the member IDs and the cluster ID that Go etcd 3.4.23 logged for them. */
 const observed = [
   {
     initialCluster: "default=http://localhost:2380",
@@ -47,7 +47,7 @@ test("IDs are independent of the order of URLs and members, but depend on the to
   assert.equal(computeClusterId([3n, 1n, 2n]), computeClusterId([1n, 2n, 3n]));
 });
 
-test("ids print in hexadecimal without leading zeros and read back", () => {
+test("formatId() prints an ID in hexadecimal without leading zeros, and parseId() reverses it", () => {
   assert.equal(formatId(0x628170c800dbceen), "628170c800dbcee");
   fc.assert(fc.property(fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), (id) => assert.equal(parseId(formatId(id)), id)));
   for (const text of ["", "g", "-1", "0x1", "12345678901234567"]) assert.equal(parseId(text), undefined);

@@ -13,7 +13,7 @@ const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
 const bytes = (value: string) => new TextEncoder().encode(value);
 const voter = { id: 0x8e9e05c52164694dn, name: "", peerUrls: ["http://a:1"], clientUrls: [], isLearner: false };
 
-test("the JSON matches Go's: fields in order, empty ones omitted, and IDs at full precision", () => {
+test("a member is encoded to the same JSON as in Go etcd, with the same field order, no empty fields, and exact 64-bit IDs", () => {
   assert.equal(text(encodeMember(voter)), '{"id":10276657743932975437,"peerURLs":["http://a:1"]}');
   const full = { ...voter, name: "m1", clientUrls: ["http://c:1", "http://d:1"], isLearner: true };
   assert.equal(
@@ -38,7 +38,7 @@ test("null lists, missing fields and an ID of 0 are accepted, because Go writes 
   });
 });
 
-test("the member that bootstraps a pre-2.0 cluster is marked, and the JSON of other members is unchanged", () => {
+test("encodeBootstrapMember() sets the legacy flag for a pre-2.0 cluster, and otherwise returns the same JSON as encodeMember()", () => {
   for (const legacy of [true, false]) {
     const context = decodeConfigChangeContext(encodeBootstrapMember(voter, { legacy }), voter.id);
     assert.deepEqual(context, { ok: true, value: { member: voter, isPromote: false, legacy } });

@@ -20,7 +20,7 @@ function start({ maxLearners = 1 } = {}) {
   return { backend, open, membership: open() };
 }
 
-test("members are sorted by id, and a returned list never changes", () => {
+test("the member list is sorted by ID, and a list that was returned earlier is not mutated by later changes", () => {
   const { membership } = start();
   membership.apply({ type: "add", member: newMember(2n ** 63n) });
   const before = membership.members;
@@ -32,7 +32,7 @@ test("members are sorted by id, and a returned list never changes", () => {
   assert.equal(before.length, 1);
 });
 
-test("the buckets hold what etcd would write", () => {
+test("members, removed members, the cluster version and the downgrade are stored in the same format as in Go etcd", () => {
   const { backend, membership } = start();
   membership.apply({ type: "add", member: newMember(0xabn) });
   membership.apply({ type: "add", member: newMember(0xcdn) });
@@ -50,7 +50,7 @@ test("the buckets hold what etcd would write", () => {
   assert.equal(text(backend.get(buckets.cluster, bytes("downgrade"))), '{"target-version":"3.6.0","enabled":true}');
 });
 
-test("rejected changes return etcd's errors", () => {
+test("validate() returns etcd's error for each kind of invalid membership change", () => {
   const { membership } = start();
   membership.apply({ type: "add", member: newMember(1n) });
   membership.apply({ type: "add", member: newMember(2n, { isLearner: true }) });
@@ -135,7 +135,7 @@ test("after any sequence of changes, the membership matches a naive model, also 
   );
 });
 
-test("version and downgrade survive a restart", () => {
+test("the cluster version and the downgrade target survive a restart", () => {
   const { membership, open } = start();
   assert.deepEqual([membership.clusterVersion, membership.downgrade.enabled], [undefined, false]);
   membership.setClusterVersion("3.7.0");
@@ -159,7 +159,7 @@ test("corrupt membership data throws MembershipCorruptionError with the bucket a
   broken("cluster", "downgrade");
 });
 
-test("strict reconfiguration keeps a quorum of started members", () => {
+test("the strict reconfiguration checks allow an addition, removal or promotion only if started members still form a quorum", () => {
   const up = (id: bigint) => newMember(id, { name: `m${id}` });
   const down = (id: bigint) => newMember(id);
   const learner = newMember(9n, { isLearner: true });

@@ -20,12 +20,12 @@ test("a member list round-trips, including IDs beyond 2^53", () => {
   for (const text of ["", "{}", "[1]", '[{"name":"a"}]']) assert.equal(decodeMembers(text).ok, false, text);
 });
 
-test("a member that joins finds itself by its peer addresses", () => {
+test("findSelf() finds the joining member in the cluster's member list by its peer URLs", () => {
   const found = findSelf(members, { cluster: cluster("m1=http://a:1,new=http://b:3,new=http://b:1"), name: "new" });
   assert.deepEqual(found, { ok: true, value: members[1] });
 });
 
-test("a member whose initial cluster differs from the actual one does not join", () => {
+test("findSelf() fails if --initial-cluster has a different number of members or different peer URLs than the cluster", () => {
   const few = findSelf(members, { cluster: cluster("m1=http://a:1"), name: "m1" });
   assert.deepEqual(few, { ok: false, error: "error validating peerURLs: member count is unequal" });
   const other = findSelf(members, { cluster: cluster("m1=http://a:1,new=http://c:1"), name: "new" });
@@ -33,7 +33,7 @@ test("a member whose initial cluster differs from the actual one does not join",
   assert.deepEqual(other, { ok: false, error });
 });
 
-test("a joining member identifies itself by its resolved URLs, matching each URL once", () => {
+test("findSelf() compares peer URLs after DNS resolution, and does not match one URL to two members", () => {
   const byText = new Map(["a:1", "alias:1", "b:1", "b:3"].map((one) => [`http://${one}`, `http://${one}`]));
   const own = cluster("m1=http://alias:1,new=http://b:3,new=http://b:1");
   const findWith = (resolved: ResolvedUrls) => findSelf(members, { cluster: own, name: "new", resolved });

@@ -9,7 +9,7 @@ function accepted(text: string) {
   return parsed.value;
 }
 
-test("a URL is split into its parts", () => {
+test("parseUrl() splits a URL into its scheme, host, port, path and query", () => {
   const url = accepted("http://127.0.0.1:2379?dialect=0.4");
   assert.deepEqual([url.scheme, url.host, url.port, url.path], ["http", "127.0.0.1", "2379", ""]);
   assert.equal(url.query.get("dialect"), "0.4");
@@ -20,7 +20,7 @@ test("an IPv6 address has brackets in the URL's text, but not in its host", () =
   assert.deepEqual([url.host, url.address, url.text], ["::1", "[::1]:2379", "https://[::1]:2379"]);
 });
 
-test("unix sockets are named by host and path together, as in etcd", () => {
+test("the path of a Unix socket is the URL's host and path joined together, as in etcd", () => {
   assert.equal(accepted("unix://localhost:m1").path, "localhost:m1");
   assert.equal(accepted("unix:///tmp/s").path, "/tmp/s");
   assert.equal(accepted("unixs://tmp/s:0").path, "tmp/s:0");
@@ -71,7 +71,7 @@ test("IP addresses are distinguished from host names", () => {
   for (const no of ["", "a", "1.2.3", "1.2.3.256", "01.2.3.4", "fe80::1%eth0", ":::", "1:2"]) assert.ok(!isIp(no), no);
 });
 
-test("parsing never throws, and an accepted URL round-trips", () => {
+test("parseUrl() never throws, and the text of an accepted URL parses to the same value again", () => {
   fc.assert(
     fc.property(
       fc.oneof(

@@ -38,7 +38,7 @@ function partsOf(store: MvccStore): number[] {
   return counts;
 }
 
-test("history() reads about 256 KiB of large values at a time, and a larger revision whole", () => {
+test("history() returns at most about 256 KiB of values per call, but does not split a single revision that is larger", () => {
   const half = 128 * 1024;
   assert.deepEqual(partsOf(storeOf({ revisions: 5, eventsEach: 1, valueBytes: half })), [1, 1, 1, 1, 1]);
   assert.deepEqual(partsOf(storeOf({ revisions: 40, eventsEach: 1, valueBytes: 25_000 })), [10, 10, 10, 10]);

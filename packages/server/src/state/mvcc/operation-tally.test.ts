@@ -49,7 +49,7 @@ test("the metrics count a put with the bytes of its key and value, and with prev
   );
 });
 
-test("a delete counts once, however many keys it removes", () => {
+test("the metrics count a DeleteRange as one delete, however many keys it removes", () => {
   const remove = (request: Partial<DeleteRangeRequest>) =>
     counted((store) => applyDeleteRange(store, DeleteRangeRequest.create(request), { leases }));
   assert.deepEqual(remove(prefix), [0, 0, 1, 0, 0]);
@@ -57,7 +57,7 @@ test("a delete counts once, however many keys it removes", () => {
   assert.deepEqual(remove({ ...prefix, prevKv: true }), [1, 0, 1, 1, 0]);
 });
 
-test("compares count as ranges, and several reads or several writes each count as one transaction", () => {
+test("the metrics count each compare as a range, and a Txn with several operations as one transaction", () => {
   const compare = [Compare.create({ ...prefix, target: CompareTarget.MOD, result: CompareResult.GREATER })];
   const requestRange = RangeRequest.create({ key });
   const requestPut = PutRequest.create({ key, value: key });

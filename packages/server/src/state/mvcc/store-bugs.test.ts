@@ -63,7 +63,7 @@ test("the revision does not go back when the process dies anywhere in a compacti
   assert.ok(sizes.size >= 3, `the process died before, in and behind the compaction: ${[...sizes]}`);
 });
 
-test("a watch from the compacted revision receives a deletion at that revision, also after a restart (etcd-io/etcd#18089, #19179)", async () => {
+test("a watch from the compacted revision gets that revision's deletion, also after a restart (etcd-io/etcd#18089, #19179)", async () => {
   const first = openOn();
   put(first.store, "a");
   put(first.store, "b");
@@ -88,7 +88,7 @@ test("a watch from the compacted revision receives a deletion at that revision, 
   }
 });
 
-test("a transaction that reads a compacted or a future revision changes nothing, whatever else it does (etcd-io/etcd#18667, #21432)", async () => {
+test("a transaction that reads a compacted or future revision applies none of its writes (etcd-io/etcd#18667, #21432)", async () => {
   const { clock, store } = openOn();
   for (let n = 0; n < 5; n++) put(store, "a");
   store.compact(4);

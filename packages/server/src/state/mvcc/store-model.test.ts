@@ -30,7 +30,7 @@ import {
 import { arbitraryDelete, arbitraryPut, arbitraryRange, arbitraryTxn } from "./testing/arbitrary-requests.ts";
 import { type NaiveOutcome, type NaiveRange, NaiveStore } from "./testing/naive-store.ts";
 
-/** Leases 1, 2 and 3, and the keys attached to them. */
+/** A fake lessor in which leases 1, 2 and 3 exist. `keys` maps each attached key to its lease ID. */
 class FakeLeases implements LeaseAttachments {
   readonly keys = new Map<string, bigint>();
   exists(id: bigint): boolean {

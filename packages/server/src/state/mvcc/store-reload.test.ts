@@ -1,4 +1,4 @@
-/** Reads that are in progress when a leader's snapshot replaces the store. */
+/** Tests reads that are in progress when a leader's snapshot replaces the store. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdError, KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
@@ -9,7 +9,7 @@ import { applyPut, isFailure, MvccStore, type RangeCursor } from "./index.ts";
 
 const noLeases = { exists: () => false, attach() {}, detach() {} };
 const everything = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
-/** Enough keys that hashing them takes more than one slice. */
+/** The number of keys in each store. It is large enough that hashing them takes more than one slice. */
 const keys = 600;
 
 function openStore() {
@@ -19,7 +19,7 @@ function openStore() {
   return { backend, clock, store: MvccStore.open(parts, { cacheBytesMax: 100, compactionPauseMs: 1 }) };
 }
 
-/** Puts every key once more. */
+/** Puts a new version of every key, with the given one-byte value. */
 function putAll(store: MvccStore, value: number): void {
   for (let index = 0; index < keys; index++) {
     const request = PutRequest.create({ key: Uint8Array.of(1, index >> 8, index & 255), value: Uint8Array.of(value) });
@@ -27,7 +27,7 @@ function putAll(store: MvccStore, value: number): void {
   }
 }
 
-/** A follower's store with one version of each key, and a leader's with two, of which the first may be compacted. */
+/** Returns a follower's store with one version of each key, and a leader's with two. `compacted` compacts the leader's first version. */
 async function behindLeader({ compacted }: { compacted: boolean }) {
   const follower = openStore();
   putAll(follower.store, 1);
@@ -72,7 +72,7 @@ function valuesOf(cursor: RangeCursor): number[] {
   return values;
 }
 
-test("a sliced range continues at its revision when a snapshot replaces the store", async () => {
+test("an open range cursor keeps reading at its revision when a snapshot replaces the store", async () => {
   const { store, install } = await behindLeader({ compacted: false });
   const cursor = openRange(store);
   const first = cursor.next({ bytesMax: 200, keysMax: 10 });
@@ -84,7 +84,7 @@ test("a sliced range continues at its revision when a snapshot replaces the stor
   assert.deepEqual([...new Set(valuesOf(openRange(store)))], [2]);
 });
 
-test("a sliced range fails as compacted if the new store no longer has its revision", async () => {
+test("an open range cursor throws compacted if a snapshot replaces the store with one that no longer has the cursor's revision", async () => {
   const { store, install } = await behindLeader({ compacted: true });
   const cursor = openRange(store);
   cursor.next({ bytesMax: 200, keysMax: 10 });
@@ -97,7 +97,7 @@ test("a sliced range fails as compacted if the new store no longer has its revis
   assert.equal(valuesOf(openRange(store)).length, keys);
 });
 
-test("a hash interrupted by a snapshot is that of the new store, not of a mixture", async () => {
+test("if a snapshot replaces the store during hashKv(), the result is the hash of the new store", async () => {
   for (const compacted of [false, true]) {
     const { store, clock, leader, install } = await behindLeader({ compacted });
     const hashing = store.hashKv(0);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseArchiveUrl } from "./archive-url.ts";
 
-test("a file URL names an absolute folder, with or without escapes", () => {
+test("a file URL names an absolute folder, with or without percent-encoding", () => {
   const paths = {
     "file:///a/b/": "/a/b",
     "file://localhost/a": "/a",

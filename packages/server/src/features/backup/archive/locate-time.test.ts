@@ -19,7 +19,7 @@ const cases: [story: string, times: number[], target: number, count: number, isE
 ];
 
 for (const [story, times, target, count, isEstimate] of cases) {
-  test(`${story}: ${count} of ${times.length} points precede the target`, () => {
+  test(`cutAt() places ${count} of ${times.length} timestamps before the target time, given ${story}`, () => {
     const cut = cutAt(
       times.map((timeMs) => ({ timeMs })),
       target,

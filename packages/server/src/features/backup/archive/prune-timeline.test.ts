@@ -5,7 +5,7 @@ import { checkpointName, partName } from "./object-names.ts";
 import { pruneTimeline } from "./prune-timeline.ts";
 import { Timeline } from "./timeline.ts";
 
-test("the parts of another member's upload are kept until it is known to have failed", async () => {
+test("pruneTimeline() keeps the parts of an incomplete checkpoint upload until the upload is known to have failed", async () => {
   const store = new MemoryObjectStore();
   const timeline = new Timeline(store, "1/a");
   const nameAt = (timeMs: number) => checkpointName(timeline.path, { index: 5, revision: 2, timeMs });

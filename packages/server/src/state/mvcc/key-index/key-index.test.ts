@@ -141,7 +141,7 @@ test("KeyIndex agrees with a list of all changes through puts, tombstones and co
 });
 
 for (const keysPerLeaf of [128, leafKeysMax]) {
-  test(`KeyIndex with leaves of ${keysPerLeaf} keeps its order and counts through 30,000 keys put, deleted and compacted`, () => {
+  test(`KeyIndex with ${keysPerLeaf} keys per leaf stays sorted and counts correctly as 30,000 keys are put, deleted and compacted`, () => {
     const index = new KeyIndex(keysPerLeaf);
     const model = new NaiveIndex();
     const keyOf = (n: number) => Uint8Array.from(`/registry/${(n * 7919) % 30_011}`, (c) => c.charCodeAt(0));
@@ -174,7 +174,7 @@ test("KeyIndex stores and finds keys of 2 to 100,000 bytes", () => {
   });
 });
 
-test("a compaction does not merge leaves of long keys beyond the byte limit", () => {
+test("a compaction does not merge leaves with long keys into a leaf that exceeds leafArenaBytesMax", () => {
   const index = new KeyIndex();
   const keys = Array.from({ length: 200 }, (_, n) => new Uint8Array(20_000).fill(n));
   for (const [n, key] of keys.entries()) index.put(key, { main: n + 2, sub: 0, leased: false, bytes: 1 });

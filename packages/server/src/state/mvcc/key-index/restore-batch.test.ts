@@ -43,7 +43,7 @@ test("RestoreBatch emits changes sorted by key and then revision, for any shared
   );
 });
 
-test("RestoreBatch is limited by its number of changes and by the size of their keys", () => {
+test("a RestoreBatch is full at 131,072 changes, or when their keys total 16 MiB", () => {
   const batch = new RestoreBatch();
   const key = new Uint8Array(1024 * 1024);
   for (let n = 0; n < 15; n++) batch.add(key, stateAt(n));

@@ -77,11 +77,11 @@ test("a compaction interrupted by a crash resumes after the restart, and the rev
   await pass(after.clock, 1000);
   assert.equal(entries(after.backend), 1);
   assert.equal(after.store.keyCount, 1);
-  // There is no hash, because some of its records were already deleted when the compaction resumed.
+  // A resumed compaction records no hash, because some of the records to hash were already deleted.
   assert.deepEqual(after.store.compactionHashes, []);
 });
 
-test("an open range protects its revision from compaction until it is read or closed", () => {
+test("an open range cursor protects its revision from compaction until the cursor is read to its end or closed", () => {
   const { clock, backend, store } = openOn(new MemoryDisk());
   for (let n = 0; n < 3000; n++) put(store, `k${n % 300}`, `${n}`);
   const read = store.openRange(RangeRequest.create(everything));
@@ -145,7 +145,7 @@ test("a compaction of a single slice records one sample in the pause duration me
   assert.equal(metrics.value("etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds"), 1);
 });
 
-test("one key with many versions is compacted in slices too", async () => {
+test("the 20,000 versions of a single key are compacted in many slices, with pauses between them", async () => {
   const { clock, metrics, store } = openOn(new MemoryDisk());
   for (let n = 0; n < 20_000; n++) put(store, "hot", `${n}`);
   store.compact(store.currentRevision);
@@ -154,7 +154,7 @@ test("one key with many versions is compacted in slices too", async () => {
   assert.ok(metrics.value("etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds")! >= 20);
 });
 
-/** Compacts 4,000 changes with pauses of a second; returns the clock, which has a timer until that is done. */
+/** Starts compacting 4,000 changes with 1 s pauses. Returns the clock, which has a pending timer until the compaction ends. */
 function compacting(compactionBatchMax: number) {
   const { clock, store } = openOn(new MemoryDisk(), { compactionPauseMs: 1000, compactionBatchMax });
   for (let n = 0; n < 4000; n++) put(store, "a", `${n}`);
@@ -170,13 +170,13 @@ test("a compaction pauses after every batch", () => {
   assert.equal(clock.pendingTimers, 0);
 });
 
-test("a compaction of one batch does not wait for the pause", () => {
+test("a compaction that fits in one batch finishes without waiting for compactionPauseMs", () => {
   const clock = compacting(10_000);
   clock.advance(100);
   assert.equal(clock.pendingTimers, 0);
 });
 
-test("records are deleted in revision order, a bounded number per commit, and not while the backend defers deletes", async (t) => {
+test("a compaction deletes records in revision order, a bounded number per commit, and none while the backend defers deletes", async (t) => {
   const { clock, backend, store } = openOn(new MemoryDisk());
   for (let n = 0; n < 10_000; n++) put(store, `k${(n * 37) % 100}`);
   await backend.commit();

@@ -4,7 +4,7 @@ import { crc32c } from "@node-rs/crc32";
 import fc from "fast-check";
 import { GatheredCrc } from "./gathered-crc.ts";
 
-test("GatheredCrc equals the checksum of its concatenated pieces, for any sizes and at any point", () => {
+test("GatheredCrc.finish() returns the CRC-32C of all pieces added so far, whatever their sizes and whenever it is called", () => {
   const length = fc.oneof(fc.nat(300), fc.integer({ min: 30_000, max: 70_000 }));
   fc.assert(
     fc.property(

@@ -87,7 +87,7 @@ async function* contentOf(backend: MemoryBackend): AsyncGenerator<BackendPair> {
   view.close();
 }
 
-/** Every change ever made, and the hash by etcd's definition once its compaction is complete. */
+/** A model that keeps every change ever made, and computes the HashKV that etcd returns once its compactions are complete. */
 class NaiveHash {
   readonly #changes: { main: number; sub: number; key: string; record: KeyValue | undefined }[] = [];
   revision = 1;
@@ -148,11 +148,11 @@ const entry: fc.Arbitrary<Entry> = fc.oneof(
   { weight: 5, arbitrary: fc.array(change, { minLength: 1, maxLength: 4 }) },
   { weight: 1, arbitrary: fc.record({ compactBack: fc.nat(3) }) },
 );
-/** The events that can happen to a member after an entry. */
+/** Generates what happens to a member after it applies an entry: nothing, time passes, it restarts, or it gets a snapshot. */
 const fate = fc.constantFrom("nothing", "nothing", "time", "much time", "restart", "snapshot");
 const step = fc.record({ entry, fates: fc.tuple(fate, fate) });
 
-test("members that applied the same entries return etcd's HashKV, regardless of their local history", async () => {
+test("members that applied the same entries return etcd's HashKV, regardless of restarts, snapshots and compaction progress", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 25, size: "max" }), async (steps) => {
       const model = new NaiveHash();
@@ -185,7 +185,7 @@ async function assertSameHash(model: NaiveHash, members: readonly FakeMember[]):
   }
 }
 
-test("a compaction that starts during a hash does not remove records from it", async () => {
+test("a compaction that starts while hashKv() is running does not change the resulting hash", async () => {
   const member = new FakeMember();
   for (let n = 0; n < 700; n++) member.apply(["a", "b"]);
   const before = await member.hashKv(0);

@@ -75,7 +75,7 @@ test("hashKv() equals etcd's when a compaction leaves no keys, or none that is v
 });
 
 test("hashKv() equals what etcd 3.7.1 gives at the compacted revision itself, and refuses earlier and future ones", async () => {
-  // etcd returns these after its next restart. Until then it repeats the hash from before the compaction.
+  // Go etcd returns these hashes only after a restart. Until then it repeats the hash from before the compaction.
   for (const [compacted, hash] of [
     [5, 2788028894],
     [6, 30387960],
@@ -90,7 +90,7 @@ test("hashKv() equals what etcd 3.7.1 gives at the compacted revision itself, an
   }
 });
 
-test("a compaction caches the hash from before it, which hashKv() returns; the newest ten are kept", async () => {
+test("hashKv() at a compacted revision returns the hash that the compaction cached, for the newest ten compactions", async () => {
   const { clock, store } = openStore();
   fill(store);
   const taken: HashKv[] = [];

@@ -37,7 +37,7 @@ test("a count-only range never sets `more`, in any sort order", () => {
   }
 });
 
-test("a slice exceeds its byte limit by at most one record, also when it filters, sorts or returns only keys", () => {
+test("RangeCursor.next() exceeds bytesMax by at most one record, even if the range is filtered, sorted or keys-only", () => {
   const store = storeOf(300, 1000);
   const kinds: Partial<RangeRequest>[] = [
     {},
@@ -64,7 +64,7 @@ test("visit() passes its callback the same key-values that next() returns", () =
   }
 });
 
-test("a slice ends early when its records come from a slow disk, also when it sorts", () => {
+test("RangeCursor.visit() returns within 10 ms if records come from a slow disk, even if the range is sorted", () => {
   const clock = new FakeClock();
   const backend = new MemoryBackend();
   const store = storeOf(100, 10, { backend, clock });

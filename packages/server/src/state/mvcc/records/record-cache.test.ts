@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { RecordCache } from "./record-cache.ts";
 
-test("RecordCache only returns the last record set for a revision", () => {
+test("RecordCache.get() returns either the record that was last set for a revision or undefined, never an older record", () => {
   const step = fc.record({ main: fc.nat(300), sub: fc.nat(3), size: fc.option(fc.nat(400), { nil: undefined }) });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 500, size: "max" }), (steps) => {

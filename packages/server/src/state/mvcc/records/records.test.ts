@@ -8,7 +8,7 @@ const cacheBytesMax = 1024 * 1024;
 const kv = KeyValue.create({ key: Uint8Array.of(1), value: new Uint8Array(100) });
 const revision = { main: 2, sub: 0 };
 
-test("a record that is cached on a read does not keep the backend's slab alive", (t) => {
+test("a record that is cached on a read is copied, so that it does not retain the backend's larger buffer", (t) => {
   const backend = new MemoryBackend();
   const inSlab = new Uint8Array(4096).subarray(0, 100);
   t.mock.method(backend, "get", () => inSlab);
@@ -18,7 +18,7 @@ test("a record that is cached on a read does not keep the backend's slab alive",
   assert.equal(record.buffer.byteLength, inSlab.length);
 });
 
-test("a record that is cached on a write does not share its slab with deletions", () => {
+test("a record that is cached on a write does not share its underlying buffer with deletion records", () => {
   const records = new Records(new MemoryBackend(), cacheBytesMax);
 
   const record = records.put(revision, kv);

@@ -72,12 +72,12 @@ const cases: { name: string; success: RequestOp[]; failure?: RequestOp[]; expect
 ];
 
 for (const { name, success, failure = [], expected } of cases) {
-  test(`checkTxn() of ${name}: ${expected ?? "fine"}`, () => {
+  test(`checkTxn() returns ${expected ?? "no error"} for ${name}`, () => {
     assert.equal(checkTxn(TxnRequest.create({ success, failure }))?.error, expected);
   });
 }
 
-test("checkTxn() counts compares, and refuses one without a key", () => {
+test("checkTxn() refuses more than maxTxnOps compares, and a compare without a key", () => {
   const compare = (key: string) => Compare.create({ key: bytes(key) });
   assert.equal(checkTxn(TxnRequest.create({ compare: times(129, () => compare("a")) }))?.error, "tooManyOps");
   assert.equal(checkTxn(TxnRequest.create({ compare: [compare("")] }))?.error, "emptyKey");
@@ -87,12 +87,12 @@ test("checkTxn() counts compares, and refuses one without a key", () => {
   );
 });
 
-test("checkTxn() ignores open-ended deletes when it checks as etcd does", () => {
+test("with lenientFromKey, checkTxn() allows a put inside an open-ended delete range, as etcd does", () => {
   const request = TxnRequest.create({ success: [del("a", "\0"), put("zz")] });
   assert.equal(checkTxn(request, { lenientFromKey: true }), undefined);
 });
 
-test("checkPut() rejects an empty key, then a value with ignoreValue or a lease with ignoreLease", () => {
+test("checkPut() rejects an empty key first, and also a value together with ignoreValue or a lease together with ignoreLease", () => {
   const key = bytes("a");
   assert.equal(checkPut(PutRequest.create({ ignoreValue: true, value: key }))?.error, "emptyKey");
   assert.equal(checkPut(PutRequest.create({ key, ignoreValue: true, value: key }))?.error, "valueProvided");
@@ -100,12 +100,12 @@ test("checkPut() rejects an empty key, then a value with ignoreValue or a lease 
   assert.equal(checkPut(PutRequest.create({ key, ignoreLease: true, ignoreValue: true })), undefined);
 });
 
-test("checkRange() and checkDeleteRange() refuse an empty key, even with an end", () => {
+test("checkRange() and checkDeleteRange() refuse an empty key, even if rangeEnd is set", () => {
   assert.equal(checkRange(RangeRequest.create({ rangeEnd: bytes("z") }))?.error, "emptyKey");
   assert.equal(checkDeleteRange(DeleteRangeRequest.create({ rangeEnd: bytes("z") }))?.error, "emptyKey");
 });
 
-test("checkRange() refuses unknown sort orders and targets, unless it checks as releases before 3.6", () => {
+test("checkRange() refuses an unknown sort order, except with lenientSort, which matches releases before 3.6", () => {
   const request = RangeRequest.create({ key: bytes("a"), sortOrder: 9 as RangeRequest["sortOrder"] });
   assert.equal(checkRange(request)?.error, "invalidSortOption");
   assert.equal(checkRange(request, { lenientSort: true }), undefined);

@@ -49,7 +49,7 @@ test("a read-only transaction is aborted when its response grows too large", () 
   assert.deepEqual(refusal, { error: "answerTooLarge" });
 });
 
-test("a transaction whose response would be too large still writes, and reports the overflow", () => {
+test("a transaction whose response would be too large still applies its writes, and sets isTooLarge on the response", () => {
   const store = filledStore(100);
   const write = (name: string) =>
     RequestOp.create({ requestPut: PutRequest.create({ key: bytes(name), value: bytes("new") }) });

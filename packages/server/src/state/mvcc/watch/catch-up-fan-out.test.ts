@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { WatchFixture } from "./testing/index.ts";
 
-test("many streams that resume together are served a few per turn, and each gets every event once", () => {
+test("many watch streams that catch up at the same time are served a few per event loop turn, and each gets every event once", () => {
   const fixture = new WatchFixture();
   for (let i = 0; i < 4; i++) fixture.write(`k=${"v".repeat(50_000)}`);
   const clients = Array.from({ length: 60 }, () => fixture.client());

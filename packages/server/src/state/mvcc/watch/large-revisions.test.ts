@@ -1,4 +1,4 @@
-/** Large revisions, streamed from the real store. */
+/** Tests how watchers receive large revisions, which are streamed from a real MvccStore. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, type WatchResponse } from "@etcd-ts/proto";
@@ -15,12 +15,12 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 const keyOf = (index: number) => `k${String(index).padStart(6, "0")}`;
 const prefix = { rangeEnd: "l", prevKv: true };
 
-/** A store with one revision that has put this many keys, and a hub. */
+/** An MvccStore and its WatchHub. The store starts with one revision, which puts `keys` keys of `valueBytes` each. */
 class Member {
   readonly clock = new FakeClock();
   readonly store: MvccStore;
   readonly hub: WatchHub;
-  /** Previous values read in each turn of the event loop, the current one last. */
+  /** The number of prevKv() calls in each turn of the event loop. The last element is the current turn. */
   readonly readsPerTurn = [0];
 
   constructor({ keys, valueBytes }: { keys: number; valueBytes: number }) {
@@ -60,7 +60,7 @@ class Member {
     this.#announce(applied.changes);
   }
 
-  /** Advances the clock, with backend commits. */
+  /** Advances the clock in 50 steps, and lets pending backend commits finish after each step. */
   async pass(ms: number): Promise<void> {
     for (let step = 0; step < 50; step++) {
       this.clock.advance(ms / 50);
@@ -101,7 +101,7 @@ for (const [name, shape, readsMax] of [
   ["large values", fewLarge, 16],
   ["many keys", manySmall, 1_500],
 ] as const) {
-  test(`a delete of ${name} arrives in one response, live and from the history, and is read in slices`, async () => {
+  test(`a delete of ${name} is read over several turns, but reaches a live and a catching-up watcher in one response each`, async () => {
     const member = new Member(shape);
     const live = member.watch("k");
     member.deleteAll();
@@ -133,7 +133,7 @@ test("fragments of a large revision stay below the request limit, and all but th
   assertDeletesAll(responses, fewLarge);
 });
 
-test("watchers share the reading of a large revision, and each gets only its keys", async () => {
+test("a large revision is read at most about twice however many watchers there are, and each watcher gets only its own keys", async () => {
   const member = new Member(manySmall);
   const whole = Array.from({ length: 5 }, () => member.watch("k"));
   const single = Array.from({ length: 50 }, (_, i) => member.watch(keyOf(400 * i), { prevKv: true }));
@@ -162,7 +162,7 @@ test("a large event for 200 streams is sent to only 20 of them at once, and to t
     assert.deepEqual([...atOnce[i]!, ...client.take()].map(shapeOf), [[3, 1]]);
 });
 
-test("other responses of the stream wait for the end of a large revision", async () => {
+test("while a large revision is being sent on a watch stream, the stream's other responses wait until it is complete", async () => {
   const member = new Member(fewLarge);
   const client = member.watch("k");
   client.create("other");
@@ -223,7 +223,7 @@ for (const [name, room, seconds] of [
   });
 }
 
-test("a stream that closes inside a large revision does not delay compaction", async () => {
+test("a watch stream that closes while a large revision is being sent to it does not delay compaction", async () => {
   const member = new Member(fewLarge);
   const client = member.watch("k");
   client.room = 3;

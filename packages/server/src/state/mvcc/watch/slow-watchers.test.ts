@@ -52,7 +52,7 @@ describe("slow watchers", () => {
     }
   });
 
-  test("a watcher that falls behind a compaction is notified", () => {
+  test("a slow watcher whose missed events were compacted is cancelled with the compact revision", () => {
     const store = new WatchFixture({ pendingPerWatcherMax: 2 });
     const client = store.client();
     client.create("a");
@@ -139,7 +139,7 @@ describe("catching up", () => {
     );
   });
 
-  test("a pause in the middle of catching up loses nothing", () => {
+  test("a watcher loses no event if its client pauses repeatedly while it catches up", () => {
     const store = new WatchFixture({ sliceEvents: 10 });
     const large = "x".repeat(20_000);
     for (let i = 0; i < 30; i++) store.write(`a=${large}`);
@@ -174,7 +174,7 @@ describe("catching up", () => {
     );
   });
 
-  test("a gap in the notified revisions is rejected", () => {
+  test("WatchHub.notify() throws if a revision is skipped", () => {
     const store = new WatchFixture();
     assert.throws(() => store.hub.notify(3, []), /revision 3 announced after 1/);
   });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { changeOf, WatchFixture } from "./testing/watch-fixture.ts";
 
-test("an event that waits for a paused stream no longer refers to the slab of its record", () => {
+test("an event that is buffered for a paused stream is copied out of the shared buffer that held its record", () => {
   const fixture = new WatchFixture();
   const client = fixture.client();
   client.room = 1;

@@ -11,7 +11,7 @@ function revisions(client: WatchClient, watchId = 0): number[] {
 
 const upTo = (last: number): number[] => Array.from({ length: last - 1 }, (_, i) => i + 2);
 
-test("progress never reports a revision whose events are still queued (etcd-io/etcd#15220)", () => {
+test("a progress notification never reports a revision whose events are still queued (etcd-io/etcd#15220)", () => {
   const store = new WatchFixture({ progressIntervalMs: 1000 });
   const client = store.client({ framed: false });
   client.create("a", { progressNotify: true });
@@ -34,7 +34,7 @@ test("progress never reports a revision whose events are still queued (etcd-io/e
   }
 });
 
-test("an event that is in the history before its notification is delivered once (etcd-io/etcd#17247)", () => {
+test("an event that reaches the history before the hub is notified of it is delivered only once (etcd-io/etcd#17247)", () => {
   const store = new WatchFixture();
   store.write("a=1");
   const applied = store.history.write([{ type: 0, key: "a", value: "2" }])!;
@@ -123,7 +123,7 @@ test("a watch from revision 0 gets all events after its creation, and one from 1
   assert.deepEqual([told(0), told(1)], [[3], [2, 3]]);
 });
 
-test("a sink may close any stream while it receives a response, as the memory limit does", () => {
+test("a stream's send() callback may close that stream or another one, as the memory limit does, and no watcher is left behind", () => {
   const store = new WatchFixture();
   const closesOnSend = (client: WatchClient, closed: WatchClient) => {
     client.send = () => {

@@ -3,7 +3,7 @@ import { describe, test } from "node:test";
 import { WatchFixture } from "./testing/watch-fixture.ts";
 
 describe("watch requests", () => {
-  test("a watch is created with the current revision, then gets each change of its key", () => {
+  test("a watch's created response has the current revision, and the watch then gets each change of its key", () => {
     const store = new WatchFixture();
     store.write("a=0");
     const client = store.client();
@@ -21,7 +21,7 @@ describe("watch requests", () => {
     ]);
   });
 
-  test("watch IDs start at 0, skip IDs in use and are never reused, and a client may choose its own", () => {
+  test("automatic watch IDs start at 0, skip IDs in use and are never reused, and a client may choose any ID that is free", () => {
     const store = new WatchFixture();
     const client = store.client();
     for (const watchId of [0, 0, 7, 7, 2, 0, 0, 1, -5]) client.create("a", { watchId });
@@ -57,7 +57,7 @@ describe("watch requests", () => {
     ]);
   });
 
-  test("a cancelled watch gets no more events, and cancelling it again or an unknown one has no response", () => {
+  test("a cancelled watch gets no more events, and cancelling it again or cancelling an unknown ID gets no response", () => {
     const store = new WatchFixture();
     const client = store.client();
     client.create("a");
@@ -73,7 +73,7 @@ describe("watch requests", () => {
     ]);
   });
 
-  test("an empty key means a zero byte, a zero-byte end means no end, and an inverted interval is rejected", () => {
+  test("a watch treats an empty key as the key 0x00 and a rangeEnd of 0x00 as unbounded, and an empty or inverted range is rejected", () => {
     const store = new WatchFixture();
     const client = store.client();
     client.create("");
@@ -98,7 +98,7 @@ describe("watch requests", () => {
     ]);
   });
 
-  test("watched ranges are listed with their watcher counts, and those over the list's limit are counted", () => {
+  test("watchedAtMost() lists up to the given number of ranges with their watcher counts, and counts the remaining watchers", () => {
     const store = new WatchFixture();
     const client = store.client();
     for (const [key, rangeEnd] of [["b"], ["a", "c"], ["b"], ["b", "\0"]] as const)
@@ -111,7 +111,7 @@ describe("watch requests", () => {
     assert.deepEqual(watched(1), ["a-c 1", 3]);
   });
 
-  test("a negative start revision is rejected, as is a watch over the limit", () => {
+  test("a watch is rejected if its start revision is negative, or if its stream already has watchersPerStreamMax watchers", () => {
     const store = new WatchFixture({ watchersPerStreamMax: 1 });
     const client = store.client();
     client.create("a", { startRevision: -1 });
@@ -127,7 +127,7 @@ describe("watch requests", () => {
     ]);
   });
 
-  test("a closed stream sends nothing and leaks nothing", () => {
+  test("a closed watch stream sends no responses, and leaves no watchers, pending events or timers", () => {
     const store = new WatchFixture();
     const client = store.client();
     client.create("a", { progressNotify: true });
@@ -150,7 +150,7 @@ describe("watch requests", () => {
 });
 
 describe("events", () => {
-  test("the events of a revision come together, in the order of the operations", () => {
+  test("the events of one revision arrive in one response, in the order of the transaction's operations", () => {
     const store = new WatchFixture();
     store.write("t/d=0");
     const client = store.client();
@@ -163,7 +163,7 @@ describe("events", () => {
     ]);
   });
 
-  test("revisions flushed together arrive in order, and the header has the last revision covered", () => {
+  test("revisions that are flushed together arrive in one response, in order, and its header has the revision of its last event", () => {
     const store = new WatchFixture();
     const client = store.client({ framed: false });
     client.create("a");
@@ -205,7 +205,7 @@ describe("events", () => {
     ]);
   });
 
-  test("the previous value is absent for a created key, and if it was compacted", () => {
+  test("an event has no prevKv if it creates the key, or if the previous value was compacted", () => {
     const store = new WatchFixture();
     for (const change of ["a=1", "a=2", "a=3", "-a", "a=5"]) store.write(change);
     store.history.compact(3);
@@ -268,7 +268,7 @@ describe("watches that start at a past or future revision", () => {
     assert.deepEqual(events, [4, 5, 6, 8, 9]);
   });
 
-  test("a watch on a future revision delivers nothing older, and no periodic progress before it", () => {
+  test("a watch from a future revision gets no older events, and no periodic progress notification before that revision", () => {
     const store = new WatchFixture({ progressIntervalMs: 1000 });
     const client = store.client();
     client.create("a", { startRevision: 4, progressNotify: true });
@@ -308,7 +308,7 @@ describe("watches that start at a past or future revision", () => {
     assert.deepEqual(rest, []);
   });
 
-  test("the compacted revision itself can be watched, a deletion in it included", () => {
+  test("a watch can start at the compacted revision itself, and receives a deletion at that revision", () => {
     const store = new WatchFixture();
     for (const change of ["a=1", "-a", "b=1"]) store.write(change);
     store.history.compact(3);

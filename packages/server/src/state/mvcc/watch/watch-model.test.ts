@@ -49,7 +49,7 @@ const step = fc.oneof(
 type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
 type Create = Extract<Step, { do: "create" }>;
 
-/** One watch: the events that it must receive, and those received so far. */
+/** The model's state of one watch: its request, which determines the events that it must receive, and the events received so far. */
 interface Expected {
   readonly request: Create;
   readonly start: number;
@@ -58,7 +58,7 @@ interface Expected {
   lastRevision: number;
   /** Whether the last response was a fragment with more to follow. */
   inFragments: boolean;
-  /** The first revision that may be missing, once the watch was notified of a compaction. */
+  /** The compact revision with which the watch was cancelled, or undefined if no compaction has cancelled it. */
   compacted: number | undefined;
   cancelled: boolean;
 }
@@ -201,7 +201,7 @@ class Run {
     if (watch.request.prevKv) this.#checkPrev(watch);
   }
 
-  /** Every event of the range and filters from the start on, in order. */
+  /** Returns the events that match the watch's range and filters, in order, from its start revision up to `through`. */
   #wanted({ request, start }: Expected, through: number): string[] {
     const [name, end] = request.range;
     const from = name === "" ? "\0" : name!;
@@ -238,7 +238,7 @@ function withoutPrev(events: readonly string[]): string[] {
   return events.map((text) => text.replace(/<.*$/, ""));
 }
 
-test("the watch guarantees hold for any history, clients, compactions and snapshots", () => {
+test("watch events are ordered, complete and never duplicated for any sequence of writes, pauses, compactions and snapshots", () => {
   fc.assert(
     fc.property(
       fc.array(step, { maxLength: 80, size: "max" }),
