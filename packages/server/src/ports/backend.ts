@@ -44,7 +44,7 @@ export class StoreCorruptionError extends Error {
   }
 }
 
-/** One entry of a bucket; key and value belong to the backend. */
+/** One entry of a bucket. The backend owns the key and value arrays, so the caller must not modify them. */
 export interface BackendEntry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -62,9 +62,9 @@ export interface SliceRange {
   /** Maximum number of entries to return. */
   readonly limit: number;
   /**
-   * Ends the slice at the entry that brings the total value size to this limit. A short slice then need not be the
-   * last; an empty one is. Bounds the time per slice for incremental readers, since 500 large values take well over a
-   * millisecond.
+   * Limit on the total size of the values, in bytes. The entry that reaches the limit is the last one returned, so a
+   * result with fewer than `limit` entries may not be the end of the range. This bounds the time per call for
+   * incremental readers, since reading 500 large values takes well over a millisecond.
    */
   readonly bytesMax?: number | undefined;
   /** Allows a scan of bucket "key" to leave the value field out of each KeyValue, where that saves reading it. */
@@ -101,7 +101,7 @@ export interface BackendView {
   close(): void;
 }
 
-/** A store's file, in which other threads may read committed records. Its pages are not reused, nor is it removed, until `close`. */
+/** A handle that lets other threads read committed records from the store's file. Until `close`, the file and its pages are kept. */
 export interface SharedStore {
   readonly file: string;
   close(): void;
@@ -109,17 +109,20 @@ export interface SharedStore {
 
 /** The callbacks of `Replacements.install`, in the order of their calls. */
 export interface InstallHooks {
-  /** Reads the new content while the old one is still served. The view is closed afterwards. */
+  /** Called with a view of the new content while reads still see the old content. The view is closed afterwards. */
   readonly prepare?: ((view: BackendView) => Promise<void>) | undefined;
   /** Called when reads begin to see the new content, as in `Backend.replace`. */
   readonly onReplaced?: (() => void) | undefined;
 }
 
-/** Whole stores that are written ahead of their use, so that a received snapshot is on disk only once. Names consist of `[0-9a-f-]`. */
+/**
+ * Manages named stores that are written in advance and later replace the backend's content, so that a received snapshot is written
+ * to disk only once. Names consist of `[0-9a-f-]`.
+ */
 export interface Replacements {
-  /** Durably writes a store under a name, unless that name exists. Nothing is left if it rejects. */
+  /** Durably writes a store under a name, unless that name exists. If the promise rejects, no partial store remains. */
   write(name: string, content: AsyncIterable<BackendPair>): Promise<void>;
-  /** Returns the names of the stores that are written and neither installed nor removed, also before a restart. */
+  /** Returns the names of the stores that were written, even before a restart, and have not been installed or removed. */
   names(): Promise<string[]>;
   /** Makes a store the backend's content, with the guarantees of `Backend.replace`. */
   install(name: string, hooks: InstallHooks): Promise<void>;
@@ -157,7 +160,7 @@ export interface Backend {
   view(): BackendView;
   /** Lets other threads read committed records. Absent if the store has no file. */
   readonly sharing?: {
-    /** Returns a value that is staged and may not be in the file yet. */
+    /** Returns the staged value of a key, which may not be in the file yet, or undefined if none is staged. */
     staged(bucket: Bucket, key: Uint8Array): Uint8Array | undefined;
     open(): SharedStore;
   };
@@ -173,7 +176,7 @@ export interface Backend {
   readonly openViews?: number;
   /** True while deleting from bucket "key" would delay commits or take memory, as during a defragmentation. Compaction waits then. */
   readonly defersDeletes?: boolean;
-  /** Bytes staged and not yet committed; the member bounds it by committing. */
+  /** Number of bytes that are staged and not yet committed. The member commits to keep this number bounded. */
   readonly stagedBytes: number;
   /** Size of the file in bytes, as etcd's `dbSize`. */
   readonly sizeBytes: number;
@@ -186,12 +189,12 @@ export interface Backend {
   /** Releases free pages, if the implementation can. Reads, writes and commits continue meanwhile; `close` makes it reject. */
   defragment(): Promise<void>;
   /**
-   * Registers a listener for damage that is found while the store is open; absent where there is no file to damage. The read that finds
-   * it throws `StoreCorruptionError` after the listeners have run, and so does every later read and commit.
+   * Registers a listener for corruption that is found while the store is open. Absent if the store has no file. The read that finds
+   * the corruption throws `StoreCorruptionError` after the listeners have run, and so does every later read and commit.
    */
   onCorruption?(listener: (error: StoreCorruptionError) => void): void;
-  /** Reports damage that only the caller can see, such as a missing record, to those listeners; returns the error to throw. */
+  /** Reports corruption that the caller found, such as a missing record, to the `onCorruption` listeners. Returns the error to throw. */
   reportCorruption?(reason: string): StoreCorruptionError;
-  /** Waits for a running commit; what is staged beyond it is dropped. */
+  /** Waits for a running commit, then closes the store. Staged writes that are not part of that commit are discarded. */
   close(): Promise<void>;
 }

@@ -4,9 +4,9 @@
  * and is used only for display (logs, `Date` headers).
  */
 export interface Clock {
-  /** Monotonic milliseconds with a fraction; the origin is arbitrary. */
+  /** Returns the monotonic time in fractional milliseconds. The origin is arbitrary. */
   nowMs(): number;
-  /** The part of `nowMs` that was skipped on purpose, and so is no pause of the process. Absent if the clock cannot skip. */
+  /** Total milliseconds by which `nowMs` was advanced on purpose, which must not count as a process pause. Absent if it never is. */
   readonly leaptMs?: number;
   /** Wall-clock time in milliseconds since the Unix epoch. */
   wallMs(): number;

@@ -65,7 +65,7 @@ export type DiskDone = (error?: DiskError) => void;
 
 /** One open file. Positions and sizes are bytes from the start. Every method throws or reports a `DiskError`. */
 export interface DiskFile {
-  /** The path it was opened by; a rename does not change it. */
+  /** The path with which the file was opened. Renaming the file does not update this field. */
   readonly path: string;
   /**
    * Tries to lock the file exclusively; returns false if another open file, in any process, holds the lock. The OS
@@ -79,7 +79,7 @@ export interface DiskFile {
   write(chunks: readonly Uint8Array[], position: number, done: DiskDone): void;
   /** Writes all chunks consecutively and synchronously. For small writes, which only reach the page cache. */
   writeNow(chunks: readonly Uint8Array[], position: number): void;
-  /** Cuts or extends (with zeros) to exactly `sizeBytes`. */
+  /** Truncates the file, or extends it with zeros, to exactly `sizeBytes`. */
   truncate(sizeBytes: number): Promise<void>;
   /**
    * Extends the file with allocated zeros to at least `sizeBytes`, so that later writes in that range cannot run out of
@@ -107,7 +107,7 @@ export interface DirectoryLock {
 export interface Disk {
   /** Creates a directory and any missing parents, like `mkdir -p`. */
   mkdir(path: string): Promise<void>;
-  /** Names in a directory, sorted by code unit. */
+  /** Returns the names in a directory, sorted by UTF-16 code unit. */
   readdir(path: string): Promise<string[]>;
   /** Returns the kind and size of a path, or undefined if it does not exist. */
   stat(path: string): Promise<DiskStat | undefined>;

@@ -1,5 +1,6 @@
 /**
- * The peer messages of numbered forwards (ADR 0035). They are `raftpb.Message`s with types that Raft does not define, so Go etcd and
+ * The peer messages of numbered forwards (ADR 0035): proposals that a follower forwards to the leader with a sequence number.
+ * They are `raftpb.Message`s with types that Raft does not define, so Go etcd and
  * earlier releases ignore them. A forward can therefore only be appended by a leader that checks its term and sequence number.
  *
  * | field        | meaning                                                                           |
@@ -18,8 +19,8 @@ import type { MessageType } from "@etcd-ts/raft";
 export const forwardTypes = {
   /** Carries proposals from a follower to the leader. */
   forward: 100 as MessageType,
-  /** Asks the leader which of some forwards it has not appended. */
+  /** Asks the leader which of the listed forwards it has not appended to its log. */
   query: 101 as MessageType,
-  /** Responds to a query, unless the leader has appended all of them. */
+  /** The response to a `query`: the forwards that the leader has not appended. Not sent if it has appended all of them. */
   missing: 102 as MessageType,
 } as const;

@@ -10,12 +10,12 @@ export interface HttpRequest {
   readonly path: string;
   /** The query string after `?`, still percent-encoded; empty if there is none. */
   readonly query: string;
-  /** Names in lower case; repeated headers joined with `, `. */
+  /** The request headers, by lowercase name. The values of a repeated header are joined with `, `. */
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly body: Uint8Array;
-  /** Set when the connection is TLS. */
+  /** The client's TLS identity, or undefined if the connection does not use TLS. */
   readonly tls: HttpTls | undefined;
-  /** `address:port` of the other end. */
+  /** The client's address, as `address:port`. */
   readonly remoteAddress: string;
   /**
    * Aborted if the client disconnects or the server closes before the response is complete. Over HTTP/1.1 a half-close
@@ -28,8 +28,8 @@ export interface HttpRequest {
    */
   readonly connectionSignal?: ClientSignal | undefined;
   /**
-   * Set for a WebSocket handshake: the client's messages. Status 101 with a streamed body accepts it. A piece of that body
-   * that ends with a newline completes a text message, and the end of the body closes the WebSocket.
+   * The client's messages, if the request is a WebSocket handshake. To accept it, respond with status 101 and a streamed body. A chunk
+   * of that body that ends with a newline completes a text message, and the end of the body closes the WebSocket.
    */
   readonly webSocket?: AsyncIterable<Uint8Array> | undefined;
 }
@@ -45,7 +45,7 @@ export interface ClientSignal {
 export interface HttpTls {
   /** Common name of the verified client certificate; empty when there is none. */
   readonly clientCommonName: string;
-  /** Its subject alternative names (SANs) of type URI. */
+  /** The client certificate's subject alternative names (SANs) of type URI. */
   readonly clientUris?: readonly string[] | undefined;
 }
 

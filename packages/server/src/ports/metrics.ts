@@ -39,14 +39,14 @@ export interface Metrics {
   /** Declares a counter that is read at scrape time. The result of `read` must never decrease. */
   counterOf(options: MetricOptions, read: () => number): void;
   histogram(options: HistogramOptions): Histogram;
-  /** Defers `declare` until the metrics are first read. For series that only need to exist, unused, in a scrape. */
+  /** Defers `declare` until the metrics are first read. Use it for series that are never updated but must appear in a scrape. */
   declareLater(declare: () => void): void;
 }
 
 /** Options of a histogram: its buckets, and whether to keep finer counts for in-process readers. */
 export interface HistogramOptions extends MetricOptions {
   readonly buckets: readonly number[];
-  /** Also count in the fine steps of `DurationCounts`, for `MetricsReader`. */
+  /** Whether to also count observations in the finer buckets of `DurationCounts`, which `MetricsReader` exposes. */
   readonly isFine?: boolean;
 }
 
@@ -55,7 +55,7 @@ export interface ReadableSeries {
   readonly labels: Readonly<Record<string, string>>;
   /** Returns the current value, or for a histogram the number of observations. */
   value(): number;
-  /** Observations in fine steps, for histograms that count them. */
+  /** The observation counts in finer buckets. Undefined unless the series is a histogram declared with `isFine`. */
   readonly durations: DurationCounts | undefined;
 }
 

@@ -18,7 +18,7 @@ export interface ListOptions {
 
 /**
  * Why an operation failed. `unavailable`: the destination is unreachable, full or denies access. `missing`: there is no such object.
- * `damaged`: the object was truncated or altered. `wrongKey`: the object and the encryption key, or its absence, do not match.
+ * `damaged`: the object was truncated or altered. `wrongKey`: the object's encryption does not match the configured keys.
  */
 export type ObjectStoreFailure = "unavailable" | "missing" | "damaged" | "wrongKey";
 
@@ -53,8 +53,8 @@ export interface ObjectStore {
    */
   reloadKeys?(): Promise<readonly string[]>;
   /**
-   * From now on, never creates or removes this top-level folder: a `put` below it fails while it is missing. Returns its path, for
-   * messages. Only a store that looks empty while it is not mounted has this method.
+   * Stops the store from creating or removing the top-level folder `name`, so that a `put` below it fails while it is missing.
+   * Returns the folder's path, for messages. Only a file system store, which looks empty while it is not mounted, has this method.
    */
   readonly pinFolder?: ((name: string) => string) | undefined;
   /** Releases connections. Operations in progress and later ones reject. */

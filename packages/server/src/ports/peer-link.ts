@@ -3,7 +3,7 @@
  * protocol (`peer/`) defines the content; implementations of this port carry it over sockets.
  */
 
-/** Header names in lower case. */
+/** HTTP headers, as a map from lowercase name to value. */
 export type LinkHeaders = Readonly<Record<string, string | undefined>>;
 
 /** The complete response to a request. */
@@ -51,7 +51,7 @@ export const silenceReason = "read timeout";
  */
 export const pooledIdleMs = 4_000;
 
-/** A stream that is being read. */
+/** The handle of a stream that this member opened to a peer and reads from. */
 export interface OpenedStream {
   close(): void;
 }

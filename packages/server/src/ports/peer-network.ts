@@ -7,7 +7,7 @@
  */
 import type { Message } from "@etcd-ts/raft";
 
-/** A one-off request to another member, by the paths of etcd's peer listeners (`/version`, `/leases`, …). */
+/** A one-off request to another member, for one of the paths that etcd's peer listeners serve (`/version`, `/leases`, …). */
 export interface PeerRequest {
   readonly method: "GET" | "POST";
   readonly path: string;
@@ -55,7 +55,7 @@ export interface PeerReceiver {
   onRequest(request: PeerRequest): Promise<PeerResponse>;
   /** Called when a peer reports that this member was permanently removed from the cluster. */
   onRemoved(): void;
-  /** Whether a member was removed: its messages are refused. */
+  /** Returns whether a member was removed from the cluster, in which case the network rejects its messages. */
   isRemoved(id: bigint): boolean;
 }
 
@@ -63,23 +63,24 @@ export interface PeerReceiver {
 export interface PeerIdentity {
   readonly memberId: bigint;
   readonly clusterId: bigint;
-  /** Version of its release, such as `3.7.1`. */
+  /** The version that the member reports to its peers, such as `3.7.1`. */
   readonly version: string;
-  /** The addresses where others reach it. */
+  /** The URLs at which peers reach the member. */
   readonly advertisePeerUrls: readonly string[];
   readonly guards?: readonly PeerGuard[];
 }
 
-/** Adds a part of a member's identity to its peer traffic, and checks that of its peers. Go etcd and earlier releases send none. */
+/** Adds identity headers to a member's peer traffic, and checks the headers that peers send. Go etcd and earlier releases send none. */
 export interface PeerGuard {
   /** Returns the headers for every request and response, with lowercase names. */
   headers(): Readonly<Record<string, string>>;
   /**
    * Returns why this member must not exchange Raft traffic with a process of its cluster, or undefined if it may. `headers` are those
-   * of an incoming request, or of any response to a stream request. A refused peer's "removed member" is ignored.
+   * of an incoming request, or of any response to a stream request. If a refused peer reports that this member was removed, the
+   * report is ignored.
    */
   refusal(peerId: bigint, headers: PeerResponse["headers"]): string | undefined;
-  /** Returns whether to ignore the "removed member" in a response with these headers, although its sender is not refused. */
+  /** Returns whether to ignore a response with these headers that says this member was removed, even if the sender is not refused. */
   doubtsRemoval?(headers: PeerResponse["headers"]): boolean;
 }
 
@@ -98,7 +99,7 @@ export interface PeerRelease {
    * `isFirstRelease`.
    */
   readonly isOurs: boolean;
-  /** Set for this server's first release (commit 0d187ec), which silently skips entries that it does not know: auth, downgrades, carried ones. */
+  /** True if the peer runs the first etcd-ts release (commit 0d187ec), which silently skips unknown entries, such as auth requests. */
   readonly isFirstRelease?: true;
   /** The kinds of extension requests that the peer can apply (`state/apply/extension.ts`); absent if it advertises none. */
   readonly extensions?: readonly string[];
@@ -149,6 +150,6 @@ export interface PeerNetwork extends PeerClient {
    * Returns the release that a peer reported on its last connection, in either direction; undefined before the first.
    */
   releaseOf(id: bigint): PeerRelease | undefined;
-  /** Ends all connections; nothing is delivered afterwards. */
+  /** Closes all connections; nothing is delivered afterwards. */
   close(): Promise<void>;
 }

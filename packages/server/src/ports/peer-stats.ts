@@ -1,12 +1,12 @@
 /** Peer traffic statistics, collected by the transport and served under `/v2/stats`. */
 
-/** Number of appends since the start. */
+/** Number of Raft append messages that the member has sent and received since it started. */
 export interface AppendCounts {
   readonly sendAppendRequestCount: number;
   readonly recvAppendRequestCount: number;
 }
 
-/** Recent rates of messages and bytes per second. */
+/** Recent rates of sent and received Raft appends, in messages per second and bytes per second. */
 export interface AppendRates {
   readonly sendPackageRate: number;
   readonly sendBandwidthRate: number;

@@ -1,4 +1,4 @@
-/** The memory of the process: its limit, its current use, and ways to give some back. Only a member that owns its process has one. */
+/** The port for measuring and releasing the memory of the process. A member has this port only if it owns its process. */
 
 /** One measurement of the process's memory. */
 export interface MemoryUse {
@@ -20,7 +20,7 @@ export interface ProcessMemory {
   measure(): MemoryUse;
   /** Runs a full garbage collection and returns free memory to the operating system. Blocks for milliseconds or more. */
   collect(): void;
-  /** Like `collect`, but quick, and only for recent garbage. */
+  /** Runs a quick garbage collection of the young generation only. */
   collectYoung?(): void;
   /** Removes the store's pages from resident memory. They stay in the page cache, and later reads map them again. */
   releaseMappedPages(): void;

@@ -144,13 +144,13 @@ export class SimulatedNetwork {
     return { ...answer, headers: { "x-etcd-cluster-id": clusterId, ...answer.headers } };
   }
 
-  /** Returns the release that this member runs, or last ran. */
+  /** Returns the release that member `id` runs, or last ran. */
   releaseOf(id: bigint): PeerRelease | undefined {
     const end = this.#ends.get(id);
     return end && { version: end.self.version, isOurs: true, extensions: this.#extensionKinds, acceptsForwards: true };
   }
 
-  /** Returns the receiver of this member; undefined unless it is running. */
+  /** Returns the receiver of member `id`, or undefined if that member is not running. */
   receiverOf(id: bigint): PeerReceiver | undefined {
     return this.#ends.get(id)?.receiver;
   }
@@ -182,7 +182,7 @@ class NetworkEnd implements PeerNetwork {
   readonly self: PeerIdentity;
   receiver: PeerReceiver | undefined;
   joinedMs: number | undefined;
-  /** URLs of the members that sent messages. As with the real transport, they accept requests without `addPeer`. */
+  /** URLs of the members that sent messages. As with the real transport, `request` can reach these members without `addPeer`. */
   readonly senders = new Map<bigint, readonly string[]>();
   /** Rejects when this member stops. */
   readonly ended: Promise<never>;

@@ -15,7 +15,7 @@ export interface TlsConfig {
   readonly clientCertAuth: boolean;
   readonly allowedHostnames: readonly string[];
   readonly allowedCommonNames: readonly string[];
-  /** If not empty, a certificate must have exactly one URI SAN, which is one of these. */
+  /** The allowed URI SANs. If the list is not empty, a certificate must have exactly one URI SAN, which must be in the list. */
   readonly allowedUris?: readonly string[] | undefined;
   /** Whether to generate a self-signed certificate if none is configured. */
   readonly autoTls: boolean;

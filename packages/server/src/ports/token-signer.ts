@@ -5,7 +5,7 @@ export interface TokenSigner {
    * then invalid.
    */
   refresh(): boolean;
-  /** Signs a token for a user; rejects when there is only a key to verify with. */
+  /** Signs a token for a user; rejects if only a public key is configured. */
   sign(user: SignedUser): Promise<string>;
   /** Returns the claims of a token if its signature is valid and it has not expired, and otherwise undefined. */
   verify(token: string): Promise<VerifiedToken | undefined>;

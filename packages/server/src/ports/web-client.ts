@@ -19,7 +19,7 @@ export interface WebResponse {
 
 export interface WebClient {
   /**
-   * Sends a request and follows redirects. Resolves for any other status; rejects with a one-line error if there is no
+   * Sends a request and follows redirects. Resolves whatever the final status is; rejects with a one-line error if there is no
    * response.
    */
   ask(request: WebRequest): Promise<WebResponse>;

@@ -9,7 +9,7 @@ const failureOf = (operation: Promise<unknown>) =>
     (error: ObjectStoreError) => error.failure,
   );
 
-/** One case. `open` returns a new client of one store, which is empty at first; the caller closes the clients. */
+/** One test case of the contract. Each call of `open` returns a new client of the same, initially empty store. The runner closes them. */
 export interface WitnessStoreCase {
   readonly name: string;
   run(open: () => Promise<WitnessStore>, assert: ContractAssert): Promise<void>;

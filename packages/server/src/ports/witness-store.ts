@@ -1,9 +1,9 @@
 /**
- * A store of small objects that are changed by compare-and-swap, such as an S3 bucket or a shared folder: the place of a witness.
+ * A store of small objects that are changed by compare-and-swap, such as an S3 bucket or a shared folder. It holds the witness record.
  * Names are relative paths of ASCII letters, digits, `-` and `/`. Every operation has a timeout, and rejects with an `ObjectStoreError`.
  */
 
-/** A larger object counts as damaged. */
+/** Maximum size of an object in bytes. Reading a larger object fails with `damaged`. */
 export const witnessObjectBytesMax = 64 * 1024;
 
 /** The content of an object, and the version by which a swap refers to it. */
@@ -16,7 +16,7 @@ export interface VersionedObject {
 export interface Swap {
   /** The version that the object must have; undefined if it must not exist. */
   readonly expected: string | undefined;
-  /** Must differ from every earlier content of the object, because a version can be a hash of the content. */
+  /** The new content. It must differ from every earlier content of the object, because a version can be a hash of the content. */
   readonly bytes: Uint8Array;
 }
 

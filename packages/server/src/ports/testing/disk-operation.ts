@@ -1,4 +1,4 @@
-/** The operations of a fake disk, the faults that its hooks may return, and the error of direct operations when the power is off. */
+/** The operations of a fake disk, the faults that its hooks may return, and the error thrown while its power is off. */
 import type { DiskErrorCode } from "../index.ts";
 
 /** One operation that changes the disk, as the fault and delay hooks see it. */
@@ -13,7 +13,7 @@ type ContentsKind = "write" | "truncate" | "preallocate" | "datasync" | "sync";
 /** A fault of one operation: an error or, for a sync, a false report of success. */
 export type DiskFault = DiskErrorCode | "skip";
 
-/** Thrown by direct operations of a disk whose power is off. */
+/** Thrown by the synchronous operations of a fake disk whose power is off. */
 export class PowerCutError extends Error {
   override readonly name = "PowerCutError";
 }

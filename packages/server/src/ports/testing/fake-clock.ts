@@ -12,7 +12,7 @@ interface PendingTimer {
   /** The creation order among all timers, which breaks ties. */
   readonly sequence: number;
   readonly run: () => void;
-  /** Ran or was cancelled; a cancelled timer stays in the heap until its turn comes. */
+  /** Whether the timer has run or was cancelled. A cancelled timer stays in the heap until it reaches the top. */
   done: boolean;
 }
 
@@ -81,7 +81,7 @@ export class FakeClock implements Clock {
     }
   }
 
-  /** Lets `byMs` pass: ends the turn, then runs every timer due meanwhile, each followed by the end of its turn. */
+  /** Advances the clock by `byMs` and runs the timers that become due. Calls `runTurn` first, and again after each timer. */
   advance(byMs: number): void {
     assert(byMs >= 0, "time does not go back");
     const untilMs = this.#nowMs + byMs;
@@ -90,12 +90,12 @@ export class FakeClock implements Clock {
     this.#nowMs = untilMs;
   }
 
-  /** Due time of the next timer, for a simulation that jumps from event to event. */
+  /** Returns the due time of the next timer, for a simulation that jumps from event to event. */
   nextTimerMs(): number | undefined {
     return this.#peek()?.dueMs;
   }
 
-  /** Whether something waits for the end of the turn. */
+  /** Whether any `endOfTurn` callback is waiting to run. */
   get turnPending(): boolean {
     return this.#turn.length > 0;
   }

@@ -1,15 +1,15 @@
 /**
  * One directory of the fake disk: its visible names, the names that are certain to survive a power cut, and the
- * changes between them in order. A rename is one change. After a power cut a directory holds the names of some moment
- * between its last sync and the cut: journals keep order within a directory, but promise nothing across two.
+ * changes between them in order. A rename is one change. After a power cut, a directory has the names that it had at some moment
+ * between its last sync and the cut: journaling file systems keep changes in order within a directory, but not across directories.
  */
 import type { Random } from "../index.ts";
 import { type FakeFile, keptCount, type Survival } from "./fake-file.ts";
 
-/** The file or directory behind a name. */
+/** The file or directory that a directory entry refers to. */
 export type FakeNode = FakeFile | FakeDirectory;
 
-/** Names set (to a node) or removed (undefined) together. */
+/** One atomic change of a directory: a list of names, each of which is set to a node or, if that is undefined, removed. */
 type NameChange = readonly (readonly [name: string, node: FakeNode | undefined])[];
 
 /** A directory that remembers which changes of its names were not synced. */
@@ -51,7 +51,7 @@ export class FakeDirectory {
     for (const change of this.#unsynced.splice(0, count)) apply(change, this.#durable);
   }
 
-  /** The directory, with all below it, as it is found after a power cut. */
+  /** Returns a copy of the directory tree in the state that survives a power cut. */
   afterPowerCut(survival: Survival, random: Random): FakeDirectory {
     const names = new Map(this.#durable);
     const kept = keptCount(survival, this.#unsynced.length, random);

@@ -2,7 +2,7 @@
  * An in-memory disk that loses unsynced data in a power cut. Every operation has a number and a line in the trace, so a
  * test can compare the order of writes and syncs with a golden file, and cut the power before any of them.
  *
- * After `cutPower` or `cutPowerAt` this disk is off: background operations never complete, and direct ones throw
+ * After `cutPower` or `cutPowerAt` this disk is off: asynchronous operations never complete, and synchronous ones throw
  * `PowerCutError`. The surviving state is a new disk, chosen with the seeded random numbers. `killProcess` is a milder
  * crash: files keep their visible content, and locks and open files are released. Without a clock every operation
  * completes at once (promises in a microtask, callbacks before the call returns); with one, after `delayMs`.
@@ -31,7 +31,7 @@ export interface FakeDiskOptions {
   /** Returns the duration of an operation. It requires a clock. */
   readonly delayMs?: (operation: DiskOperation) => number;
   readonly fault?: (operation: DiskOperation) => DiskFault | undefined;
-  /** Sum of all file lengths beyond which growing fails with ENOSPC. */
+  /** Maximum total size of all files in bytes. Growing a file beyond this total fails with ENOSPC. */
   readonly capacityBytes?: number;
   /** Whether to record operations in the trace, which long simulations do not need. Default true. */
   readonly traced?: boolean;
@@ -65,7 +65,7 @@ export class FakeDisk implements Disk {
     return this.#isOff;
   }
 
-  /** The number of operations so far that changed the disk. */
+  /** The number of operations so far, not counting those that only read. */
   get operationCount(): number {
     return this.#operationCount;
   }
@@ -88,19 +88,19 @@ export class FakeDisk implements Disk {
     return new FakeDisk({ ...this.#options, ...options }, this.#root.afterPowerCut(survival, random));
   }
 
-  /** Returns an independent disk with everything that was written, as a clone of the machine has. */
+  /** Returns an independent disk with everything that was written, synced or not, to simulate a cloned machine. */
   copy(): FakeDisk {
     return new FakeDisk(this.#options, this.#root.afterPowerCut("all", this.#options.random));
   }
 
-  /** Ends the process that used this disk: files stay as they are, open files and locks are gone. */
+  /** Simulates a process crash. Returns a new disk with the same file contents, and without open files or locks. */
   killProcess(options: Partial<FakeDiskOptions> = {}): FakeDisk {
     this.#turnOff();
     unlockAll(this.#root);
     return new FakeDisk({ ...this.#options, ...options }, this.#root);
   }
 
-  /** Flips the bits of `mask` in one byte of a file, on the medium. */
+  /** Simulates disk corruption by flipping the bits of `mask` in one byte of a file. */
   flip(path: string, at: { position: number; mask: number }): void {
     this.#file(path, "flip").flip(at.position, at.mask);
   }
@@ -110,7 +110,7 @@ export class FakeDisk implements Disk {
     return this.#file(path, "read").toBytes();
   }
 
-  /** Puts a durable file in place, making directories as needed; not traced. */
+  /** Creates a file that is already durable, and any missing parent directories. The operation is not traced. */
   place(path: string, bytes: Uint8Array): void {
     const file = new FakeFile();
     file.write(bytes, 0);
@@ -187,7 +187,7 @@ export class FakeDisk implements Disk {
     );
   }
 
-  /** Runs a background operation: counted, traced, failed or delayed as the options say. For `FakeOpenFile`. */
+  /** Runs an asynchronous operation, with the tracing, faults and delay that the options specify. Public for `FakeOpenFile`. */
   run<T>(operation: DiskOperation, act: (fault: DiskFault | undefined) => T): Promise<T> {
     if (this.#isOff) return stopped();
     return new Promise((resolve, reject) => {
@@ -203,7 +203,7 @@ export class FakeDisk implements Disk {
     });
   }
 
-  /** Counts and traces an operation, then calls `end` with its fault: now, or after its delay, or never. */
+  /** Counts and traces an operation, then calls `end` with its injected fault after its delay, unless the power is off by then. */
   start(operation: DiskOperation, end: (fault: DiskFault | undefined) => void): void {
     const fault = this.begin(operation);
     if (this.#isOff) return;
@@ -231,14 +231,14 @@ export class FakeDisk implements Disk {
     this.#trace.push(`${kind} ${path}${suffix}`);
   }
 
-  /** Throws ENOSPC when growing a file by this many bytes passes the capacity. */
+  /** Throws ENOSPC if growing a file by `byBytes` would exceed the disk's capacity. */
   reserve(byBytes: number, path: string): void {
     const { capacityBytes } = this.#options;
     if (capacityBytes === undefined || byBytes <= 0) return;
     if (usedBytes(this.#root) + byBytes > capacityBytes) throw failure("noSpace", "write", path);
   }
 
-  /** Returns how many of `bytes` a failing write has written. */
+  /** Returns a random number from 0 to `bytes`: the number of bytes that a failing write stores. */
   tornLength(bytes: number): number {
     return this.#options.random.below(bytes + 1);
   }

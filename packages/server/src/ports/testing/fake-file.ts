@@ -74,7 +74,7 @@ export class FakeFile {
     this.#unsynced = [];
   }
 
-  /** Damages the medium: flips the bits of `mask` in one byte. */
+  /** Simulates disk corruption: flips the bits of `mask` in one byte. */
   flip(position: number, mask: number): void {
     for (const contents of [this.#current, this.#durable]) {
       const byte = new Uint8Array(1);
@@ -84,7 +84,7 @@ export class FakeFile {
     }
   }
 
-  /** The file as it is found after a power cut. */
+  /** Returns a copy of the file in the state that survives a power cut. */
   afterPowerCut(survival: Survival, random: Random): FakeFile {
     const kept = this.#durable.clone();
     const count = this.#unsynced.length;
@@ -111,7 +111,7 @@ export class FakeFile {
   }
 }
 
-/** How many of `count` ordered changes survive. */
+/** Returns how many of `count` unsynced changes, counted from the earliest, survive a power cut. */
 export function keptCount(survival: Survival, count: number, random: Random): number {
   if (survival === "none") return 0;
   return survival === "all" ? count : random.below(count + 1);

@@ -7,13 +7,13 @@ import {
   witnessObjectBytesMax,
 } from "../index.ts";
 
-/** An operation of the store, and the object that it is about. */
+/** An operation of the store, and the name of the object that it accesses. */
 export interface WitnessOperation {
   readonly kind: "read" | "swap";
   readonly name: string;
 }
 
-/** One client of the objects in a map, which several clients can share. As in S3, the version of an object depends only on its content. */
+/** A `WitnessStore` backed by a map, which several instances can share. As in S3, an object's version depends only on its content. */
 export class MemoryWitnessStore implements WitnessStore {
   readonly url = "memory://witness";
   readonly objects: Map<string, Uint8Array>;

@@ -24,7 +24,7 @@ export class Alarms {
   /** The active alarms, sorted by kind and then by when they were raised (by member ID after a restart). Never modified in place. */
   #active: readonly Readonly<AlarmMember>[] = [];
 
-  /** Loads what the backend holds; throws the codec's `DecodeError` when it cannot be read. */
+  /** Loads the alarms from the backend. Throws a `DecodeError` if a stored alarm cannot be decoded. */
   constructor({ backend, metrics }: { backend: AlarmBackend; metrics: Metrics }) {
     this.#backend = backend;
     this.#metrics = metrics;
@@ -69,7 +69,7 @@ export class Alarms {
     return raised;
   }
 
-  /** Active alarms of a kind, NONE meaning every kind; by kind, then in the order they were raised. */
+  /** Returns the active alarms of a kind, or of all kinds for NONE. They are sorted by kind, then in the order they were raised. */
   get(alarm: AlarmType): readonly Readonly<AlarmMember>[] {
     return alarm === AlarmType.NONE ? this.#active : this.#active.filter((one) => one.alarm === alarm);
   }

@@ -26,9 +26,9 @@ export interface AppliedResponses extends AuthResponses {
   clusterVersionSet: undefined;
   clusterMemberAttrSet: undefined;
   downgradeInfoSet: undefined;
-  /** The response depends on the kind; see `extension.ts`. */
+  /** The response to an extension request. Its type depends on the extension's kind; see `extension.ts`. */
   extension: unknown;
-  /** A v2 request, which is stored in the log without an InternalRaftRequest wrapper. */
+  /** The result of a v2 request. Such a request is stored in the log without an InternalRaftRequest wrapper. */
   v2: V2Result;
 }
 

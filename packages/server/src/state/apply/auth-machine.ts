@@ -36,7 +36,7 @@ type ChangeField =
 
 /** The response types of auth requests, by request field. */
 export interface AuthResponses extends Record<ChangeField, AuthEnableResponse> {
-  /** The token is empty if signed tokens (JWT) are used instead of simple tokens. */
+  /** The response to a login. Its token is empty if signed tokens (JWT) are used instead of simple tokens. */
   authenticate: AuthenticateResponse;
   authStatus: AuthStatusResponse;
   authUserGet: AuthUserGetResponse;

@@ -12,7 +12,7 @@
  * "Carried" means wrapped in a `range` request, which is a no-op. This implementation applies all forms identically, so it does not
  * matter which member replicated an entry: one that etcd 3.7 passes on still contains the v2 request.
  *
- * The exception is this server's first release (commit 0d187ec). It skips carried requests and those about auth and downgrades, and would
+ * The exception is this server's first release (commit 0d187ec). It skips carried, auth and downgrade requests, and would
  * diverge. So it receives carried requests unwrapped, and never receives auth or downgrade requests.
  *
  * An extension request (`extension.ts`) has no form for a member that does not advertise its kind, so replication to it pauses there.
@@ -58,7 +58,7 @@ const skippedByFirstRelease: ReadonlySet<string | undefined> = new Set<LogReques
   "authRoleRevokePermission",
   "downgradeInfoSet",
 ]);
-/** The longest prefix of a hash that every release accepts as a password. */
+/** Maximum number of characters of a password hash that `withPassword` uses as the password. Every release accepts this length. */
 const passwordCharsMax = 60;
 
 /**
@@ -76,7 +76,7 @@ export function entriesForRelease(entries: Entry[], release: string | undefined)
   });
 }
 
-/** Returns the entries as this server's first release reads them, like `entriesForRelease`; undefined if it would skip one. */
+/** Like `entriesForRelease`, but converts for the first etcd-ts release. Returns undefined if that release would skip an entry. */
 export function entriesForFirstRelease(entries: Entry[]): Entry[] | undefined {
   return rewriteEntries(entries, ({ field, isCarried }, data) => {
     if (isSkippedByFirstRelease(field)) return undefined;

@@ -18,7 +18,7 @@ import type { QuotaStore } from "../quota/index.ts";
 import type { V2Store } from "../v2/index.ts";
 import type { EntryOrigin } from "./auth-machine.ts";
 
-/** The replicated state that every member has, and the ports that go with it. */
+/** The replicated state that every member has, together with the member's logger and metrics. */
 export interface CoreState {
   readonly backend: Backend;
   readonly store: MvccStore;
@@ -52,11 +52,11 @@ export interface ExtensionState {
 /** Describes when members that lack an extension would diverge, and so are ignored (`member/cluster/extension-fence.ts`). */
 export interface Fence<State> {
   isInUse(state: State): boolean;
-  /** Completes the warning "ignoring a member whose release cannot …". */
+  /** The missing capability, as text that completes the warning "ignoring a member whose release cannot …". */
   readonly lack: string;
-  /** Completes the advice "run this release on that member, or …". */
+  /** The alternative fix, as text that completes the advice "run this release on that member, or …". */
   readonly remedy: string;
-  /** The error for a snapshot to such a member. */
+  /** The error message for an attempt to send a snapshot to a member that lacks the extension. */
   readonly snapshotRefusal: string;
 }
 
@@ -70,20 +70,21 @@ export interface ExtensionExport {
 
 /** The descriptor of a replicated extension. */
 export interface Extension<State extends ExtensionState = ExtensionState> {
-  /** The kinds of its entries, oldest first. A change of the payload that an earlier release would misread needs a new kind. */
+  /** The kinds of the extension's log entries, oldest first. A payload change that an earlier release would misread needs a new kind. */
   readonly kinds: readonly [string, ...string[]];
-  /** The prefix of its records in bucket "meta", such as `state/quota/`. */
+  /** The key prefix of the extension's records in bucket "meta", such as `state/quota/`. */
   readonly keyPrefix: string;
   /**
-   * `data` goes where the keys go: into snapshot files, restored clusters and replicas. The CORRUPT alarm blocks its changes.
-   * `cluster` stays with this cluster, as its members do, and can also be changed on a read-only replica.
+   * Whether the state belongs to the data or to the cluster. Like the keys, `data` state is copied to snapshot files, restored
+   * clusters and replicas, and the CORRUPT alarm blocks changes to it.
+   * Like the member list, `cluster` state stays with this cluster, and can also be changed on a read-only replica.
    */
   readonly scope: "data" | "cluster";
   /** Set if a cluster that is restored from a continuous backup keeps the records, although their scope is `cluster`. */
   readonly survivesRestore?: boolean;
   /** Set if `apply` authorizes its entries. Otherwise they need the root role. */
   readonly authorizesItself?: boolean;
-  /** Absent if the state never changes the result of other entries. */
+  /** The rule for ignoring members that lack this extension. Absent if the state never changes the result of other entries. */
   readonly fence?: Fence<State>;
   /** Loads the state from the backend. */
   open(core: CoreState, extensions: Extensions): State;

@@ -1,6 +1,6 @@
 /**
  * Decodes the request in a normal log entry. As in etcd, there are two forms: v3 requests wrapped in an InternalRaftRequest, and
- * bare v2 requests, recognized by not decoding as one. Either may be carried inside a `range` request if it passed through the
+ * bare v2 requests, which fail to decode as that type. Either may be carried inside a `range` request if it passed through the
  * log of a member that does not support it: see entry-forms.ts.
  */
 import {
@@ -25,7 +25,7 @@ const carrierEnd = new TextEncoder().encode("etcd-ts/entry");
 
 /** A cache of v2 requests proposed by this member, whose entries need no decoding. */
 export interface KnownRequests {
-  /** Returns the request that was encoded into this very buffer, or undefined. */
+  /** Returns the cached request with this ID if `data` is the same array that it was encoded into, and otherwise undefined. */
   requestOf(id: bigint, data: Uint8Array): Request | undefined;
 }
 

@@ -2,10 +2,10 @@
 import { buckets } from "../../ports/index.ts";
 import type { CoreState, Extension, ExtensionState } from "./extension.ts";
 
-/** The stored form of a setting, which is also the payload of its entries. A generated protobuf message has these functions. */
+/** Encodes and decodes a setting's value, both for the store and for log entries. A generated protobuf message type is such a codec. */
 export interface SettingCodec<Value> {
   encode(value: Value): Uint8Array;
-  /** Must throw only `DecodeError` or `EtcdError`, which reject the entry. */
+  /** Decodes a value. It may throw only `DecodeError` or `EtcdError`, either of which rejects the log entry. */
   decode(bytes: Uint8Array): Value;
 }
 

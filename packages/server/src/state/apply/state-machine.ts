@@ -64,7 +64,7 @@ type Appliers = {
 /** An applied entry: its request ID, its outcome, and its request type (the v3 field or v2 method). */
 export type AppliedRequest = [id: bigint, outcome: Outcome, request: string];
 
-/** The requests that can delete any number of keys. */
+/** The requests that can delete any number of keys, and are therefore applied in slices, yielding to the event loop in between. */
 type SlicedField = "deleteRange" | "txn" | "leaseRevoke";
 type KeyField = "put" | "compaction" | "leaseGrant" | "leaseCheckpoint";
 type ClusterField = "alarm" | "clusterVersionSet" | "clusterMemberAttrSet" | "downgradeInfoSet";
@@ -97,7 +97,7 @@ export class StateMachine {
   readonly #extensions: Extensions;
   readonly #isForeign: boolean;
 
-  /** Set `isForeign` to apply the entries of another cluster: a read-only state accepts them, except those about that cluster itself. */
+  /** Set `isForeign` to apply another cluster's entries, even if the state is read-only. Extensions of scope `cluster` are skipped. */
   constructor(state: CoreState, extensions: Extensions, { isForeign = false } = {}) {
     this.#state = state;
     this.#extensions = extensions;
@@ -115,7 +115,7 @@ export class StateMachine {
     return this.#isForeign ? undefined : this.#extensions.readOnlyRefusal;
   }
 
-  /** Applies a normal entry without a pause. Throws as `begin` does. */
+  /** Applies a normal entry completely, without yielding to the event loop. Throws the same errors as `begin`. */
   apply(entry: Pick<Entry, "data" | "index">, known?: KnownRequests): AppliedRequest {
     const begun = this.begin(entry, known);
     return Array.isArray(begun) ? begun : atOnce(begun);
@@ -192,7 +192,7 @@ export class StateMachine {
     );
   }
 
-  /** Returns a test of whether a requester may read all keys of a prefix. */
+  /** Returns a predicate that checks whether the requester may read all keys of a prefix. */
   #mayRead(by: EntryOrigin): (prefix: Uint8Array) => boolean {
     return (prefix) => this.#state.auth.authorizer.refusalOfRead(by, keysBelow(prefix)) === undefined;
   }
@@ -229,8 +229,8 @@ export class StateMachine {
   }
 
   /**
-   * Returns whether a read-only cluster applies a request of its own log. An unknown kind passes, and stops the member: a newer
-   * release may have applied it.
+   * Returns whether a read-only cluster applies a request of its own log. Returns true for an unknown extension kind, so that
+   * applying it stops the member. Rejecting it could diverge from a newer release that has applied it.
    */
   #isAllowedWhenReadOnly(field: InternalRequestField, raw: Uint8Array): boolean {
     if (field !== "extension") return allowedWhenReadOnly.has(field);

@@ -24,9 +24,12 @@ import {
 import { clusterRecordOf } from "./cluster-record.ts";
 
 const membersPath = `${namespaces.members}/members`;
-/** An entry causes at most two changes (a write and its expiry, or the removal of a member), so renumbering never lowers the index. */
+/**
+ * Maximum number of v2 changes that one log entry causes (a write and its expiry, or the removal of a member). Renumbering multiplies
+ * the entry's index by this, and so never lowers the v2 index.
+ */
 const changesPerEntryMax = 2;
-/** The v2 error `Root is read only`. */
+/** The code of the v2 error `Root is read only`. */
 const readOnlyCode = 107;
 
 /** The state that v2 requests change. */
@@ -94,11 +97,11 @@ export class V2Machine {
     if (this.#recordsMembers) this.#record([recordClusterVersion(version)]);
   }
 
-  /** Gives all members the same index before the first client write: step 3 of `state/v2/index-marker.ts`. */
+  /** Sets the v2 index to the same value on all members before the first client write, if the marker exists (`v2/index-marker.ts`). */
   #renumberIfMarked({ method, path }: Request, entryIndex: number): void {
     const isClientWrite = method !== v2Methods.sync && method !== v2Methods.quorumGet && path !== indexMarkerPath;
     if (!isClientWrite || this.#v2.peek(indexMarkerPath) === undefined) return;
-    // After a downgrade, Go members that keep their v2 tree would not apply this.
+    // After a downgrade, Go members that keep their v2 tree would not renumber, and their v2 index would diverge.
     if (compareMinor(this.#membership.clusterVersion ?? "", firstReleaseWithoutTree) < 0) return;
     this.#record([Request.create({ method: v2Methods.delete, path: indexMarkerPath })]);
     this.#v2.renumber(changesPerEntryMax * entryIndex);

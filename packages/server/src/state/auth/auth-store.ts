@@ -12,7 +12,7 @@ import { type Backend, buckets } from "../../ports/index.ts";
 import { NamedRecords, nameBytesMax } from "./named-records.ts";
 import { UserPermissions } from "./user-permissions.ts";
 
-/** The user that cannot be deleted and the role that may do everything. */
+/** The name of both the root user, which must exist while authentication is enabled, and the role that has all permissions. */
 export const rootName = "root";
 
 const enabledKey = (): Uint8Array => bytesOf("authEnabled");
@@ -34,7 +34,7 @@ export class AuthStore {
   #isEnabled = false;
   #revision = 0;
 
-  /** Loads what the backend holds; throws the codec's `DecodeError` when it cannot be read. */
+  /** Loads the users, roles and auth settings from the backend. Throws a `DecodeError` if a record cannot be decoded. */
   constructor({ backend }: { readonly backend: Backend }) {
     this.#backend = backend;
     this.#users = new NamedRecords(backend, { bucket: buckets.authUsers, codec: authpb.User });
@@ -66,7 +66,7 @@ export class AuthStore {
     return this.#isEnabled;
   }
 
-  /** Counts the changes of users and roles. */
+  /** The auth revision, which every change of a user or role increments. */
   get revision(): number {
     return this.#revision;
   }
@@ -79,12 +79,12 @@ export class AuthStore {
     return this.#roles.get(name);
   }
 
-  /** Names of all users, in the order of their bytes. */
+  /** Returns the names of all users, sorted bytewise. */
   userNames(): string[] {
     return this.#users.names();
   }
 
-  /** Names of all roles, in the order of their bytes. */
+  /** Returns the names of all roles, sorted bytewise. */
   roleNames(): string[] {
     return this.#roles.names();
   }
@@ -144,7 +144,7 @@ export class AuthStore {
     return this.#changed();
   }
 
-  /** Replaces the placeholder `place` with a password's hash, unless the password has changed since. It does not count as a change. */
+  /** Replaces the placeholder `place` with a password's hash, unless the password has changed since. The auth revision stays the same. */
   settlePassword(name: string, place: Uint8Array, password: Uint8Array): void {
     const user = this.#users.get(name);
     if (user?.password === place) this.#users.put({ ...user, password });

@@ -16,7 +16,7 @@ import type { Access } from "./user-permissions.ts";
 /** The user on whose behalf a request is made, and the auth revision at which they were authenticated. */
 export interface Requester {
   readonly username: string;
-  /** 0 means that the request is unauthenticated. */
+  /** The auth revision at which the user was authenticated, or 0 for an unauthenticated request. */
   readonly authRevision: number;
 }
 
@@ -29,7 +29,7 @@ export interface NamedKeys {
   readonly rangeEnd: Uint8Array;
 }
 
-/** The keys attached to a lease, as `keyString`s, and bounds that enclose them; undefined if there are none. */
+/** Looks up the keys attached to a lease. `held` returns them as `keyString`s with bounds that enclose them, or undefined if none. */
 export interface LeasedKeys {
   held(id: bigint): { readonly keys: Iterable<string>; readonly first: string; readonly last: string } | undefined;
 }
@@ -75,7 +75,7 @@ export class Authorizer {
     return refusal ?? (request.prevKv ? this.#access("read", by, request) : undefined);
   }
 
-  /** A transaction needs the permissions of all its compares and of both branches. An empty one needs none. */
+  /** Checks permission for all compares of a transaction and for the operations of both branches. An empty one is always allowed. */
   refusalOfTxn(by: Requester, { compare, success, failure }: TxnRequest): AuthRefusal {
     if (!this.#store.isEnabled) return undefined;
     for (const one of compare) {
@@ -89,7 +89,7 @@ export class Authorizer {
     return undefined;
   }
 
-  /** Revoking or renewing a lease, or attaching a key to it, requires write permission on every attached key. */
+  /** Checks permission to revoke or renew a lease, or to attach a key to it. That requires write permission on every attached key. */
   refusalOfLeaseUse(by: Requester, id: bigint): AuthRefusal {
     return this.#leased("write", by, id);
   }

@@ -21,7 +21,7 @@ export class ClearPasswords {
 
   constructor(parts: ClearPasswordsParts) {
     this.#parts = parts;
-    // Returning false would make the commit poll for as long as the hash takes.
+    // Delay backend commits until all hashes are stored. Return a promise, because returning false would make the commit poll.
     parts.backend.beforeCommit(() => this.settled()?.then(() => {}) ?? true);
   }
 

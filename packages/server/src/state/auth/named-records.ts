@@ -13,7 +13,7 @@ import { type Backend, type Bucket, backendKeyBytesMax } from "../../ports/index
 /** The maximum length of a name, which is the maximum key length in Go etcd's store. */
 export const nameBytesMax = 32_768;
 
-/** Names may begin with a byte order mark, which is part of them. */
+/** A UTF-8 decoder that keeps a leading byte order mark, because the mark is part of the name. */
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const nameOf = ({ name }: { readonly name: Uint8Array }): string => decoder.decode(name);
 
@@ -52,18 +52,19 @@ export class NamedRecords<T extends { readonly name: Uint8Array }> {
     return this.#stored.get(name)?.record;
   }
 
-  /** Names in the order of their bytes. */
+  /** Returns the names of all records, sorted bytewise. */
   names(): string[] {
     return this.all().map(nameOf);
   }
 
-  /** Records in the order of their names. */
+  /** Returns all records, sorted bytewise by name. */
   all(): T[] {
     return [...this.#stored.values()].map(({ record }) => record).sort((a, b) => compareBytes(a.name, b.name));
   }
 
   /**
-   * Adds or replaces the record of its name. It keeps `record` itself, because a pending password is recognized by the identity of its
+   * Adds a record, or replaces the one with the same name. `record` is not copied,
+   * because a pending password is recognized by the identity of its
    * placeholder. The caller must therefore copy any field that is a view of a log entry.
    */
   put(record: T): void {

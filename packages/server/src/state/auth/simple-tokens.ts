@@ -15,7 +15,7 @@ export interface SimpleTokensOptions {
 /** The prefix of the digest that is stored in place of a token's random part. A client's token never starts with it. */
 export const digestPrefix = "sha256:";
 
-/** Replaces the random part of tokens in a log that others can read. */
+/** Computes the digests that replace the random part of tokens in log entries, so that a reader of the log cannot use the tokens. */
 export interface TokenDigests {
   /** Returns whether new logins are recorded as digests. */
   isInUse(): boolean;
@@ -27,7 +27,7 @@ const countMaxDefault = 1_000_000;
 /** Maximum number of expired tokens dropped per new token: enough to keep up, and too few to cause a pause. */
 const dropsMax = 100;
 
-/** All tokens issued to a user since their tokens were last invalidated. */
+/** The owner record that all of a user's current tokens share. Setting `isGone` invalidates all of them at once. */
 interface Holder {
   readonly username: string;
   isGone: boolean;
@@ -64,7 +64,7 @@ export class SimpleTokens {
     return this.#tokens.has(token);
   }
 
-  /** Gives a user a token. */
+  /** Records a token for a user, after dropping some expired tokens. */
   assign(token: string, username: string): void {
     const nowMs = this.#clock.nowMs();
     this.#dropExpired(nowMs);
@@ -107,7 +107,10 @@ export class SimpleTokens {
     this.#holders.clear();
   }
 
-  /** Drops expired tokens, oldest first, up to the first recently placed one. An old token that is still in use moves to the end. */
+  /**
+   * Drops expired tokens from the front of the eviction order, and stops at the first token that was queued less than a TTL ago. A
+   * token that is still in use moves to the end instead. A full table also evicts tokens that have not expired.
+   */
   #dropExpired(nowMs: number): void {
     let drops = 0;
     for (const [token, found] of this.#tokens) {

@@ -12,7 +12,7 @@ export type Access = "read" | "write";
 
 /** The merged read and write permissions of all of one user's roles. */
 export class UserPermissions {
-  /** Whether everything is allowed to this user. */
+  /** Whether the user has the role `root`, which allows everything. */
   readonly isRoot: boolean;
   readonly #allowed: Readonly<Record<Access, IntervalSet>> = { read: new IntervalSet(), write: new IntervalSet() };
 

@@ -2,7 +2,7 @@
  * The leader's queues of leases that have expired or need a checkpoint. They are volatile, and start empty with every
  * new leader.
  *
- * A renewal touches no queue: a lease is examined at its old due time, and moved then. So a renewal costs a few
+ * A renewal does not reorder a queue: the lease is rescheduled when its old due time comes. So a renewal costs a few
  * assignments for any number of leases, and each lease is moved at most once per TTL. Work per call is bounded.
  */
 import { PlacedHeap } from "../../lib/placed-heap.ts";
@@ -15,7 +15,7 @@ export interface DueCheckpoint {
   readonly remainingTtl: number;
 }
 
-/** An expired lease whose revocation has not been applied is reported again after this long. */
+/** The delay after which an expired lease is reported again, if its revocation has still not been applied. */
 const offerAgainMs = 3000;
 /** Maximum number of leases examined in one call. It limits the call's duration, not how many are eventually revoked. */
 const visitsMax = 20_000;
@@ -55,7 +55,7 @@ export class ExpiryQueue {
     if (lease.remainingTtl > 0) this.#withdrawals.add(lease.id);
   }
 
-  /** Returns the IDs of expired leases, earliest first. Each is returned again only after a pause. */
+  /** Returns the IDs of expired leases, earliest first. A lease that is not revoked is returned again after `offerAgainMs`. */
   expired(nowMs: number, limit: number): bigint[] {
     const ids: bigint[] = [];
     for (let visits = 0; ids.length < limit && visits < visitsMax; visits++) {
@@ -75,8 +75,8 @@ export class ExpiryQueue {
   }
 
   /**
-   * Returns checkpoints to be written: first withdrawals, then leases whose remaining TTL has dropped since the last
-   * check.
+   * Returns the checkpoints to write to the log: first those that clear the checkpoint of a renewed lease, then those of
+   * leases whose remaining TTL has dropped since their last checkpoint.
    */
   dueCheckpoints(nowMs: number, limit: number): DueCheckpoint[] {
     const due: DueCheckpoint[] = [];

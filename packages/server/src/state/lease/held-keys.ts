@@ -3,7 +3,7 @@
  * Replicated: every member holds the same pairs after the same log entry. Keys are `keyString`s.
  */
 
-/** The keys of one lease. All lie between `first` and `last`, which may have been detached since. */
+/** The keys of one lease. `first` and `last` are a lower and an upper bound for them, and may themselves no longer be attached. */
 export interface KeysOfLease {
   readonly keys: ReadonlySet<string>;
   readonly first: string;
@@ -25,7 +25,7 @@ export class HeldKeys {
     return this.#leaseOf;
   }
 
-  /** Attaches a key to a lease, taking it from the one it was attached to. */
+  /** Attaches a key to a lease, and detaches it from its previous lease. */
   attach(id: bigint, key: string): void {
     const before = this.#leaseOf.get(key);
     if (before === id) return;
@@ -58,7 +58,7 @@ export class HeldKeys {
     return [...(this.of(id)?.keys ?? [])].sort();
   }
 
-  /** Forgets a lease and returns its keys, in no order. Each must then be detached. */
+  /** Removes a lease and returns its keys, unsorted. The caller must then `detach` each key. */
   release(id: bigint): string[] {
     const keys = [...(this.of(id)?.keys ?? [])];
     this.#keysOf.delete(id);

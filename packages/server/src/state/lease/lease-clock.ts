@@ -19,7 +19,7 @@ export class LeaseClock {
   #readMs: number;
   #tickedMs = never;
   #waitCount = 0;
-  /** The time since which operations have been waiting and none has ended. */
+  /** The time since which operations passed to `during` have been pending without any of them finishing. Infinite if none is pending. */
   #waitingSinceMs = never;
 
   constructor(clock: Pick<Clock, "nowMs" | "leaptMs">) {
@@ -37,7 +37,7 @@ export class LeaseClock {
     return realMs + leaptMs - this.#excludedMs;
   }
 
-  /** Records that the process is running. After the first call, a missing call counts as a pause. */
+  /** Records that the process is running. After the first call, a gap of more than `graceMs` between calls counts as a pause. */
   tick(): void {
     this.nowMs();
     this.#tickedMs = this.#readMs;

@@ -4,7 +4,7 @@
  */
 import type { Random } from "../../ports/index.ts";
 
-/** Generated IDs are above this, so that they cannot collide with the small ones that users choose. */
+/** Exclusive lower bound of generated lease IDs, so that they cannot collide with the small ones that users choose. */
 const chosenAbove = 2n ** 32n;
 const positiveMask = 2n ** 63n - 1n;
 

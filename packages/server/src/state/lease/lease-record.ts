@@ -1,5 +1,5 @@
 /**
- * A lease as it is kept in the store, in etcd's own form: key, the id in 8 bytes, big endian; value, a leasepb.Lease.
+ * The stored form of a lease, which is the same as etcd's. The key is the ID as 8 big-endian bytes, and the value is a leasepb.Lease.
  * Source: etcd's lease/leasepb/lease.proto and the bucket `lease`.
  */
 import { leasepb } from "@etcd-ts/proto";

@@ -1,6 +1,6 @@
 /**
- * One lease in memory. Replicated: id, ttl, remainingTtl. Volatile, meaningful on the leader only: expiryMs, offered,
- * and the places in the two queues.
+ * One lease in memory. The fields `id`, `ttl` and `remainingTtl` are replicated. The fields `expiryMs` and `offered`,
+ * and the positions in the expiry and checkpoint queues, are volatile and meaningful only on the leader.
  */
 import type { HeapItem } from "../../lib/placed-heap.ts";
 
@@ -21,7 +21,7 @@ export interface Lease extends DueItem {
   expiryMs: number;
   /** Whether the lease was reported as expired, for revocation. It must not be renewed after that. */
   offered: boolean;
-  /** Its item in the checkpoint queue, if its TTL is long enough to need checkpoints. */
+  /** The lease's item in the leader's checkpoint queue, if its TTL is long enough to need checkpoints. */
   checkpoint: CheckpointItem | undefined;
 }
 

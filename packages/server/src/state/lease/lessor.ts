@@ -1,11 +1,11 @@
 /**
  * The leases of one member.
  *
- * Replicated, applied from log entries, free of time: grant, revoke, attach, detach, checkpoint. What they change is
- * staged in the store together with everything else the entry changes. Volatile, on the leader only: when each lease
- * runs out. Expiry only reports leases; their revocation goes through the log.
+ * Grant, revoke, attach, detach and checkpoint are applied from log entries and do not depend on time. Their changes are
+ * staged in the store together with everything else the entry changes. Expiry times are volatile, and only the leader
+ * tracks them. It only reports expired leases; their revocation goes through the log.
  *
- * Invariants: a TTL is a lower bound, under renewal, restart and change of leader; an expired lease is never renewed
+ * Invariants: a lease lives at least as long as its TTL, even across restarts and leader changes; an expired lease is never renewed
  * (etcd-io/etcd#14758, #20615), so no client holds a renewal for a lease whose revocation is in progress.
  */
 import { assert } from "../../lib/assert.ts";
@@ -40,7 +40,7 @@ export type KeepAliveOutcome =
   | { readonly outcome: "renewed"; readonly ttl: number; readonly withdrawCheckpoint: boolean }
   | { readonly outcome: "leaseNotFound" | "notLeader" };
 
-/** The times of a lease in seconds, and its keys. */
+/** The remaining and the granted TTL of a lease in seconds, and its keys. */
 export interface LeaseTimeToLive {
   /** The remaining TTL, rounded down. */
   readonly ttl: number;
@@ -82,7 +82,7 @@ export class Lessor {
   readonly #options: LessorOptions;
   readonly #metrics: LeaseMetrics;
   readonly #leases = new Map<bigint, Lease>();
-  /** The leases that hold a checkpoint. */
+  /** The IDs of the leases whose remaining TTL is recorded in a checkpoint. */
   readonly #checkpointed = new Set<bigint>();
   #held = new HeldKeys();
   /** The expiry and checkpoint queues. Empty unless this member is the leader. */
@@ -166,7 +166,7 @@ export class Lessor {
     return keys?.map(keyBytes);
   }
 
-  /** Like `revoke`, but leaves the work for each key to the caller: they are unsorted `keyString`s, and attached until they are deleted. */
+  /** Like `revoke`, but returns the keys as unsorted `keyString`s and leaves them attached. Deleting each key detaches it. */
   end(id: bigint): string[] | undefined {
     const lease = this.#leases.get(id);
     if (lease === undefined) return undefined;
@@ -180,14 +180,14 @@ export class Lessor {
     return this.#held.release(id);
   }
 
-  /** Attaches a key to a lease, taking it from another; returns false when there is no such lease. */
+  /** Attaches a key to a lease, and detaches it from its previous lease. Returns false if lease `id` does not exist. */
   attach(id: bigint, key: Uint8Array): boolean {
     if (!this.#leases.has(id)) return false;
     this.#held.attach(id, keyString(key));
     return true;
   }
 
-  /** Takes a key from the lease it is attached to, if any: after its deletion, or a put without lease. */
+  /** Detaches a key from its lease, if it has one. Called when the key is deleted, or put without a lease. */
   detach(key: Uint8Array): void {
     this.#held.detach(keyString(key));
   }
@@ -197,7 +197,7 @@ export class Lessor {
     return this.#held.leaseOf(keyString(key));
   }
 
-  /** Returns every attached key with its lease, as `keyString`s and in no order. The leases must not change meanwhile. */
+  /** Returns every attached key with its lease, as `keyString`s and in no order. Do not change leases while iterating. */
   attached(): Iterable<readonly [key: string, id: bigint]> {
     return this.#held.pairs();
   }
@@ -263,7 +263,7 @@ export class Lessor {
     }
   }
 
-  /** Returns whether a lease exists and is too short for checkpoints, so that its renewal does not depend on unapplied ones. */
+  /** Returns whether a lease exists and has too short a TTL to be checkpointed, so that no unapplied checkpoint affects its renewal. */
   isShort(id: bigint): boolean {
     const lease = this.#leases.get(id);
     return lease !== undefined && lease.checkpoint === undefined && lease.remainingTtl === 0;
@@ -281,7 +281,7 @@ export class Lessor {
   }
 
   /**
-   * Returns the IDs of leases that the leader must revoke through the log. One that remains is returned again after a
+   * Returns the IDs of leases that the leader must revoke through the log. A lease that is not revoked is returned again after a
    * delay.
    */
   expired(nowMs: number, limit: number = revokesPerCall): bigint[] {
@@ -334,8 +334,9 @@ function declareLeaseMetrics(metrics: Metrics): LeaseMetrics {
 }
 
 /**
- * Postpones expiries so that at most `perSecond` leases expire in any second. After a leader change every lease starts again, so leases of one
- * TTL would expire together, and their revocations would crowd out other requests. A TTL is a lower bound. Linear in leases and seconds.
+ * Postpones expiries so that at most `perSecond` leases expire in any second. A leader change restarts every countdown, so leases
+ * with the same TTL would expire together, and their revocations would crowd out other requests. Postponing is safe, because a TTL
+ * is only a minimum lifetime.
  */
 function spreadExpiries(leases: Iterable<Lease>, perSecond: number): void {
   const bySecond = groupBySecond(leases);

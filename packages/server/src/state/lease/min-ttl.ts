@@ -1,6 +1,6 @@
 /**
- * The shortest time to live that is granted. A lease must outlive an election, or it could run out while no leader
- * can renew it: one and a half election timeouts, rounded up to seconds, as etcd has it.
+ * The limits of a lease's TTL. A lease must outlive an election, or it could expire while no leader
+ * can renew it. As in etcd, the minimum TTL is therefore 1.5 election timeouts, rounded up to whole seconds.
  */
 
 /** Longest time to live in seconds: beyond it, times in nanoseconds overflow in etcd. */

@@ -2,13 +2,13 @@
  * The generations of a cluster (ADR 0033). A cluster begins without one, and each forced recovery adds one to its lineage.
  *
  * The log entry is an update of member 0, which Go etcd and earlier releases reject without effect. The record is in bucket
- * `members_removed` under the generation's ID, so they take it for a removed member, and every restore discards it.
+ * `members_removed` under the generation's ID, so those releases treat it as a removed member, and every restore discards it.
  */
 import { type ConfChange, ConfChangeType } from "@etcd-ts/raft";
 import { formatId, parseId } from "./ids.ts";
 
 /**
- * The status of the writes that a recovery leaves behind. `none`: the survivor was part of every commit quorum.
+ * Whether a forced recovery may have lost committed writes. `none`: no, the surviving member was part of every commit quorum.
  * `accepted`: the operator has agreed to lose them. `unknown`: neither.
  */
 export type GenerationLoss = "none" | "unknown" | "accepted";
@@ -16,10 +16,10 @@ export type GenerationLoss = "none" | "unknown" | "accepted";
 /** The history that one forced recovery began. */
 export interface Generation {
   readonly id: bigint;
-  /** The index and term of the last entry that it took over: its branch point. */
+  /** The index and term of the last log entry that this generation inherited from the previous one. */
   readonly index: number;
   readonly term: number;
-  /** The last of those entries that the survivor knew to be committed. */
+  /** The index of the last inherited entry that the surviving member knew to be committed. */
   readonly commit: number;
   readonly loss: GenerationLoss;
   /** The ID of the member on whose data the recovery ran. */
@@ -31,9 +31,9 @@ export interface Generation {
 const pattern =
   /^([0-9a-f]{1,16})\.(\d{1,15})\.(\d{1,15})\.(\d{1,15})\.(none|unknown|accepted)\.([0-9a-f]{1,16})(\.moved)?$/;
 const contextPattern = /^\{"generation":"([^"]*)"\}$/;
-/** The lineage of a cluster that was never recovered. */
+/** The text that stands for the empty list of generations, in a cluster that never had a forced recovery. */
 const initial = "initial";
-/** Peers exchange only this many of the newest generations, so that the header stays small. */
+/** Maximum number of generations that a member reports to its peers. Only the newest are sent, so that the header stays small. */
 const exchangedMax = 32;
 
 /** Returns the text of a generation, as it is stored and sent. */
@@ -41,7 +41,7 @@ export function formatGeneration({ id, index, term, commit, loss, survivorId, ha
   return [formatId(id), index, term, commit, loss, formatId(survivorId), ...(hasMoved ? ["moved"] : [])].join(".");
 }
 
-/** Returns the generation in a text, or undefined if it is anything else. */
+/** Parses the output of `formatGeneration`. Returns undefined for any other text. */
 export function parseGeneration(text: string): Generation | undefined {
   const [, id, index, term, commit, loss, survivor, moved] = pattern.exec(text) ?? [];
   if (id === undefined || survivor === undefined) return undefined;
@@ -51,7 +51,7 @@ export function parseGeneration(text: string): Generation | undefined {
   return { id: parseId(id)!, ...branch, loss: loss as GenerationLoss, ...origin };
 }
 
-/** Returns the text by which a member reports its generations to peers. */
+/** Formats a member's lineage (its generations, oldest first) as the header value that it sends to peers. */
 export function formatLineage(generations: readonly Generation[]): string {
   return generations.slice(-exchangedMax).map(formatGeneration).join(",") || initial;
 }

@@ -6,7 +6,7 @@
 import { sha1Prefix64 } from "./sha1.ts";
 import { compareText } from "./urls.ts";
 
-/** The id of a member; `unixSeconds` only for members added to a running cluster. */
+/** Computes the ID of a member. Pass `unixSeconds` only for a member that is added to a running cluster. */
 export function computeMemberId(
   peerUrls: readonly string[],
   { token, unixSeconds }: { token: string; unixSeconds?: number | undefined },
@@ -16,7 +16,7 @@ export function computeMemberId(
   return sha1Prefix64(new TextEncoder().encode(text));
 }
 
-/** The id of a cluster bootstrapped by these members. */
+/** Computes the ID of a cluster from the IDs of its initial members. */
 export function computeClusterId(memberIds: readonly bigint[]): bigint {
   const sorted = [...memberIds].sort(compareIds);
   const bytes = new DataView(new ArrayBuffer(8 * sorted.length));
@@ -24,7 +24,7 @@ export function computeClusterId(memberIds: readonly bigint[]): bigint {
   return sha1Prefix64(new Uint8Array(bytes.buffer));
 }
 
-/** Ids are printed, logged and stored in hexadecimal without leading zeros. */
+/** Formats an ID in hexadecimal without leading zeros, the form in which IDs are printed, logged and stored. */
 export function formatId(id: bigint): string {
   return id.toString(16);
 }
@@ -34,7 +34,7 @@ export function parseId(text: string): bigint | undefined {
   return /^[0-9a-fA-F]{1,16}$/.test(text) ? BigInt(`0x${text}`) : undefined;
 }
 
-/** Order of ids as unsigned numbers. */
+/** Compares two IDs numerically, for sorting in ascending order. */
 export function compareIds(left: bigint, right: bigint): number {
   if (left === right) return 0;
   return left < right ? -1 : 1;

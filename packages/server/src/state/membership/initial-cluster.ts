@@ -7,7 +7,7 @@ import { computeClusterId, computeMemberId, formatId } from "./ids.ts";
 import type { ReadonlyMember } from "./member-json.ts";
 import { compareText, type MemberUrl, type Parsed, parseUrls } from "./urls.ts";
 
-/** Peer addresses by member name, sorted per member. */
+/** A map from each member's name to its sorted peer URLs. */
 export type InitialCluster = ReadonlyMap<string, readonly MemberUrl[]>;
 
 /** The IDs computed from an initial cluster, with the members sorted by ID. */
@@ -35,13 +35,13 @@ export function parseInitialCluster(text: string): Parsed<InitialCluster> {
   return { ok: true, value: cluster };
 }
 
-/** Parses the initial cluster of the member `name`. An error mentions the name if that cannot be part of one. */
+/** Parses the initial cluster of the member `name`. If that fails and `name` contains `,` or `=`, the error points that out. */
 export function parseOwnCluster(text: string, name: string): Parsed<InitialCluster> {
   const cluster = parseInitialCluster(text);
   return cluster.ok || !/[,=]/.test(name) ? cluster : { ok: false, error: `${cluster.error}${nameAdvice(name)}` };
 }
 
-/** Sorted `name=url` pairs, as etcd prints an initial cluster. */
+/** Formats an initial cluster as etcd does: as sorted, comma-separated `name=url` pairs. */
 export function formatInitialCluster(cluster: InitialCluster): string {
   const pairs = [...cluster].flatMap(([name, urls]) => urls.map((url) => `${name}=${url.text}`));
   return pairs.sort(compareText).join(",");

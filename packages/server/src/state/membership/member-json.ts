@@ -1,7 +1,7 @@
 /**
  * Members as JSON: the values of the bucket `members` and the context of a membership change in the log. The text is
  * byte for byte what Go writes (order of fields, fields left out when empty, `<`, `>` and `&` escaped), because Go
- * members read it and hashes cover it. Ids are numbers up to 2^64-1 there, more than `JSON.parse` can hold: they are
+ * members read it and hashes cover it. IDs are numbers up to 2^64-1, which `JSON.parse` would round, so they are
  * taken from the text itself.
  */
 import type { Member } from "@etcd-ts/proto";
@@ -19,11 +19,11 @@ export interface ConfigChangeContext {
   readonly member: ReadonlyMember;
   /** Whether the change promotes an existing learner to a voter. */
   readonly isPromote: boolean;
-  /** The member that bootstrapped a cluster as releases before 2.0 did; Go members ignore the field. */
+  /** Whether this member bootstrapped the cluster in the way of etcd releases before 2.0. Go members ignore the field. */
   readonly legacy: boolean;
 }
 
-/** The stored form of a member. */
+/** Encodes a member as the JSON that is stored in bucket `members`. */
 export function encodeMember(member: ReadonlyMember): Uint8Array {
   return new TextEncoder().encode(`{${memberFields(member)}}`);
 }
@@ -33,7 +33,7 @@ export function encodeConfigChangeContext({ member, isPromote }: Omit<ConfigChan
   return new TextEncoder().encode(`{${memberFields(member)},"isPromote":${isPromote}}`);
 }
 
-/** The context of the member that bootstraps a cluster; `legacy` as in `ConfigChangeContext`. */
+/** Encodes the context of the log entry that adds an initial member at bootstrap. See `ConfigChangeContext` for `legacy`. */
 export function encodeBootstrapMember(
   member: ReadonlyMember,
   { legacy }: Pick<ConfigChangeContext, "legacy">,
@@ -41,7 +41,7 @@ export function encodeBootstrapMember(
   return legacy ? new TextEncoder().encode(`{${memberFields(member)},"legacy":true}`) : encodeMember(member);
 }
 
-/** Reads a stored member; its key gives the id. */
+/** Decodes a stored member. `id` is the ID from the record's key. */
 export function decodeMember(bytes: Uint8Array, id: bigint): Parsed<ReadonlyMember> {
   const context = decodeConfigChangeContext(bytes, id);
   return context.ok ? { ok: true, value: context.value.member } : context;

@@ -19,7 +19,7 @@ import {
   witnessKey,
 } from "./witness-setting.ts";
 
-/** A change as the log carries it. */
+/** A membership change, as decoded from a log entry. */
 export type MembershipChange =
   | { readonly type: "add"; readonly member: ReadonlyMember }
   | { readonly type: "promote"; readonly id: bigint }
@@ -72,7 +72,7 @@ export class MembershipCorruptionError extends Error {
 
 /** The number of members read per page when loading. */
 const pageEntries = 1000;
-/** The value for the ID of a removed witness, among those of removed members. */
+/** The value that is stored in bucket `members_removed` under the ID of a removed witness. */
 const removedWitnessMark = "removed witness";
 const clusterVersionKey = encodeText("clusterVersion");
 const downgradeKey = encodeText("downgrade");
@@ -82,7 +82,7 @@ type MembershipBackend = Pick<Backend, "get" | "put" | "delete" | "slice">;
 export class Membership {
   readonly #backend: MembershipBackend;
   readonly #maxLearners: number;
-  /** Sorted by id. Never changed in place, so it can be handed out. */
+  /** All members, sorted by ID. The array is never modified in place, so it can be returned without a copy. */
   #members: readonly ReadonlyMember[] = [];
   readonly #removed = new Map<bigint, RemovalCause | undefined>();
   #clusterVersion: string | undefined;
@@ -91,7 +91,7 @@ export class Membership {
   #hadWitness = false;
   #generations: readonly Generation[] = [];
 
-  /** Loads what the backend holds; throws `MembershipCorruptionError` when it cannot be read. */
+  /** Loads the membership from the backend. Throws `MembershipCorruptionError` if a record cannot be decoded. */
   constructor({ backend, maxLearners }: { backend: MembershipBackend; maxLearners: number }) {
     this.#backend = backend;
     this.#maxLearners = maxLearners;
@@ -123,7 +123,7 @@ export class Membership {
     this.#downgrade = this.#readDowngrade();
   }
 
-  /** All members, sorted by id. The list and its members never change; a later call gives a new one. */
+  /** All members, sorted by id. The returned array and its members are immutable: a membership change creates a new array. */
   get members(): readonly ReadonlyMember[] {
     return this.#members;
   }
@@ -138,7 +138,7 @@ export class Membership {
     return this.#members.find((member) => member.id === id);
   }
 
-  /** Whether the id belonged to a member that was removed; it cannot come back. */
+  /** Returns whether the ID belongs to a removed member. Such an ID is never reused. */
   isRemoved(id: bigint): boolean {
     return this.#removed.has(id);
   }
@@ -148,7 +148,7 @@ export class Membership {
     return this.#removed.get(id);
   }
 
-  /** `major.minor.0`, or `undefined` while the cluster has not agreed on one. */
+  /** The cluster version as `major.minor.0`, or `undefined` while the cluster has not agreed on one. */
   get clusterVersion(): string | undefined {
     return this.#clusterVersion;
   }
@@ -226,7 +226,7 @@ export class Membership {
     this.#backend.put(buckets.membersRemoved, encodeText(formatId(id)), encodeRemovalCause(change.cause));
   }
 
-  /** Applies the change of the witness at a log index. A repeated or obsolete change does nothing. */
+  /** Applies the witness change in the log entry at `index`. A repeated or obsolete change does nothing. */
   applyWitness(change: WitnessChange, index: number): void {
     const current = this.#witness;
     const epoch = this.voters.length % 2 === 0 ? index : 0;

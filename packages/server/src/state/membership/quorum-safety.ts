@@ -1,6 +1,6 @@
 /**
- * `--strict-reconfig-check`: whether a change would leave the cluster with too few started members to go on. A member
- * counts as started when it has published its name. Checked by the leader before it proposes, not when the change is applied.
+ * The checks of `--strict-reconfig-check`, which reject a change that would leave too few started members for a quorum. A member
+ * counts as started when it has published its name. The leader checks before it proposes a change, not when it applies one.
  */
 import type { ReadonlyMember } from "./member-json.ts";
 
@@ -12,7 +12,7 @@ export function canAddVoter(members: readonly ReadonlyMember[]): boolean {
   return (started === 1 && count === 2) || started >= quorum(count);
 }
 
-/** Returns whether this voter may be removed. */
+/** Returns whether the remaining started voters would still form a quorum after voter `id` is removed. */
 export function canRemoveVoter(members: readonly ReadonlyMember[], id: bigint): boolean {
   const left = votersOf(members).filter((member) => member.id !== id);
   return startedOf(left) >= quorum(left.length);

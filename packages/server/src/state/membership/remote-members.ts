@@ -8,7 +8,7 @@ import { decodeMember, encodeMember, type ReadonlyMember } from "./member-json.t
 import type { ResolvedUrls } from "./resolved-urls.ts";
 import { compareText, type Parsed } from "./urls.ts";
 
-/** The list as JSON, as Go writes it. */
+/** Encodes a member list as the same JSON that Go etcd writes. */
 export function encodeMembers(members: readonly ReadonlyMember[]): string {
   const decoder = new TextDecoder();
   return `[${members.map((member) => decoder.decode(encodeMember(member))).join(",")}]`;
@@ -59,7 +59,7 @@ export function findSelf(members: readonly ReadonlyMember[], view: OwnView): Par
     const meaning = meaningOf(member.peerUrls, resolved);
     const match = byUrls.get(meaning);
 
-    // Match each member only once, so that two members with the same URL cannot both match it.
+    // Use each entry of `--initial-cluster` only once, so that two members with the same URLs cannot both match it.
     byUrls.delete(meaning);
 
     if (match === undefined) {

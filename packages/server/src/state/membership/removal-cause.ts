@@ -1,6 +1,6 @@
 /**
- * Records who removed a member. The same mark is the context of the log entry and the value in `members_removed`; Go etcd and earlier
- * releases read neither.
+ * Records who removed a member. A short text, the mark, is both the log entry's context and the value in `members_removed`. Go etcd and
+ * earlier releases read neither.
  */
 
 const marks = {
@@ -18,12 +18,12 @@ export type RemovalCause = keyof typeof marks;
 /** All the causes of a removal. */
 export const removalCauses = Object.keys(marks) as readonly RemovalCause[];
 
-/** Returns the mark of a cause, or etcd's plain one if the cause is unknown. */
+/** Encodes a removal cause as the text to store. An unknown cause is encoded as etcd's plain `removed`. */
 export function encodeRemovalCause(cause: RemovalCause | undefined): Uint8Array {
   return new TextEncoder().encode(cause === undefined ? "removed" : marks[cause]);
 }
 
-/** Returns the cause that a mark names, or undefined for any other bytes. */
+/** Decodes the output of `encodeRemovalCause`. Returns undefined if the bytes name no known cause. */
 export function decodeRemovalCause(mark: Uint8Array | undefined): RemovalCause | undefined {
   const text = new TextDecoder().decode(mark);
   return removalCauses.find((cause) => marks[cause] === text);

@@ -21,7 +21,7 @@ export interface ResolvingPorts {
 
 /** Peer addresses after their host names were resolved. */
 export interface ResolvedUrls {
-  /** Resolved URLs, keyed by the URL as written. An unresolvable one maps to itself. */
+  /** Resolved URLs, keyed by the URL as written. A URL that could not be resolved has no entry. */
   readonly byText: ReadonlyMap<string, string>;
   /** The error of the last lookup that failed permanently. */
   readonly failure: string | undefined;
@@ -85,7 +85,7 @@ function written({ scheme, port }: MemberUrl, address: string): string {
   return `${scheme}://${joinHostPort(host, port)}`;
 }
 
-/** `host:port`, with brackets around an IPv6 address. */
+/** Returns `host:port`, with brackets around an IPv6 address. */
 export function joinHostPort(host: string, port: string | number): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }

@@ -3,7 +3,7 @@
  * because IDs are computed by deterministic code, which may not import `node:crypto`. Source: FIPS 180-4, section 6.1.
  */
 
-/** The first eight bytes of the digest as an unsigned number, the form in which etcd uses it. */
+/** Returns the first eight bytes of the SHA-1 digest as an unsigned number, the form in which etcd uses it. */
 export function sha1Prefix64(message: Uint8Array): bigint {
   const state = new Int32Array([0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0]);
   const padded = pad(message);
@@ -39,7 +39,7 @@ function compress(state: Int32Array, { block, words }: { block: DataView; words:
   for (const [i, value] of [a, b, c, d, e].entries()) state[i] = (state[i]! + value) | 0;
 }
 
-/** The round's function of three words, its constant added. */
+/** Returns SHA-1's round function f(b, c, d) plus the round constant K, for the given round. */
 function mix(round: number, [b, c, d]: readonly [number, number, number]): number {
   if (round < 20) return ((b & c) | (~b & d)) + 0x5a827999;
   if (round < 40) return (b ^ c ^ d) + 0x6ed9eba1;

@@ -10,7 +10,7 @@ export interface MemberUrl {
   readonly scheme: UrlScheme;
   /** The address as written, with a lower-case scheme: what etcd prints, sorts and hashes. */
   readonly text: string;
-  /** `host:port` as written, including IPv6 brackets; for a Unix socket, the text in that position. */
+  /** `host:port` as written, including IPv6 brackets; for a Unix socket, the text between `//` and the path. */
   readonly address: string;
   /** The host without brackets; empty in `http://:2379`. */
   readonly host: string;
@@ -62,13 +62,13 @@ export function parseUrl(text: string): Parsed<MemberUrl> {
   return { ok: true, value: { scheme, text: written, address, host, port, path: unix ? address + path : "", query } };
 }
 
-/** Refuses listen addresses that name a host: only IP addresses and `localhost` can be bound to. */
+/** Returns an error message if a listen URL has a host name, because only IP addresses and `localhost` can be bound to. */
 export function checkBindUrls(urls: readonly MemberUrl[]): string | undefined {
   const bad = urls.find((url) => !isUnix(url) && url.host !== "localhost" && !isIp(url.host));
   return bad && `expected IP in URL for binding (${bad.text})`;
 }
 
-/** Rejects advertised URLs without a host, which no client could connect to. */
+/** Returns an error message if an advertised URL has no host, which no client could connect to. */
 export function checkHostUrls(urls: readonly MemberUrl[]): string | undefined {
   const bad = urls.find((url) => !isUnix(url) && url.host === "");
   return bad && `unexpected empty host (${bad.text})`;
@@ -97,7 +97,7 @@ export function compareText(left: string, right: string): number {
   return left < right ? -1 : 1;
 }
 
-/** Text in double quotes, as Go's `%q` prints it. */
+/** Returns the text in double quotes, as Go's `%q` prints it. */
 export function quote(text: string): string {
   return JSON.stringify(text);
 }

@@ -14,7 +14,7 @@ export interface WitnessSetting {
   readonly url: string;
 }
 
-/** A setting and the index of the entry since which it counts in quorums; 0 while it does not. */
+/** A witness setting as it is stored. `epoch` is the log index since which the witness counts in quorums, or 0 while it does not. */
 export interface StoredWitness extends WitnessSetting {
   readonly epoch: number;
 }
@@ -24,7 +24,7 @@ export type WitnessChange =
   | ({ readonly type: "set"; readonly onlyFirst: boolean } & WitnessSetting)
   | { readonly type: "resume" | "remove" };
 
-/** The key of the setting. Earlier releases print it when they refuse the store. */
+/** The backend key of the witness setting. It is worded as a message, because earlier releases print it when they refuse the store. */
 export const witnessKey = "witness: needs release 1.1.0 or later";
 
 /** Returns the membership change to propose, without its request ID. */
@@ -33,7 +33,7 @@ export function witnessConfChange(change: WitnessChange): Omit<ConfChange, "id">
   return { type: ConfChangeType.updateNode, nodeId: 0n, context: encodeJson({ witness }) };
 }
 
-/** Decodes the context of an update of member 0. Returns undefined if it is a client's request to update that member. */
+/** Decodes the context of an update of member 0. Returns undefined if it holds no witness change, as in a client's request. */
 export function decodeWitnessChange(context: Uint8Array): WitnessChange | undefined {
   const fields = decodeJson(context)["witness"] as Record<string, unknown> | undefined;
   if (fields === undefined) return undefined;

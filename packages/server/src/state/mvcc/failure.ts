@@ -1,12 +1,12 @@
-/** Failed outcomes, as values: applying and reading never throw for these. */
+/** Request failures as return values. The MVCC store returns these from reads and writes instead of throwing. */
 import type { EtcdErrorCode } from "@etcd-ts/proto";
 
-/** The outcome of a request that fails with an error of the table. */
+/** The outcome of a request that fails with an `EtcdErrorCode`. */
 export interface Failure {
   readonly error: EtcdErrorCode;
 }
 
-/** Creates a failure from a code in the error table. */
+/** Creates a failure from the code of an etcd error. */
 export function failure(error: EtcdErrorCode): Failure {
   return { error };
 }

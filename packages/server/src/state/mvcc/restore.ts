@@ -12,7 +12,7 @@ import { KeyIndex, tombstoneAt } from "./key-index/key-index.ts";
 import { RestoreBatch } from "./key-index/restore-batch.ts";
 import { decodeRevisionKey } from "./records/revision-key.ts";
 
-/** Records per slice in a running member: about 20 ms. */
+/** Limits on the records that `restoreIndexInSlices` reads before it yields to the event loop. One slice takes about 20 ms. */
 const slice = { limit: 8192, bytesMax: 8 * 1024 * 1024, omitsValues: true } as const;
 
 /** The index of a store's records. */
@@ -22,7 +22,7 @@ export interface RestoredIndex {
   readonly revision: number;
 }
 
-/** Builds the index of a backend at once. */
+/** Builds the key index from a backend's records in one synchronous scan. */
 export function restoreIndex(backend: Backend): RestoredIndex {
   const builder = new IndexBuilder();
   backend.scan(buckets.key, builder.add, { omitsValues: true });

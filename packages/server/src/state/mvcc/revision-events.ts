@@ -5,10 +5,10 @@ import type { HistorySource } from "./history.ts";
 import { decodeRevisionKey, encodeRevisionKey } from "./records/revision-key.ts";
 import { eventTypes, type PlacedEvent } from "./stored-event.ts";
 
-/** Slices start small and grow, so that a reader that stops early has not read much more than it used. */
+/** Limits on the records per backend read. Reads start small and grow, so that little is wasted if the iteration stops early. */
 const slices = { limitMin: 8, limitMax: 512, bytesMax: 256 * 1024 } as const;
 
-/** Returns the events of a revision from a position on, which are read a slice at a time while they are iterated. */
+/** Returns the events of a revision, starting at sub revision `fromSub`. They are read lazily from the backend during iteration. */
 export function eventsOfRevision(
   { backend, records }: HistorySource,
   modRevision: number,

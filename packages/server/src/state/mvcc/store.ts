@@ -36,7 +36,7 @@ import { eventsOfRevision } from "./revision-events.ts";
 import type { AppliedEvents, PlacedEvent, RevisionEvents } from "./stored-event.ts";
 import { type LeaseAttachments, type ResizeListener, WriteTxn } from "./write-txn.ts";
 
-/** Each running hash holds one of the backend's read transactions, of which LMDB has 126; without a free one every read fails. */
+/** Limits on concurrent hashes. Each running hash holds one of LMDB's 126 read transactions, and all reads fail if none is free. */
 const hashLimits = { runningMax: 4, waitingMax: 256, tooMany: () => etcdError("requestTooManyRequests") };
 
 /** Maximum revision after a bump. Revisions are exact up to 2^53 - 1, so 7 * 10^12 remain: 22 years at 10,000 writes a second. */
@@ -60,7 +60,7 @@ export interface StoreOptions {
   readonly compactionBatchMax?: number;
   /** Whether compactions are only recorded, until `runDeferredCompaction` or the next start. For stores that serve no requests. */
   readonly defersCompaction?: boolean;
-  /** Keys that a write transaction reads or deletes between two pauses. Default 2048. */
+  /** Maximum number of keys that a write transaction reads or deletes before it yields to the event loop. Default 2048. */
   readonly sliceKeys?: number | undefined;
   /** The index of the backend's records, if the caller has built it. Default: the records are scanned. */
   readonly restored?: RestoredIndex;
@@ -68,7 +68,7 @@ export interface StoreOptions {
 
 /** The key-values of a range, encoded as they are stored. */
 export interface RangeResult {
-  /** The store's revision, also when an older one was read: the header of the response carries it. */
+  /** The store's current revision, for the response header, even if the range was read at an older revision. */
   readonly revision: number;
   readonly kvs: Uint8Array[];
   readonly more: boolean;
@@ -92,16 +92,16 @@ export class MvccStore {
   #compactor!: Compactor;
   #revision!: number;
   #isWriting = false;
-  /** Set between two slices of a write transaction. Settles when that ends. */
+  /** A promise that settles when the current write transaction ends. Set only while that transaction is paused between two slices. */
   #suspension: Promise<void> | undefined;
   /** The reads of `betweenWrites` that wait for the suspended write transaction to end. */
   readonly #waitingReads: (() => void)[] = [];
-  /** Keys that a write transaction handles between two pauses. */
+  /** Maximum number of keys that a write transaction reads or deletes before it yields to the event loop. */
   readonly sliceKeys: number;
   /** The index that `prepareReload` has built for the next `reload`. */
   #prepared: RestoredIndex | undefined;
   readonly #eventsOf = (revision: number) => this.eventsFrom(revision, 0);
-  /** Notified of every change of a key, but not of `reload`. Quotas set it while there are any. */
+  /** A listener that is called for every change of a key, but not for `reload`. It is set while any prefix quota exists. */
   onResize: ResizeListener | undefined = undefined;
 
   /** Loads the store from the backend, and resumes an interrupted compaction. */
@@ -176,7 +176,7 @@ export class MvccStore {
     return this.#suspension !== undefined;
   }
 
-  /** Reads state that writes change in place, such as a lease's keys. It runs now or, during a sliced write, between that write and the next. */
+  /** Runs `read` now or, if a write is suspended, right after it ends. For state that writes change in place, such as a lease's keys. */
   betweenWrites<Result>(read: () => Result): Promise<Result> {
     const suspension = this.#suspension;
     if (suspension === undefined) return Promise.resolve(read());
@@ -202,8 +202,8 @@ export class MvccStore {
   }
 
   /**
-   * Notes the last applied entry. To be called in the same turn of the event loop as the changes of the entry, so that both are in one
-   * commit.
+   * Stages the index and term of the last applied entry. Call it in the same event loop turn as the entry's changes, so that both are
+   * in one commit.
    */
   setApplied(index: number, term: number): void {
     this.#meta.setApplied(index, term);
@@ -219,7 +219,7 @@ export class MvccStore {
     return result;
   }
 
-  /** Reads a range as part of a transaction, which sees `current` as the present revision and counts the range itself. */
+  /** Reads a range for a transaction, with `current` as the current revision. The caller must count the range in the metrics. */
   rangeAt(current: number, request: RangeRequest): RangeResult | Failure {
     const plan = planRange(request, { current, compacted: this.compactRevision, isIndexAhead: this.isWriteSuspended });
     if (isFailure(plan)) return plan;
@@ -256,7 +256,7 @@ export class MvccStore {
     return cursor;
   }
 
-  /** Opens a range as part of a transaction, which counts the range itself. */
+  /** Like `openRange`, but does not update the metrics. For transactions, which count their own ranges. */
   openRangeUncounted(request: RangeRequest): RangeCursor | Failure {
     return this.#openCursor(request, () => {});
   }
@@ -318,7 +318,7 @@ export class MvccStore {
     return scanSizes(this.#index, slice, visit);
   }
 
-  /** Returns the interval's current key at position `n`; undefined if there are too few. The cost is independent of `n`. */
+  /** Returns the interval's live key at zero-based position `n`, or undefined if there is none. The cost is independent of `n`. */
   keyAt({ start, end }: KeyInterval, n: number): Uint8Array | undefined {
     const key = this.#index.keyOfRank(this.#index.rank(start) + n);
     return key !== undefined && (end === undefined || compareBytes(key, end) < 0) ? key : undefined;
@@ -347,8 +347,8 @@ export class MvccStore {
   }
 
   /**
-   * Like `write`, but yields when `change` does. Run it to its end: until then no other write may begin, and backend commits wait. If it
-   * throws after a pause, they fail.
+   * Like `write`, but yields when `change` does. Run it to its end: until then no other write may begin, and backend commits wait. If
+   * `change` throws after it has yielded, those commits fail.
    */
   *writeInSlices(leases: LeaseAttachments, change: (txn: WriteTxn) => Slices<void>): Slices<AppliedEvents | undefined> {
     const txn = this.#begin(leases);
@@ -399,7 +399,7 @@ export class MvccStore {
     return applied;
   }
 
-  /** Begins to count the operations of a transaction; the caller ends the tally. */
+  /** Returns a new counter for the operations of one transaction. The caller must call its `end` to update the metrics. */
   tally(): OperationTally {
     return new OperationTally(this.#metrics);
   }
@@ -435,8 +435,8 @@ export class MvccStore {
   }
 
   /**
-   * Returns etcd's HashKV at a revision, 0 for the current one. Of a compacted revision it is the one taken before the compaction, as
-   * long as that is kept. Hashes run a few at a time; rejects when too many wait, or when `isWanted` is false at its turn.
+   * Returns etcd's HashKV at a revision, 0 for the current one. For a compaction's revision, returns the hash taken before that
+   * compaction, if it is still kept. Rejects if too many hashes are queued, or if `isWanted` returns false when this one is to start.
    */
   hashKv(revision: number, isWanted?: () => boolean): Promise<HashKv | Failure> {
     return this.#inTurn(() => this.#hashKv(revision), isWanted);
@@ -471,7 +471,7 @@ export class MvccStore {
     return readHistory({ backend: this.#parts.backend, records: this.#records }, range);
   }
 
-  /** Returns the events of one revision from a position on, read while they are iterated. */
+  /** Returns the events of one revision, starting at sub revision `sub`. They are read lazily during iteration. */
   eventsFrom(revision: number, sub: number): Iterable<PlacedEvent> {
     return eventsOfRevision({ backend: this.#parts.backend, records: this.#records }, revision, sub);
   }
@@ -481,14 +481,14 @@ export class MvccStore {
     return this.#pins.pin(revision);
   }
 
-  /** Returns the key's record as it was before a change; `undefined` when there was none, or it is below `floor`. */
+  /** Returns the key's record at `modRevision - 1`; `undefined` if the key did not exist then, or that revision is below `floor`. */
   prevKv(key: Uint8Array, modRevision: number, floor = this.compactRevision): Uint8Array | undefined {
     if (modRevision - 1 < Math.max(1, floor)) return undefined;
     this.#metrics.ranges.inc();
     return this.get(key, modRevision - 1);
   }
 
-  /** Visits every live key that is attached to a lease: how leases find their keys after a restart. */
+  /** Visits every live key that is attached to a lease. Used to attach the keys to their leases again after a restart. */
   forEachLeased(visit: (record: Uint8Array) => void): void {
     this.#index.scanLeased((revision) => visit(this.#records.oneOfMany(revision)));
   }

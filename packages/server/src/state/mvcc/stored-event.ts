@@ -15,12 +15,12 @@ export type EventType = (typeof eventTypes)[keyof typeof eventTypes];
 export interface StoredEvent {
   readonly type: EventType;
   readonly key: Uint8Array;
-  /** Encoded mvccpb.KeyValue; of a deletion only key and mod revision. */
+  /** The encoded mvccpb.KeyValue. For a deletion, it holds only the key and the mod revision. */
   readonly kvRaw: Uint8Array;
   readonly modRevision: number;
   /** The revision of the put that created the key; 0 for a deletion. */
   readonly createRevision: number;
-  /** Number of puts since the key was made, 0 for a deletion. */
+  /** Number of puts since the key was created, 0 for a deletion. */
   readonly version: number;
 }
 
@@ -32,7 +32,7 @@ export interface PlacedEvent extends StoredEvent {
 /** All events of one revision, in the order of the operations. */
 export interface RevisionEvents {
   readonly revision: number;
-  /** Empty only if the revision is too large to read at once. */
+  /** The revision's events. Empty only if the revision is too large to read at once. */
   readonly events: readonly StoredEvent[];
 }
 
@@ -42,7 +42,7 @@ export interface KeySpan {
   readonly last: Uint8Array;
 }
 
-/** The events of a write transaction that has just ended. Those of a very large one are read from the store: iterate at once. */
+/** The events of a write transaction that has just ended. For a very large one they are read lazily, so iterate them immediately. */
 export interface AppliedEvents {
   readonly revision: number;
   readonly events: Iterable<StoredEvent>;

@@ -37,7 +37,7 @@ export interface WriteParts {
   /** The store's revision before the transaction. */
   readonly revision: number;
   readonly tally: OperationTally;
-  /** Keys that one slice of a deletion removes. */
+  /** Number of keys that a deletion removes before it yields to the event loop. */
   readonly sliceKeys: number;
   /** Reads the events of a revision back from its records. */
   eventsOf(revision: number): Iterable<StoredEvent>;
@@ -50,7 +50,7 @@ export class WriteTxn {
   readonly #events: StoredEvent[] = [];
   #changeCount = 0;
   #changesAtSlice = 0;
-  /** Covers the changed keys that are not in `#events`. */
+  /** The smallest and largest changed key whose event was left out of `#events` to save memory. */
   #span: { first: Uint8Array; last: Uint8Array } | undefined;
   #ended = false;
 
@@ -95,7 +95,7 @@ export class WriteTxn {
     return atOnce(this.deleteInSlices(interval));
   }
 
-  /** Like `deleteRange`, but yields whenever the transaction has made a slice of changes. */
+  /** Like `deleteRange`, but yields whenever the transaction has made at least `sliceKeys` changes since its last yield. */
   *deleteInSlices(interval: KeyInterval): Slices<number> {
     const { index, tally, sliceKeys } = this.#parts;
     tally.delete();

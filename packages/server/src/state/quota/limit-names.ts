@@ -4,10 +4,10 @@ import { etcdError } from "@etcd-ts/proto";
 /** The name of the limit for clients that no other limit matches. */
 export const defaultLimitName = "default";
 
-/** The beginnings of names that match only a user, a certificate's common name, or an address. */
+/** The name prefixes that restrict a rate limit to matching only a user, a certificate's common name, or an address. */
 export const namePrefixes = { user: "user:", commonName: "cn:", address: "addr:" } as const;
 
-/** Returns whether a limit of this very name matches users, common names and addresses alike. */
+/** Returns whether a limit's name is not `default` and has none of the `namePrefixes`, so that it matches any kind of client. */
 export function isBareName(name: string): boolean {
   return name !== defaultLimitName && !Object.values(namePrefixes).some((type) => name.startsWith(type));
 }
@@ -37,7 +37,7 @@ export function canonicalLimitName(name: string): string {
   return name;
 }
 
-/** Kinds of client that operators may expect and that no limit matches, and misspellings of the kinds in `namePrefixes`. */
+/** Matches name prefixes that an operator may try but that are unsupported, such as `role:`, and misspellings of `namePrefixes`. */
 const unknownKind = /^(roles?|groups?|users?|username|cn|cert|ou?|addr|address|ip|host|prefix|namespace|tenant)[:=]/i;
 
 /**

@@ -33,14 +33,14 @@ type MayRead = (prefix: Uint8Array) => boolean;
 
 /** Holds the quotas in memory; `QuotaStore` persists them. */
 export class PrefixQuotas {
-  /** Writes that this process has rejected. */
+  /** Number of writes that this process has rejected for exceeding a quota. */
   rejectedCount = 0;
   readonly #store: CountedStore;
   /** All quotas, in ascending order of their prefixes. */
   #quotas: Quota[] = [];
-  /** Built at the first lookup after a change. */
+  /** The lookup table of the quotas' prefixes. It is rebuilt at the first lookup after the quotas change. */
   #table: PrefixTable | undefined;
-  /** The last lookup: a put is looked up twice, for its check and for its change. */
+  /** The key and the result of the last lookup. They are cached because each put is looked up twice: to check it, and to count it. */
   #lastKey: Uint8Array | undefined;
   #lastFound: Quota | undefined;
 
@@ -104,7 +104,7 @@ export class PrefixQuotas {
       if (innermost === undefined) continue;
 
       const stored = this.#store.newest(key)?.bytes ?? 0;
-      // What a delete removes is subtracted below.
+      // A key that the same request deletes counts as new here, because the next loop subtracts the deleted keys.
       const before = deleted.contains(key) ? 0 : stored;
       const after = ignoreValue ? stored : key.length + value.length;
       for (let quota: Quota | undefined = innermost; quota !== undefined; quota = quota.parent) {

@@ -34,7 +34,7 @@ export class PrefixTable {
     return this.#parents[position]!;
   }
 
-  /** Searches the first `count` prefixes. The result is the last one that sorts at or before the key, or an ancestor of that. */
+  /** Returns the position of the longest prefix of `key` among the first `count` prefixes, or -1 if there is none. */
   #longestAmong(key: Uint8Array, count: number): number {
     const bytes = this.#bytes;
     const starts = this.#starts;

@@ -29,7 +29,7 @@ export interface QuotaRules {
   readonly rateLimits: readonly quotapb.RateLimit[];
 }
 
-/** Reads the rules of a store. */
+/** Reads all prefix quotas and rate limits from a backend. */
 export function readQuotaRules(backend: Backend): QuotaRules {
   const records = backend.slice(buckets.meta, { ...prefixRange(encoder.encode(quotaKeyPrefix)), limit: 2 * rulesMax });
   const below = (prefix: Uint8Array): BackendEntry[] => records.filter(({ key }) => hasPrefix(key, prefix));
@@ -52,8 +52,8 @@ export function checkQuotaChange({ setQuota, setRateLimit }: quotapb.QuotaChange
 }
 
 /**
- * Returns the kind of log entry that carries a change. A release that does not know `write_bytes` would store another record, or reject
- * a limit that has nothing else, so such a limit has a kind that such a release does not advertise.
+ * Returns the extension kind for a change's log entry. A rate limit with `write_bytes` has its own kind, so that it is never sent to
+ * a release without that field. That release would store a different record, or reject a limit that sets nothing else.
  */
 export function entryKindOf({ setRateLimit }: quotapb.QuotaChange): "quota" | "write-bytes" {
   return (setRateLimit?.writeBytes ?? 0) > 0 ? "write-bytes" : "quota";
@@ -92,7 +92,7 @@ export class QuotaStore {
     return this.prefixes.size === 0 && this.#rateLimits.size === 0;
   }
 
-  /** Increases whenever the rules may have changed. It is local to this process. */
+  /** A counter that increases whenever the quotas or rate limits may have changed. It is local to this process. */
   get changeCount(): number {
     return this.#changeCount;
   }

@@ -15,13 +15,13 @@ import type { MvccStore } from "../mvcc/index.ts";
 /** The prefix to scan, and how to group its keys. */
 export interface UsageQuery {
   readonly prefix: Uint8Array;
-  /** Levels of directories below the prefix; a directory's figures include its subdirectories. */
+  /** Number of directory levels below the prefix to report; a directory's figures include its subdirectories. */
   readonly depth: number;
   /** The byte that ends a directory name. Default: `/`. */
   readonly separator?: number | undefined;
   /** Maximum number of rows. Default: 1,000. */
   readonly limit?: number | undefined;
-  /** The scan rejects once this returns false. */
+  /** Returns whether the caller still wants the result. Once it returns false, the scan rejects with `canceled`. */
   readonly isWanted?: () => boolean;
 }
 
@@ -32,7 +32,7 @@ export interface UsageReport {
   readonly omitted: number;
 }
 
-/** A slice ends after this time, which is checked every `batchKeys` keys, or after `sliceBatchesMax` checks. */
+/** Maximum time for which a scan runs before it yields. It is checked every `batchKeys` keys, at most `sliceBatchesMax` times. */
 const sliceMs = 1;
 const batchKeys = 256;
 const sliceBatchesMax = 64;
@@ -77,20 +77,20 @@ interface OpenDirectory extends Omit<quotapb.PrefixUsage, "prefix"> {
 type Visit = Parameters<MvccStore["scanSizes"]>[1];
 
 /**
- * Takes keys in order. The keys of a directory are adjacent, so only the directories of the current key are open. It allocates only
- * for the rows that may be among the largest.
+ * Sums up keys and sizes by directory. Keys must be added in order, so that only the directories of the current key are open at a
+ * time. It allocates only for the rows that may be among the largest.
  */
 class DirectoryTotals {
   readonly #prefix: Uint8Array;
   readonly #separator: number;
   readonly #limit: number;
-  /** By level: the queried prefix, then the directories of the last key, up to `#level`. Each is added to its parent when it is closed. */
+  /** The running sums by level: the queried prefix, then the last key's directories up to `#level`. Closing one adds it to its parent. */
   readonly #open: OpenDirectory[];
   #level = 0;
-  /** Starts with the name of the deepest open directory. */
+  /** A reused buffer whose first bytes are the name of the deepest open directory. */
   #path = new Uint8Array(0);
   #largest: quotapb.PrefixUsage[] = [];
-  /** Once `#largest` has been cut to the limit: the size of its smallest row. */
+  /** The size that a directory must exceed to enter `#largest`: that of its smallest row once it was cut to the limit, and -1 before. */
   #cutoffBytes = -1;
   #count = 0;
 

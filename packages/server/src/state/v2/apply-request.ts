@@ -8,7 +8,7 @@ import { rulesOf } from "./rules.ts";
 import { type CountedOperation, count, type V2Stats } from "./stats.ts";
 import type { TreeChange, V2Tree } from "./tree.ts";
 
-/** The methods a request in the log has. */
+/** The values of the `method` field of a v2 request in the log. */
 export const v2Methods = {
   put: "PUT",
   post: "POST",
@@ -80,8 +80,8 @@ function operationOf(request: Request): WriteOperation | undefined {
     case v2Methods.post:
       return "createInOrder";
     case v2Methods.delete:
-      // Releases before 2.0 also reported a compare when there was nothing to compare, and only then is the dialect set. Go members remove the same
-      // node.
+      // Releases before 2.0 could report `compareAndDelete` without a condition, and a delete has a dialect only in that case.
+      // Go members treat it as a plain delete, which removes the same node.
       return compares || request.dialect !== undefined ? "compareAndDelete" : "delete";
     case v2Methods.compareAndSwap:
       return "compareAndSwap";

@@ -60,7 +60,7 @@ function readStoredNode(
   return { ...known, createdIndex, modifiedIndex, expiration: expiration <= zeroTimeNs ? 0n : expiration, value };
 }
 
-/** Returns the events of the ring, oldest first. */
+/** Returns the events in the ring buffer of a snapshot's `EventHistory`, oldest first. */
 function readHistory(hub: unknown): V2Event[] {
   const history = fieldsOf(fieldsOf(hub)?.["EventHistory"]);
   const queue = fieldsOf(history?.["Queue"]) ?? fail("no history");

@@ -7,7 +7,7 @@ import { assert } from "../../lib/assert.ts";
 import { type V2Event, type V2Failure, v2Actions } from "./event.ts";
 import { withoutLargeValues, withValuesOf } from "./history-values.ts";
 
-/** How many events are kept. */
+/** Maximum number of events in the v2 history. */
 export const historyEventsMax = 1000;
 
 /**
@@ -18,11 +18,11 @@ export const historyEventsMax = 1000;
  */
 export type WatchRules = "0.2" | "0.4" | "2.3" | "3.4";
 
-/** The paths that a watch is about, and the rules by which it finds them. */
+/** The paths that a watch covers, and the release whose rules decide which events match. */
 export interface WatchScope {
-  /** The path in its normal form. */
+  /** The watched path, normalized by `cleanPath`. */
   readonly path: string;
-  /** Everything below the path too. */
+  /** Whether the watch also covers everything below the path. */
   readonly recursive: boolean;
   readonly rules: WatchRules;
 }
@@ -41,12 +41,12 @@ export class EventHistory {
     this.#readStored = readStored;
   }
 
-  /** The oldest index kept; 0 while nothing is. */
+  /** The index of the oldest event in the history; 0 if the history is empty. */
   get firstIndex(): number {
     return this.#firstIndex;
   }
 
-  /** The newest index kept; 0 while nothing is. */
+  /** The index of the newest event in the history; 0 if the history is empty. */
   get lastIndex(): number {
     return this.#lastIndex;
   }
@@ -66,7 +66,7 @@ export class EventHistory {
     this.#events[index % historyEventsMax] = withoutLargeValues(this.#resident(index));
   }
 
-  /** Returns the event of an index that is kept, with its values. */
+  /** Returns the event at an index in the history. Values that are no longer in memory are read from the backend. */
   at(index: number): V2Event {
     const event = this.#resident(index);
     if (event.lacksValues !== true) return event;
@@ -88,7 +88,7 @@ export class EventHistory {
     for (let index = this.#firstIndex; index <= this.#lastIndex; index++) yield this.at(index);
   }
 
-  /** Returns the first event from `index` on that concerns the scope; undefined when it is still to come. */
+  /** Returns the first event from `index` on that matches the scope, undefined if there is none yet, or a failure if it was cleared. */
   find(index: number, scope: WatchScope): V2Event | V2Failure | undefined {
     if (index < this.#firstIndex && scope.rules !== "0.2") return cleared(this.#firstIndex, index);
     if (this.#lastIndex === 0) return undefined;

@@ -17,16 +17,16 @@ export interface NodeForm {
   readonly emptyValues: boolean;
 }
 
-/** Nodes with their full paths, as histories hold them. */
+/** The form in which the history stores nodes: with their full paths, including the namespace. */
 export const storedForm: NodeForm = { keyStart: 0, rootKey: "", emptyValues: true };
 
-/** Returns the event as JSON, with everything that belongs to it. */
+/** Returns an event as JSON: its action, its node and, if there is one, its previous node. */
 export function formatEvent(event: V2Event, form: NodeForm): string {
   const prevNode = event.prevNode === undefined ? "" : `,"prevNode":${formatNode(event.prevNode, form)}`;
   return `{"action":"${event.action}","node":${formatNode(event.node, form)}${prevNode}}`;
 }
 
-/** Returns the node as JSON with the nodes below it, as far as the view goes. */
+/** Returns a node as JSON, including all descendants that the view contains. */
 export function formatNode(view: NodeView, form: NodeForm): string {
   const key = view.key.length > form.keyStart ? view.key.slice(form.keyStart) : form.rootKey;
   const isPlain = view.isPlain === true;

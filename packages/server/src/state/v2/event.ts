@@ -27,7 +27,7 @@ export interface V2Event {
   readonly refresh: boolean;
   /** Whether an update kept the file's previous value, which happens only with 0.2 semantics. This field is not stored. */
   readonly keptValue?: boolean;
-  /** Set only inside `EventHistory`, where the event's values are left in the backend. */
+  /** True if the event's values were dropped from memory and must be read from the backend. Set only inside `EventHistory`. */
   readonly lacksValues?: true;
   /** The tree's index after the operation: a change's own index, or the latest one for a read. */
   readonly storeIndex: number;
@@ -35,10 +35,10 @@ export interface V2Event {
 
 /** Both sides of a comparison that failed. */
 export interface Mismatch {
-  /** Empty when the value was not compared. */
+  /** The value that the request expected; empty if the value was not compared. */
   readonly wantedValue: string;
   readonly value: string;
-  /** 0 when the index was not compared. */
+  /** The modified index that the request expected; 0 if the index was not compared. */
   readonly wantedIndex: number;
   /** The requested index as it was sent, if it is too large for an exact number. */
   readonly wantedIndexText?: string;

@@ -7,7 +7,7 @@ export const zeroTimeText = "0001-01-01T00:00:00Z";
 
 const nanosPerSecond = 1_000_000_000n;
 
-/** Writes Unix nanoseconds; years 1 to 9999. */
+/** Formats a time in Unix nanoseconds as RFC 3339 in UTC. The year must be from 1 to 9999. */
 export function formatTime(ns: bigint): string {
   let seconds = ns / nanosPerSecond;
   let rest = ns % nanosPerSecond;

@@ -5,7 +5,7 @@
 import type { V2Event } from "./event.ts";
 import type { NodeView } from "./node.ts";
 
-/** Most characters in the values of an event that stay in memory. The whole history then has at most 4 million. */
+/** Maximum total length of an event's values that stays in memory. The whole history then holds about 4 million characters at most. */
 const residentCharsMax = 4096;
 
 /** Returns the event itself if its values are small, and otherwise a copy that lacks them. */

@@ -5,13 +5,13 @@ import { formatNode, type NodeForm } from "./event-json.ts";
 import type { NodeView, TreeNode } from "./node.ts";
 import { compareKeys } from "./paths.ts";
 
-/** The size of a listing that takes well under a millisecond to write, in characters. */
+/** Maximum size in characters of a listing that is written in one step. That takes well under a millisecond. */
 const sliceChars = 64 * 1024;
-/** The characters of a node's JSON in addition to its key and value. */
+/** Estimated number of characters in a node's JSON in addition to its key and value. */
 const nodeChars = 60;
 const sortWork = { keysMax: 1024 };
 
-/** Returns whether a read of this node would return more than one slice. It scans at most one slice. */
+/** Returns whether a read of this node would return more than about `sliceChars` characters. It stops counting at that limit. */
 export function isLargeDirectory(node: TreeNode, recursive: boolean): boolean {
   if (node.children === undefined) return false;
   let chars = 0;

@@ -1,8 +1,8 @@
 /**
  * Records that the v2 tree holds besides the keys of clients: the members of the cluster and the cluster's version, below `/0`, and for
  * releases before 2.0 the machines and the configuration below the keys themselves. etcd's members write these when a
- * change of membership or an attribute is applied; they are part of snapshots, and every one moves the index by one.
- * The functions return the requests; the first three are applied with the change itself, they are not in the log.
+ * change of membership or an attribute is applied; they are part of snapshots, and each increments the v2 index.
+ * The functions return the requests. Those for adding, updating and removing a member are applied with the change, and are not logged.
  */
 
 import { Request } from "@etcd-ts/proto";

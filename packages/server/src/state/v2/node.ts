@@ -40,7 +40,7 @@ export interface NodeView {
   /** Undefined for directories, and in events that omit the value. */
   readonly value: string | undefined;
   readonly dir: boolean;
-  /** Unix nanoseconds; 0 for none. */
+  /** The expiry time in Unix nanoseconds; 0 for no expiry. */
   readonly expiration: bigint;
   /** The remaining TTL in seconds, rounded up; 0 if there is none or it has expired. */
   readonly ttl: number;
@@ -73,7 +73,7 @@ export function viewAlone(node: TreeNode, nowNs: bigint): NodeView {
   return viewUnder(node, { key: node.path, nowNs });
 }
 
-/** Returns the node without its children, under `key`: its path as the request spelled it. */
+/** Like `viewAlone`, but reports `key`, the path as the request spelled it, instead of the node's own path. */
 export function viewUnder(node: TreeNode, { key, nowNs }: { key: string; nowNs: bigint }): NodeView {
   return {
     key,

@@ -5,11 +5,11 @@
 
 /** The ways in which releases before 2.0 change the tree. */
 export interface TreeRules {
-  /** In-order keys have 20 digits, so that they sort as text. */
+  /** Whether in-order keys are padded with zeros to 20 digits, so that they sort correctly as text. */
   readonly paddedKeys: boolean;
-  /** An update or compare-and-swap without a TTL keeps the node's current TTL. */
+  /** Whether an update or compare-and-swap without a TTL keeps the node's current TTL. */
   readonly keepsTtl: boolean;
-  /** An update with an empty value keeps the node's value and modified index. */
+  /** Whether an update with an empty value keeps the node's value and modified index. */
   readonly keepsValue: boolean;
 }
 

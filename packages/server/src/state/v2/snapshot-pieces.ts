@@ -25,7 +25,7 @@ export interface SnapshotSource {
   readonly history: {
     readonly firstIndex: number;
     readonly lastIndex: number;
-    /** As JSON, in the form in which they are stored. */
+    /** The events as JSON texts, in the form in which they are stored. */
     readonly events: Iterable<string>;
   };
   readonly stats: V2Stats;
@@ -40,7 +40,7 @@ const pieceChars = 128 * 1024;
 /** Maximum number of nodes or events between two yields. They take well below a millisecond, unless they are large. */
 const partsMax = 100;
 
-/** Returns a node of the tree in memory, with its children in Go's order; the tree must not change while it is written. */
+/** Converts an in-memory node to a `SnapshotNode`, with its children sorted as in Go. The tree must not change while it is written. */
 export function liveNode({ path, value, children, ...fields }: TreeNode): SnapshotNode {
   const held = children === undefined ? undefined : sortedNodes(children);
   return { ...fields, nameJson: quote(nameOf(path)), valueJson: quote(value), children: held };
@@ -50,7 +50,7 @@ function* sortedNodes(children: ReadonlyMap<string, TreeNode>): Generator<Snapsh
   for (const [, child] of [...children].sort(([left], [right]) => compareKeys(left, right))) yield liveNode(child);
 }
 
-/** Yields the snapshot's bytes in order; empty pieces are mere pauses. */
+/** Yields the snapshot's bytes in order; an empty piece only lets the caller yield to the event loop. */
 export function* snapshotPieces(source: SnapshotSource): Generator<Uint8Array> {
   const encoder = new TextEncoder();
   let text = "";
@@ -105,7 +105,7 @@ function* treeParts(root: SnapshotNode): Generator<string> {
   }
 }
 
-/** Returns the JSON of a whole file, or of a directory up to its children. */
+/** Returns the complete JSON of a file node or, for a directory, the part of its JSON that precedes its children. */
 function nodeHead(node: SnapshotNode, pathJson: string): string {
   const { createdIndex, modifiedIndex, expiration, valueJson, children } = node;
   const expires = expiration === 0n ? zeroTimeText : formatTime(expiration);

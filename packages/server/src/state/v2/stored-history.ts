@@ -9,18 +9,18 @@ import type { NodeForm } from "./event-json.ts";
 import { breath, type SnapshotSource } from "./snapshot-pieces.ts";
 import { decodeEvent, eventKey, eventRecord, eventText, recordTags } from "./v2-records.ts";
 
-/** The part of a backend that is read: a view, so that it stays as it is between pieces. */
+/** The backend view from which a snapshot is read. A view does not change while the reader yields between pieces. */
 export type TreeView = Pick<BackendView, "get" | "slice">;
 
 /** The part of the history to read, and its form. */
 export interface HistoryOptions {
-  /** Size of the newest events that are read. The newest one is read whatever its size. */
+  /** Maximum total size in bytes of the events to read, counted from the newest. The newest one is always read. */
   readonly bytesMax: number;
-  /** Absent for the form in which events are stored. */
+  /** The JSON form to convert the events to. If absent, they are returned as they are stored. */
   readonly form?: NodeForm;
 }
 
-/** Records and bytes that are read between two pauses. */
+/** Number of records, and of bytes, after which `storedHistory` yields a pause. */
 const step = { records: 100, bytes: 256 * 1024 };
 
 /** Returns the newest events of a view, and yields pauses while it looks for them. Throws `V2CorruptError`. */

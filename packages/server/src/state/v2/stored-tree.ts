@@ -32,7 +32,7 @@ export type { TreeView };
  */
 export const snapshotHistoryBytesMax: number = 32 * 1024 * 1024;
 
-/** Records read at a time, fewer when they are large. */
+/** Limits on the number and the total size of the records in one backend read. */
 const slice = { limit: 200, bytesMax: 256 * 1024 };
 const initialNodes = 1024;
 const none = -1;
@@ -42,7 +42,7 @@ export interface TreeReader {
   readonly stats?: V2Stats;
   /** The release that will read the snapshot; if absent, any release that supports v2. */
   readonly release?: string | undefined;
-  /** Size of the newest events to write; absent: all. */
+  /** Maximum total size in bytes of the events to write, counted from the newest. If absent, the whole history is written. */
   readonly historyBytesMax?: number;
 }
 
@@ -64,7 +64,7 @@ export function* storedSnapshotPieces(view: TreeView, reader: TreeReader = {}): 
   });
 }
 
-/** The tree of releases before 2.0 had no namespaces. */
+/** The JSON form that strips the `/1` namespace from keys, because the tree of releases before 2.0 had no namespaces. */
 const keysForm: NodeForm = { ...storedForm, keyStart: namespaces.keys.length };
 
 /** Yields only the clients' keys, in the format of etcd 0.4; see `storedSnapshotPieces`. */
@@ -131,7 +131,7 @@ class StoredTree {
   #lastChild = new Int32Array(initialNodes);
   #nextSibling = new Int32Array(initialNodes);
   #count = 0;
-  /** The index of the tree if it has no event. */
+  /** The v2 index from the stored index record. It is the tree's index if the history is empty. */
   restoredIndex = 0;
 
   constructor(view: TreeView) {
@@ -140,7 +140,7 @@ class StoredTree {
 
   /** Records the ID and the parent of every node. Yields empty pieces, so that the caller can pause. */
   *load(): Generator<Uint8Array> {
-    // The records of events come before this key.
+    // Start at `indexKey` to skip the event records, which sort before it.
     let start: Uint8Array = indexKey;
     for (;;) {
       const range = { start, ...slice };

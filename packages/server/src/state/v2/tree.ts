@@ -15,7 +15,7 @@ import { detach, type NodeView, setValue, type TreeNode, viewAlone, viewUnder, v
 import { cleanPath, compareKeys, nameOf, namespaces, parentPath } from "./paths.ts";
 import type { TreeRules } from "./rules.ts";
 
-/** The arguments of a change; each operation reads those that concern it. */
+/** The arguments of a change; each operation uses only the fields that it needs. */
 export interface TreeWrite {
   readonly path: string;
   readonly dir: boolean;
@@ -25,11 +25,11 @@ export interface TreeWrite {
   /** Modified index that a file must have; not compared when 0. */
   readonly prevIndex: number;
   readonly recursive: boolean;
-  /** Unix nanoseconds; 0 for none. */
+  /** The expiry time to set, in Unix nanoseconds; 0 for no expiry. */
   readonly expiration: bigint;
-  /** Renews the TTL, keeps the value, and notifies no watcher. */
+  /** Whether this is a TTL refresh, which keeps the value and notifies no watcher. */
   readonly refresh: boolean;
-  /** The moment of the request, for the remaining times in its event. */
+  /** The time of the request in Unix nanoseconds, from which the remaining TTLs in its event are computed. */
   readonly nowNs: bigint;
   readonly rules: TreeRules;
 }
@@ -77,7 +77,7 @@ interface Making {
 
 const nothing: readonly TreeNode[] = [];
 const readOnlyPaths: ReadonlySet<string> = new Set(["/", namespaces.members, namespaces.keys]);
-/** Expirations before the year 2000 mean no expiration, because old logs may encode an empty time in that way. */
+/** The start of the year 2000 in Unix nanoseconds. An earlier expiration means none, because old logs use it for an unset time. */
 const expirationMin = 946_684_800_000_000_000n;
 const rootId = 1;
 
@@ -296,7 +296,7 @@ export class V2Tree {
       this.#scheduleExpiry(node);
     }
     this.#observer.changed(node);
-    // A directory's own index stays, but the event has the index of the change.
+    // Updating a directory leaves its `modifiedIndex` unchanged, but the event must carry the index of this change.
     const view = { ...viewAlone(node, nowNs), modifiedIndex: this.#index };
     const event = this.#event(action, { node: view, prevNode, write });
     return { event: keepsValue ? { ...event, keptValue: true } : event, removed: nothing };
@@ -325,7 +325,7 @@ export class V2Tree {
     return removed.reverse();
   }
 
-  /** Keeps `#expiring` in line with a node whose expiration was set. */
+  /** Adds, moves or removes a node in the `#expiring` heap, after its expiration has changed. */
   #scheduleExpiry(node: TreeNode): void {
     if (node.expiration === 0n) this.#expiring.remove(node);
     else this.#expiring.update(node);
@@ -370,7 +370,7 @@ export function isV2Failure(found: TreeNode | V2Failure): found is V2Failure {
   return "code" in found;
 }
 
-/** Equal times are ordered by path, so that members expire the same tree in the same order, however they obtained it. */
+/** Returns whether `left` expires before `right`. Ties are broken by path, so that all members expire nodes in the same order. */
 function expiresBefore(left: TreeNode, right: TreeNode): boolean {
   if (left.expiration !== right.expiration) return left.expiration < right.expiration;
   return compareKeys(left.path, right.path) < 0;

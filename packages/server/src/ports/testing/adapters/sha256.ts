@@ -1,4 +1,4 @@
-/** The `Digest` port for tests below the adapters. */
+/** An implementation of the `Digest` port, for tests of layers that may not import the production adapters. */
 import { createHash } from "node:crypto";
 import type { Digest } from "../../index.ts";
 

@@ -15,7 +15,7 @@ export type Node = Branch | Leaf;
 /** An inner node of the B+ tree. Not for use outside this folder. */
 export class Branch {
   readonly children: Node[];
-  /** `bounds[i]` is not above any key of child i and above every key of child i-1; `bounds[0]` is never looked at. */
+  /** The separator keys: `bounds[i]` is at most the first key of child i, and above all keys of child i-1. `bounds[0]` is unused. */
   readonly bounds: Uint8Array[];
   /** Number of live keys below each child. */
   readonly live: number[];
@@ -52,7 +52,7 @@ export class Branch {
     return index;
   }
 
-  /** Returns the last bound that is not above a key with the common prefix; 0 if all are. */
+  /** Returns the index of the last bound that is at most `key`, or 0 if there is none. `key` must start with the bounds' common prefix. */
   #lastNotAbove(key: Uint8Array): number {
     const heads = this.#heads;
     const head = headOf(key, this.#prefix, key.length);

@@ -4,7 +4,8 @@
  * power of two of them: a queue that grows at its end and is truncated at its start by compaction. It moves to another size when it is
  * full or mostly empty, so each change costs O(1) amortized.
  *
- * A pair's second number holds the mark in its low 31 bits, and the version's size in the next 22: in bytes below 2 MiB, else in KiB.
+ * A mark is `sub * 2`, plus 1 for a tombstone. A pair's second number holds the mark in its low 31 bits, and the version's size in the
+ * next 22 bits. The size is in bytes if it is below 2 MiB, and otherwise in KiB.
  *
  * A handle names a block: `class + 32 * index`, the class being the power of two. 0 is the empty history.
  */
@@ -17,7 +18,7 @@ const indexMax = 2 ** (32 - classBits) - 1;
 const markScale = 2 ** 31;
 const exactBytesMax = 2 ** 21;
 
-/** Returns the number that `append` takes for a mark and the size of its version. */
+/** Packs a mark and the size of its version into one number, to be passed to `append`. */
 export function withSize(mark: number, bytes: number): number {
   const size = bytes < exactBytesMax ? bytes : exactBytesMax + Math.min(Math.ceil(bytes / 1024), exactBytesMax - 1);
   return mark + size * markScale;
@@ -28,14 +29,15 @@ function sizeIn(sizedMark: number): number {
   return size < exactBytesMax ? size : (size - exactBytesMax) * 1024;
 }
 
-/** A block begins with three numbers: the position of its first pair in use, how many are, and the total size of its versions. */
+/** Offsets in a block's header, which holds the position of the first used pair, the number of used pairs, and their versions' size. */
 const startField = 0;
 const countField = 1;
 const bytesField = 2;
 const headerLength = 3;
 
 /**
- * Blocks of one size. Index 0 is never handed out, so that no handle is 0. All is kept in chunks: an array with an entry per
+ * Allocates blocks of one size. Index 0 is never used, so that no handle is 0.
+ * Blocks are stored in chunks, because an array with one entry per
  * block would stall the member each time that it grows.
  */
 class SizeClass {
@@ -113,7 +115,7 @@ export class HistoryPool {
     return handle === 0 ? 0 : this.#class(handle).countOf(handle >>> classBits);
   }
 
-  /** The total size of the versions. */
+  /** Returns the total size in bytes of the versions in a history. */
   bytes(handle: number): number {
     return handle === 0 ? 0 : this.#class(handle).get(handle >>> classBits, bytesField);
   }
@@ -130,7 +132,7 @@ export class HistoryPool {
     return blocks.chunkOf(index)[blocks.firstOf(index) + position * 2 + 1]! & (markScale - 1);
   }
 
-  /** The position of the newest revision whose main part is at most `main`, or -1. */
+  /** Returns the position of the newest revision whose main part is at most `main`, or -1. */
   find(handle: number, main: number): number {
     if (handle === 0) return -1;
     const blocks = this.#class(handle);
@@ -193,7 +195,7 @@ export class HistoryPool {
     return handle;
   }
 
-  /** Copies a block into the smallest one with room for so many pairs. */
+  /** Moves a history to the smallest block that has room for `room` pairs, and returns its new handle. */
   #move(handle: number, room: number): number {
     const source = this.#class(handle);
     const sourceIndex = handle >>> classBits;

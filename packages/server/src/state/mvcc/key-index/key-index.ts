@@ -16,7 +16,7 @@ import { type KeyState, Leaf, leafArenaBytesMax, leafKeysMax } from "./leaf.ts";
 import type { RestoreBatch } from "./restore-batch.ts";
 import { SharedPrefix } from "./shared-prefix.ts";
 
-/** The revision of one version, by which it is stored. */
+/** The main and sub revision of one version of a key, under which the backend stores its record. */
 export interface Revision {
   readonly main: number;
   readonly sub: number;
@@ -31,9 +31,9 @@ export interface PutOutcome {
   readonly version: number;
   /** Whether the previous version was attached to a lease. */
   readonly wasLeased: boolean;
-  /** Size of the version before; 0 if the key did not exist. */
+  /** Size in bytes of the previous version's key and value; 0 if the key did not exist. */
   readonly bytesBefore: number;
-  /** Revision of the version before, or of its tombstone; undefined if the index did not know the key. */
+  /** Revision of the key's previous change, which may be a tombstone; undefined if the index did not know the key. */
   readonly replaced: Revision | undefined;
 }
 
@@ -66,7 +66,7 @@ class Path {
     return undefined;
   }
 
-  /** Changes the number of live keys on all levels. */
+  /** Adds `change` to the count of live keys in every branch on the path. */
   addLive(change: number): void {
     for (let level = 0; level < this.length; level++) {
       const { live } = this.branches[level]!;
@@ -84,7 +84,7 @@ export class KeyIndex {
   readonly #histories = new HistoryPool();
   /** The path of the last descent through the tree. */
   readonly #path = new Path();
-  /** Number of all keys, those with a tombstone too. */
+  /** Number of keys in the index, including deleted keys that still have a tombstone. */
   #size = 0;
   #changeCount = 0;
   readonly #leafKeysMax: number;
@@ -115,7 +115,7 @@ export class KeyIndex {
     return position < 0 ? undefined : leaf.state(leaf.order[position]!);
   }
 
-  /** Returns where the version is stored that was visible at a revision; `undefined` if there was none. */
+  /** Returns the revision that wrote the version of `key` that was visible at `revision`; `undefined` if the key did not exist then. */
   get(key: Uint8Array, revision: number): Revision | undefined {
     const shared = new SharedPrefix();
     const leaf = this.#descend(key, shared);
@@ -126,7 +126,7 @@ export class KeyIndex {
     return mark < 0 || mark % 2 === 1 ? undefined : { main: this.#foundMain, sub: mark / 2 };
   }
 
-  /** Records a put; the caller stores the version it describes. Copies the key. */
+  /** Records a put in the index, with a copy of the key. Returns the metadata of the new version, whose record the caller must store. */
   put(key: Uint8Array, { main, sub, leased, bytes }: Revision & Pick<KeyState, "leased" | "bytes">): PutOutcome {
     const shared = new SharedPrefix();
     const leaf = this.#descend(key, shared);
@@ -145,7 +145,7 @@ export class KeyIndex {
     return { createRevision, version, wasLeased: before.leased, bytesBefore: before.dead ? 0 : before.bytes, replaced };
   }
 
-  /** Records the deletion of a live key, and describes its last version. */
+  /** Records the deletion of a live key. Returns the size of its last version, and whether that version had a lease. */
   bury(key: Uint8Array, { main, sub }: Revision): Pick<PutOutcome, "wasLeased" | "bytesBefore"> {
     const shared = new SharedPrefix();
     const leaf = this.#descend(key, shared);
@@ -157,7 +157,7 @@ export class KeyIndex {
     return { wasLeased: leased, bytesBefore: bytes };
   }
 
-  /** Records changes as they were stored before a restart, and empties the batch; batches come by revision. */
+  /** Adds a batch of stored changes to the index after a restart, and empties the batch. Batches must be passed in revision order. */
   restore(batch: RestoreBatch): void {
     let leaf: Leaf | undefined;
     let bound: Uint8Array | undefined;
@@ -277,7 +277,7 @@ export class KeyIndex {
     return keys;
   }
 
-  /** Returns the positions of an interval's keys in its first leaf, and the key to go on from if there may be more. For this folder. */
+  /** Returns an interval's first leaf, its range of positions there, and the key to resume from, if any. For use only in this folder. */
   runAt({ start, end }: KeyInterval): { leaf: Leaf; first: number; end: number; next: Uint8Array | undefined } {
     const leaf = this.#descend(start, new SharedPrefix());
     const next = this.#path.boundAfter();
@@ -292,7 +292,7 @@ export class KeyIndex {
     return this.#root;
   }
 
-  /** Returns the total size of a key's older changes. For this folder. */
+  /** Returns the total size of a key's older changes. For use only in this folder. */
   historyBytes(leaf: Leaf, slot: number): number {
     return this.#histories.bytes(leaf.history(slot));
   }
@@ -344,7 +344,7 @@ export class KeyIndex {
     return this.#histories.markAt(handle, position);
   }
 
-  /** Moves the newest change of the key found last into its history, and sets the new state. */
+  /** Moves the newest change of the key in `slot` into its history, and sets the new state. `#path` must lead to `leaf`. */
   #replace(leaf: Leaf, slot: number, state: KeyState): void {
     const main = leaf.modRevision(slot);
     const mark = leaf.sub(slot) * 2 + (leaf.isDead(slot) ? 1 : 0);
@@ -445,7 +445,7 @@ export class KeyIndex {
     return isTombstone && this.#histories.mainAt(handle, newest) < revision ? newest + 1 : newest;
   }
 
-  /** Takes the leaf found last out of the tree if it is empty, or merges it with a neighbour if nearly so. */
+  /** Removes a leaf from the tree if it is empty, or merges it with a neighbour if it is nearly empty. `#path` must lead to `leaf`. */
   #rebalance(leaf: Leaf): void {
     const path = this.#path;
     if (path.length === 0 || leaf.count > this.#leafKeysMax / 4) return;
@@ -487,7 +487,7 @@ export class KeyIndex {
   }
 }
 
-/** Returns the state of a key that is deleted by a change. */
+/** Returns the `KeyState` of a tombstone for `key` at the given main and sub revision. */
 export function tombstoneAt(main: number, sub: number, key: Uint8Array): KeyState {
   return { createRevision: 0, modRevision: main, sub, version: 0, dead: true, leased: false, bytes: key.length };
 }

@@ -6,7 +6,7 @@ import type { Leaf } from "./leaf.ts";
 import { SharedPrefix } from "./shared-prefix.ts";
 
 /**
- * Called for each key, with one object that is reused: a view for each key would cause garbage collections that hold up writes.
+ * Called for each key. The argument object is reused, because allocating one per key would cause garbage collections that delay writes.
  */
 export type VisitSizes = (key: Readonly<SizedKey>) => void;
 
@@ -15,9 +15,9 @@ export interface SizedKey {
   bytes: Uint8Array;
   start: number;
   end: number;
-  /** 0 for a deleted key. */
+  /** The size of the key and its current value; 0 for a deleted key. */
   liveBytes: number;
-  /** The size of its older versions and its tombstones. */
+  /** The total size of the key's older versions and tombstones. */
   historyBytes: number;
 }
 

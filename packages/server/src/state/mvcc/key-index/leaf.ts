@@ -19,16 +19,16 @@ import { headOf, SharedPrefix } from "./shared-prefix.ts";
  * of values that are written, and each collection marks the dozen objects of every leaf.
  */
 export const leafKeysMax = 1024;
-/** A leaf with more key bytes than this splits too, if it has two keys. */
+/** Limit on the total size of a leaf's keys, in bytes. A leaf above it splits on the next insertion, unless it has only one key. */
 export const leafArenaBytesMax = 256 * 1024;
 
 const firstArenaBytes = 1024;
 const noBytes = new Uint8Array(0);
 const subMax = 2 ** 30 - 1;
 
-/** The key's newest revision is a tombstone. */
+/** The flag bit that is set if the key's newest revision is a tombstone. */
 export const deadFlag = 1;
-/** The key's newest version is attached to a lease. */
+/** The flag bit that is set if the key's newest version is attached to a lease. */
 export const leasedFlag = 2;
 
 /** The newest revision of a key, as recorded in the index. */
@@ -46,7 +46,7 @@ export interface KeyState {
 /** A leaf node of the B+ tree. Not for use outside this folder. */
 export class Leaf {
   count = 0;
-  /** Keys whose newest revision is not a tombstone. */
+  /** Number of keys whose newest revision is not a tombstone. */
   live = 0;
   readonly order: Uint16Array;
   readonly numbers: Float64Array;
@@ -91,7 +91,7 @@ export class Leaf {
     return this.#searchAlike(key, low, head);
   }
 
-  /** Searches among the positions from `from` on that have the same head. */
+  /** Continues `search` among the keys whose head equals `head`, starting at position `from`, by comparing the full keys. */
   #searchAlike(key: Uint8Array, from: number, head: number): number {
     let low = from;
     let high = this.count;
@@ -105,7 +105,7 @@ export class Leaf {
     return ~low;
   }
 
-  /** Returns how many of the leaf's common prefix bytes the key shares, of which the first `known` are not compared again. */
+  /** Returns how many leading bytes of `key` match the leaf's common prefix. The first `known` bytes are assumed to match. */
   #sharedWith(key: Uint8Array, known: number): number {
     const { arena, prefix } = this;
     const start = this.words[this.order[0]! * 4]!;
@@ -129,7 +129,7 @@ export class Leaf {
     return live;
   }
 
-  /** Returns a negative number, zero or a positive one as the slot's key sorts against `key`; their first `alike` bytes are equal. */
+  /** Compares the slot's key with `key`, skipping `alike` bytes that are known to be equal. Negative if the slot's key sorts first. */
   compare(slot: number, key: Uint8Array, alike = 0): number {
     const start = this.words[slot * 4]!;
     const length = this.words[slot * 4 + 1]!;
@@ -249,13 +249,13 @@ export class Leaf {
     }
   }
 
-  /** Moves the positions from `from` on to the end of another leaf, which sorts after this one. */
+  /** Moves the keys at position `from` and later to the end of `target`, whose own keys must all sort before them. */
   moveTail(from: number, target: Leaf): void {
     target.#append(this, from, this.count);
     this.#keepPositions(from);
   }
 
-  /** Removes the positions for which `gone` returns true. */
+  /** Removes the keys for whose slot `gone` returns true. */
   removeWhere(gone: (slot: number) => boolean): void {
     let kept = 0;
     for (let position = 0; position < this.count; position++) {
@@ -265,7 +265,7 @@ export class Leaf {
     if (kept < this.count) this.#keepPositions(kept);
   }
 
-  /** Rebuilds the leaf from its first positions: slots dense, arena without holes. */
+  /** Rebuilds the leaf with only its first `count` keys, leaving no gaps in the slots or the arena. */
   #keepPositions(count: number): void {
     const copy = scratch;
     copy.count = copy.live = copy.arenaUsed = 0;
@@ -323,7 +323,7 @@ export class Leaf {
     this.#setPrefix(this.#commonBytes(0, this.count - 1));
   }
 
-  /** Makes room for more keys of this many bytes in total. The arena grows toward the size of a full leaf of such keys. */
+  /** Makes room in the arena for `keys` more keys of `bytes` bytes in total. It grows toward the estimated size of a full leaf. */
   #reserve(bytes: number, keys: number): void {
     const needed = this.arenaUsed + bytes;
     if (needed <= this.arena.length) return;

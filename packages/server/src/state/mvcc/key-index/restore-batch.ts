@@ -1,11 +1,11 @@
 /**
  * A batch of changes for rebuilding the key index after a restart. They are added in revision order, and drained in the
  * order of their keys, those of one key still by revision. Sorting visits them at random, so each change is one run of bytes in an arena,
- * which costs one or two cache misses. It begins at a multiple of eight bytes, and that multiple is its position:
+ * which costs one or two cache misses. Each run is aligned to eight bytes, and its offset divided by eight is its position:
  *
  *   | create revision 8 | mod revision 8 | version 8 | sub * 4 + flags 4 | size 4 | key length 4 | key |
  *
- * The sorting is done on numbers, the marks:
+ * The batch sorts one number per change, called its mark:
  *
  *   | head of the key behind what all keys share, 32 bits | position, 21 bits |
  *
@@ -17,18 +17,18 @@ import { headOf } from "./shared-prefix.ts";
 const changesMax = 2 ** 17;
 const positions = 2 ** 21;
 const keyOffset = 36;
-/** Groups of up to this many changes are sorted by comparing their keys. */
+/** Maximum size of a group that is sorted by insertion sort on whole keys. Larger groups are sorted by their heads first. */
 const fewChanges = 12;
 const headBytes = 4;
 
-/** Consecutive marks, in the order of their positions, whose keys share `alike` bytes if they are padded with zeros. */
+/** A range of `#marks` that is still to be sorted by key. Its keys, padded with zeros, share their first `alike` bytes. */
 interface Group {
   readonly from: number;
   readonly to: number;
   readonly alike: number;
 }
 
-/** Holds one batch at a time and uses its memory for the next. */
+/** Buffers and sorts one batch of changes at a time, and reuses its memory for the next batch. */
 export class RestoreBatch {
   #count = 0;
   #marks = new Float64Array(1024);
@@ -137,7 +137,7 @@ export class RestoreBatch {
     return Math.max(most, alike);
   }
 
-  /** An insertion sort, which keeps the changes of one key in their order. */
+  /** Sorts a small group by insertion sort. The sort is stable, so the changes of one key stay in revision order. */
   #sortFew({ from, to, alike }: Group): void {
     const marks = this.#marks;
     for (let next = from + 1; next < to; next++) {

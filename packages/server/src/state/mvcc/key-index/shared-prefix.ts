@@ -11,7 +11,7 @@
 export class SharedPrefix {
   /** The number of leading bytes that the search key is known to share with the lower bound of the remaining interval. */
   low = 0;
-  /** The same for the upper bound. */
+  /** The number of leading bytes that the search key is known to share with the upper bound of the remaining interval. */
   high = 0;
 
   raiseLow(bytes: number): void {
@@ -22,7 +22,7 @@ export class SharedPrefix {
     if (bytes > this.high) this.high = bytes;
   }
 
-  /** Bytes that the searched key shares with everything in the interval. */
+  /** The number of leading bytes that the search key is known to share with every key in the remaining interval. */
   get both(): number {
     return this.low < this.high ? this.low : this.high;
   }

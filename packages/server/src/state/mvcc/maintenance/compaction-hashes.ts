@@ -11,7 +11,7 @@ const hashesMax = 10;
 /** The hashes of the last compactions. */
 export class CompactionHashes {
   readonly #log: Logger;
-  /** The newest first; never changed in place. */
+  /** The retained hashes, newest first. The array is never modified in place. */
   #kept: readonly HashKv[] = [];
 
   constructor(log: Logger) {
@@ -28,7 +28,7 @@ export class CompactionHashes {
     return this.#kept.find(({ hashRevision }) => hashRevision === revision);
   }
 
-  /** Keeps a hash of a newer revision than all before. */
+  /** Adds a hash, and drops the oldest one beyond `hashesMax`. Its revision must be newer than those of all earlier hashes. */
   keep(taken: HashKv): void {
     const { hash, hashRevision: revision, compactRevision } = taken;
     this.#log.info("storing new hash", { hash, revision, "compact-revision": compactRevision });

@@ -1,7 +1,7 @@
 /**
  * Compaction: removing old versions, in the background and in slices. What a compaction at revision R drops is decided
- * by the index alone: of each key every change at or before R but the newest, and that one too if it is a tombstone from
- * before R. A tombstone at exactly R stays for those who watch from R on (etcd-io/etcd#18089, #19179).
+ * by the index alone: for each key, all changes at or before R except the newest, which is dropped too if it is a tombstone from
+ * before R. A tombstone at exactly R stays for watchers that start at R (etcd-io/etcd#18089, #19179).
  *
  *   compact(R): scheduled = R (staged with the log entry) → hash → index → records, oldest first → finished = R → commit → done
  *
@@ -34,7 +34,7 @@ export interface CompactorParts {
 
 /** Settings that throttle compaction in favour of requests. */
 export interface CompactionThrottle {
-  /** Pause between two batches, for requests. */
+  /** Pause between two batches of deletions, which leaves time for serving requests. */
   readonly pauseMs: number;
   /** Number of records that one batch deletes. */
   readonly batchMax: number;
@@ -42,15 +42,15 @@ export interface CompactionThrottle {
   readonly isDeferred?: boolean | undefined;
 }
 
-/** Keys scanned and changes dropped per slice: well below two milliseconds of work. */
+/** Maximum number of keys scanned plus changes dropped before compaction yields. That takes well below two milliseconds. */
 const sliceWork = 500;
-/** Longest wait before the first batch, and for readers or the disk: the configured pause, which may be hours, is between batches. */
+/** Maximum delay before the first batch, and while waiting for readers or the disk. It caps `pauseMs`, which may be hours. */
 const waitMsMax = 10;
-/** With more than this waiting for the disk, compaction lets it drain first. */
+/** Maximum size of the backend's uncommitted writes, in bytes. Above it, compaction waits before it deletes more records. */
 const stagedBytesMax = 64 * 1024 * 1024;
-/** After so many deletions, compaction commits them and waits: a commit holds the event loop for a few microseconds for each. */
+/** Number of deletions after which compaction waits for a commit. A commit blocks the event loop for a few microseconds per deletion. */
 const commitRecords = 4096;
-/** With more compactions than this in the queue, none takes a hash: each hash reads the whole store, so the backlog would only grow. */
+/** Maximum number of queued compactions at which a hash is still computed. A hash reads the whole store, so it would grow a backlog. */
 const hashedBacklogMax = 3;
 
 interface Job {
@@ -73,9 +73,9 @@ export class Compactor {
   readonly #throttle: CompactionThrottle;
   /** Queued compactions; the first is in progress. */
   readonly #jobs: Job[] = [];
-  /** Remaining work of the current batch. */
+  /** Number of records that the current batch may still delete. */
   #batchLeft = 0;
-  /** Deletions that are staged since the last commit that this compactor waited for. */
+  /** Number of deletions staged since the last commit that this compactor waited for. */
   #uncommitted = 0;
   /** The hash computation that the first queued compaction runs before it deletes anything. */
   #hashing: Generator<void, HashKv> | undefined;
@@ -108,7 +108,7 @@ export class Compactor {
     void this.runScheduled();
   }
 
-  /** Carries out the scheduled compaction, if it is unfinished, without taking a hash. No other may be running. */
+  /** Runs the scheduled compaction, if it is unfinished, without computing a hash. No other compaction may be running. */
   runScheduled(): Promise<void> {
     const { scheduledCompaction, finishedCompaction } = this.#parts.meta;
     return scheduledCompaction > finishedCompaction ? this.#enqueue(scheduledCompaction, undefined) : Promise.resolve();
@@ -158,7 +158,7 @@ export class Compactor {
     this.#timer = this.#parts.clock.setTimer(0, () => this.#hash());
   }
 
-  /** Computes one slice of the hash as soon as possible, because it changes nothing and reclaiming space waits for it. */
+  /** Computes one slice of the hash and schedules the next. Hashing is not throttled, because it only reads and deletions wait for it. */
   #hash(): void {
     const { done, value } = this.#hashing!.next();
     if (done !== true) {

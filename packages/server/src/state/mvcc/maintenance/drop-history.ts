@@ -15,16 +15,19 @@ import { DroppedRevisions } from "./dropped-revisions.ts";
 
 /** Deletions per commit, which bounds the memory for staged writes. */
 const commitRecords = 8192;
-/** Dropping visits every key, so it waits for one old revision per this many keys: the cost per revision is then constant. */
+/**
+ * History is dropped only when there is more than one old revision per this number of live keys. Dropping visits every key, so this
+ * ratio keeps the cost per dropped revision constant.
+ */
 const keysPerDroppedRevision = 16;
 
-/** Bounds the history of one index, and of its store. */
+/** Limits the number of old revisions in a key index, and deletes their records from the backend. */
 export class HistoryDropper {
   readonly #index: KeyIndex;
   readonly #historyMax: number;
   #dropped = new DroppedRevisions();
 
-  /** A history of up to `historyMax` revisions is left alone; infinity keeps all history. */
+  /** `historyMax` is the number of old revisions that may accumulate before they are dropped. Pass infinity to keep all history. */
   constructor(index: KeyIndex, historyMax: number) {
     this.#index = index;
     this.#historyMax = historyMax;
@@ -58,10 +61,10 @@ export class HistoryDropper {
 
 /**
  * Builds the index of a store while that store is being written, which saves reading it again. Records cannot be deleted meanwhile, so
- * once that is due, the remaining ones are left to `finish`.
+ * once a deletion is due, `add` stops indexing, and `finish` indexes the remaining records.
  */
 export class BoundedIndexBuilder {
-  /** Records what was dropped during the build, so the owner of the index must keep using this instance. */
+  /** The dropper that holds the revisions dropped during the build. The owner of the index must keep using this instance. */
   readonly dropper: HistoryDropper;
   readonly #builder = new IndexBuilder();
   readonly #historyMax: number;

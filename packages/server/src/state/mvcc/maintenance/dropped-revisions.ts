@@ -7,12 +7,12 @@ import { assert } from "../../../lib/assert.ts";
 import { type Backend, buckets } from "../../../ports/index.ts";
 import { encodeRevisionKey, type RevisionKey } from "../records/revision-key.ts";
 
-/** Main revisions of one group, which is sorted on its own. */
+/** Number of consecutive main revisions per group. Each group is sorted separately. */
 const groupRevisions = 4096;
-/** A change is one number: its main revision within the group, above `sub * 2 + tombstone`. */
+/** The factor that packs a change into one number: `(main revision within the group) * markScale + sub * 2 + tombstone`. */
 const markScale = 2 ** 33;
 
-/** Collects changes in any order. */
+/** Collects dropped revisions in any order, and deletes their records in revision order. */
 export class DroppedRevisions {
   readonly #groups = new Map<number, number[]>();
   #undeleted: Generator<RevisionKey, undefined> | undefined;

@@ -13,7 +13,7 @@ export class GatheredCrc {
     this.#crc = crc32c(begin);
   }
 
-  /** Copies the piece, so the caller may reuse its buffer. */
+  /** Adds bytes to the checksum. The caller may reuse `piece` afterwards. */
   add(piece: Uint8Array): void {
     if (this.#length + piece.length > gatheredBytes) this.#flush();
     if (piece.length > gatheredBytes) {

@@ -37,7 +37,7 @@ const sliceEntries = 500;
 const sliceBytes = 256 * 1024;
 const sliceKeys = 5_000;
 
-/** The revisions that a hash is about: the hashed one, the store's, and that of the last compaction. */
+/** The inputs of a hash: the revision to hash up to, the store's current revision, and the revision of the last compaction. */
 export interface HashedRevisions {
   readonly revision: number;
   readonly current: number;
@@ -88,7 +88,7 @@ export function* hashInSlices(
       hash.add(key);
       hash.add(value);
     };
-    // Committed records are read without copying. Records are only appended, so the remainder is what was written since.
+    // Scan the committed records first, without copying. Records are only appended, so the second loop then reads the newer ones.
     for (let start: Uint8Array = new Uint8Array(0); ; yield) {
       const next = view.scan(buckets.key, { start, ...slice }, add);
       if (next === undefined) break;

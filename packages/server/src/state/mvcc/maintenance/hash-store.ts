@@ -12,9 +12,9 @@ import { placeInLog } from "../records/meta-bucket.ts";
 import { GatheredCrc } from "./gathered-crc.ts";
 
 const encoder = new TextEncoder();
-/** Records of bucket "meta" that differ between members with equal data. */
+/** The keys in bucket "meta" that the hash skips, because their values can differ between members with equal data. */
 const unhashed = [...placeInLog, importedSizeKey];
-/** These limits keep a slice below a millisecond of work. */
+/** Maximum number of records, and of bytes, that are hashed before yielding. That takes less than a millisecond. */
 const sliceEntries = 500;
 const sliceBytes = 256 * 1024;
 

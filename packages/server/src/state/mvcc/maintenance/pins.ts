@@ -1,6 +1,6 @@
 /**
- * The revisions that sliced reads are using. A compaction waits for those below its revision. No new ones are added
- * there, because such reads are rejected.
+ * Tracks the revisions that incremental reads are using. A compaction waits until no read is pinned below its revision.
+ * No new read can be pinned there, because reads of compacted revisions are rejected.
  */
 
 /** Counts open reads by revision. */
@@ -14,7 +14,7 @@ export class Pins {
     return sum;
   }
 
-  /** Returns whether something below the revision is still being read. */
+  /** Returns whether any read in progress is pinned at a revision below `revision`. */
   anyBelow(revision: number): boolean {
     for (const pinned of this.#counts.keys()) if (pinned < revision) return true;
     return false;

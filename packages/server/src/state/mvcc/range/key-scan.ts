@@ -11,13 +11,13 @@ export class KeyScan {
   readonly #index: KeyIndex;
   readonly #plan: RangePlan;
   readonly #start: Uint8Array;
-  /** Whether the scan of a descending page skips earlier keys, which a higher limit would include. */
+  /** Whether the scan starts in the middle of the interval, because a descending range with a limit needs only the last keys. */
   readonly skipsKeys: boolean;
-  /** Keys in the interval; `undefined` until a whole walk has counted them. */
+  /** Number of keys in the interval; `undefined` until the index or a complete walk has counted them. */
   #count: number | undefined;
   #from: Uint8Array | undefined;
   #seen = 0;
-  /** The number of versions that are still needed. */
+  /** Maximum number of versions to collect in this walk. Any further keys are only counted. */
   #wanted = 0;
 
   constructor(index: KeyIndex, plan: RangePlan) {
@@ -67,7 +67,7 @@ export class KeyScan {
     return found;
   }
 
-  /** Returns the first key of a descending page at the current revision, so that earlier keys need not be scanned. */
+  /** Returns the smallest key that a descending range with a limit returns, or undefined if the whole interval must be scanned. */
   #startOfPage(): Uint8Array | undefined {
     const { descending, countOnly, keep, limit, interval } = this.#plan;
     if (!descending || countOnly || keep !== undefined || this.#count === undefined || this.#count <= limit)

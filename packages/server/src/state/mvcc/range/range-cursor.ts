@@ -1,6 +1,6 @@
 /**
  * A range read in slices at one revision. `next` does a bounded amount of work and returns the key-values found so far;
- * `visit` does the same without copies. An open cursor keeps compaction from its revision, so read it to the end or
+ * `visit` does the same without copies. An open cursor blocks the compaction of its revision, so read it to the end or
  * close it. `version-sources.ts` orders the versions; this file loads their records, and applies the filter and the
  * limit.
  */
@@ -23,13 +23,13 @@ import {
 export interface RangeSource {
   readonly index: KeyIndex;
   readonly records: Records;
-  /** Limits the duration of a slice. */
+  /** The clock that limits the duration of a slice. Without it, slices have no time limit. */
   readonly clock?: Clock;
 }
 
 export type { SliceBudget };
 
-/** A slice without bounds, which reads the whole range at once. */
+/** A budget without limits, which reads the whole range at once. */
 export const wholeRange: SliceBudget = { bytesMax: Number.POSITIVE_INFINITY, keysMax: Number.POSITIVE_INFINITY };
 
 /** A cursor that reads a range in slices at one revision. Read it to the end or close it. */
@@ -98,20 +98,20 @@ export class RangeCursor {
     this.#read(budget, { read: (revision) => this.#records.peek(revision), emit });
   }
 
-  /** Whether `locate` may be used: the store has a file, and the key-values are its records as they are, in the order of the keys. */
+  /** Whether `locate` may be used. That needs a store with a file, and a range in key order without filters or `keysOnly`. */
   get isLocatable(): boolean {
     const { keep, order, keysOnly } = this.#plan;
     return this.#records.sharing !== undefined && keep === undefined && order === undefined && !keysOnly;
   }
 
-  /** Like `next`, but returns only the backend key of a record that is not in memory. Reaching the end does not close the cursor. */
+  /** Like `next`, but returns the backend key instead of each record that is not in memory. Reaching the end does not close the cursor. */
   locate(budget: SliceBudget): LocatedRecord[] {
     const found: LocatedRecord[] = [];
     this.#read(budget, { read: (revision) => this.#records.locate(revision), emit: (one) => found.push(one) });
     return found;
   }
 
-  /** Opens the file in which the records that `locate` has named can be read. */
+  /** Opens the store's file for another thread, which can then read the records whose keys `locate` returned. */
   share(): SharedStore {
     return this.#records.sharing!.open();
   }
@@ -174,7 +174,7 @@ export class RangeCursor {
     }
   }
 
-  /** Stops at the limit. The remaining keys are at most counted. */
+  /** Stops returning key-values, because the limit is reached. The scan continues only if it must still count the remaining keys. */
   #cutOff(): void {
     this.more = true;
     this.#at = this.#versions.length;

@@ -2,7 +2,7 @@
  * Plans a range request once: which interval at which revision, whether keys can be given in the order of the index, and if
  * not, how they are filtered and ordered. The rules and their oddities are etcd's:
  *
- * - a revision of 0 or below is the current one; above it is a future one, below the compacted one a compacted one;
+ * - a revision of 0 or less means the current revision; a future or compacted revision is an error;
  * - filters and sorting come before the limit, but a target other than KEY without an order is sorted ascending *after*
  *   the limit has been applied in key order;
  * - an unknown order, which 3.4 accepts, means key order for every target;
@@ -18,7 +18,7 @@ const sortOrders = new Set<number>(Object.values(SortOrder));
 /** The revisions that a read is validated against. */
 export interface ReadRevisions {
   readonly current: number;
-  /** Below it nothing can be read; 0 before the first compaction. */
+  /** The revision of the last compaction, which is the oldest readable revision; 0 before the first compaction. */
   readonly compacted: number;
   /** Whether the index already holds part of the revision after `current`. */
   readonly isIndexAhead?: boolean;
@@ -31,7 +31,7 @@ export interface RangePlan {
   readonly revision: number;
   /** The store's revision, for the header. */
   readonly current: number;
-  /** Whether the counts of the index are those of `revision`. */
+  /** Whether the key index is exactly at `revision`, so that its counts of live keys can be used without a scan. */
   readonly isIndexed: boolean;
   readonly countOnly: boolean;
   readonly keysOnly: boolean;

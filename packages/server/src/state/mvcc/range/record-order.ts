@@ -6,7 +6,7 @@ import { KeyValue, SortTarget } from "@etcd-ts/proto";
 import { compareBytes } from "../../../lib/bytes.ts";
 import type { Revision } from "../key-index/key-index.ts";
 
-/** Values that differ only after this many bytes cost a read for each comparison. */
+/** Number of leading bytes of a value that are kept as its sort key. Values with the same leading bytes are read again to compare them. */
 const headBytes = 128;
 
 /** A version waiting to be sorted. */
@@ -14,7 +14,7 @@ export interface Candidate extends Revision {
   readonly weight: number | Uint8Array;
 }
 
-/** How candidates are made and compared. */
+/** A sort order for records: its direction, and the function that extracts the sort key. */
 export interface RecordOrder {
   readonly descending: boolean;
   /** Returns the sort key of a record. */
@@ -36,7 +36,7 @@ export function recordOrder(target: number, descending: boolean): RecordOrder | 
   return weigh === undefined ? undefined : { descending, weigh };
 }
 
-/** Returns how candidates compare; `read` returns a record, valid until the next call. */
+/** Returns the comparator for sorting candidates. `read` loads a record, which need only stay valid until its next call. */
 export function candidateComparison(
   { descending }: RecordOrder,
   read: (revision: Revision) => Uint8Array,

@@ -9,13 +9,13 @@ const recordsPerClockRead = 4;
 
 /** The bounds of one slice of work. */
 export interface SliceBudget {
-  /** Stop when records of this many bytes were read; the last one may exceed it. */
+  /** Limit on the total size of the records to read, in bytes. The last record may exceed it. */
   readonly bytesMax: number;
   /** The approximate maximum number of keys to scan. */
   readonly keysMax: number;
 }
 
-/** Counts down the budget of the current slice; sources read it again after each yield. */
+/** Tracks the remaining budget of the current slice. A `VersionSource` reads it again after each yield. */
 export class SliceWork {
   /** The approximate number of keys to examine, and of items to sort. */
   keysMax = 0;
@@ -41,7 +41,7 @@ export class SliceWork {
     this.#endMs = Number.isFinite(bytesMax) ? (this.#clock?.nowMs() ?? 0) + sliceMsMax : Number.POSITIVE_INFINITY;
   }
 
-  /** Counts a record that was read. */
+  /** Deducts a record's size from the budget. Once the slice's time limit has passed, the whole budget counts as spent. */
   spend(bytes: number): void {
     this.#bytesLeft -= bytes;
     if (++this.#records % recordsPerClockRead === 0 && (this.#clock?.nowMs() ?? 0) > this.#endMs) this.#bytesLeft = 0;

@@ -6,7 +6,7 @@
 const runLength = 512;
 
 /**
- * Returns the items sorted, and takes over the array it is given. Yields whenever it has moved about `keysMax` items, which is
+ * Returns the items sorted, and may modify the given array. Yields after moving about `work.keysMax` items. That limit is
  * read again after each yield.
  */
 export function* sortInSlices<T>(

@@ -30,7 +30,7 @@ export class VersionList {
     return this;
   }
 
-  /** Returns the version at a place, which is below `length`. */
+  /** Returns the version at index `place`, which must be less than `length`. */
   at(place: number): { main: number; sub: number } {
     const number = (this.#isReversed ? this.#length - 1 - place : place) * 2;
     const block = this.#blocks[Math.floor(number / blockNumbers)]!;

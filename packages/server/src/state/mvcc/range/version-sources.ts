@@ -1,6 +1,6 @@
 /**
- * Where the versions of a range come from, one source for each order. A source does about as much work as the
- * slice allows, then yields what it has by then, or nothing; it returns the last versions. Memory it needs:
+ * Generators that produce the versions of a range, one for each sort order. Each works until the slice's budget is spent, and
+ * then yields the versions that are ready, if any. Its return value is the last batch. The memory that each needs:
  *
  *   ascending    none: the index has the keys in this order
  *   descending   16 bytes a key
@@ -25,7 +25,7 @@ export interface Versions {
 /** Yields versions as it finds them and returns the last ones. */
 export type VersionSource = Generator<Versions | undefined, Versions, void>;
 
-/** Gives the versions of a range in key order. */
+/** Yields the versions of a range in ascending key order, one batch per slice. */
 export function* ascendingVersions(scan: KeyScan, work: SliceWork): VersionSource {
   for (;;) {
     const found = scan.take(work.keysMax);
@@ -34,14 +34,14 @@ export function* ascendingVersions(scan: KeyScan, work: SliceWork): VersionSourc
   }
 }
 
-/** Gives all versions of a range at once, the last key first. */
+/** Scans a range in slices, and then returns all its versions in descending key order. */
 export function* descendingVersions(scan: KeyScan, work: SliceWork): VersionSource {
   const found = new VersionList();
   for (scan.take(work.keysMax, found); !scan.done; scan.take(work.keysMax, found)) yield;
   return found.reversed();
 }
 
-/** Yields all versions of a range that pass its filter at once, sorted by a field of their records. */
+/** Scans and sorts a range in slices, and then returns all versions that pass its filter, ordered by a field of their records. */
 export function* sortedVersions(
   scan: KeyScan,
   work: SliceWork,

@@ -10,7 +10,7 @@ const typicalRecordBytes = 350;
 const placesFirst = 512;
 /** The number of slots in the table that tracks what scans have read. */
 const scannedPlaces = 8192;
-/** Number of expired records that stay: watchers read the previous version of a key after its batch of writes is applied. */
+/** Number of superseded records that stay cached, because watchers read a key's previous version after a batch of writes is applied. */
 const expiringMax = 256;
 
 /** Caches records by reference, without copying them on insertion or lookup. */
@@ -23,11 +23,11 @@ export class RecordCache {
   #records: (Uint8Array | undefined)[];
   #bytes = 0;
   #hand = 0;
-  /** Bytes that scans have read past the cache. */
+  /** Total size of the uncached records that scans have read. It serves as the clock for how recently a scan read a record. */
   #scannedBytes = 0;
   /** For each slot, a pair: the revision that a scan read last, and `#scannedBytes` at that time. */
   #scanned: Float64Array | undefined;
-  /** A ring of pairs: the main and sub revision of the records that expired last. */
+  /** A ring buffer with the main and sub revision of the last `expiringMax` records that were passed to `expire`. */
   readonly #expiring = new Float64Array(2 * expiringMax);
   #expiringAt = 0;
 
@@ -41,7 +41,7 @@ export class RecordCache {
     this.#records = new Array<Uint8Array | undefined>(places).fill(undefined);
   }
 
-  /** Returns the record of a revision, if it is here. */
+  /** Returns the cached record of a revision, or undefined on a cache miss. */
   get(main: number, sub: number): Uint8Array | undefined {
     const place = this.#placeOf(main, sub);
     return this.#mains[place] === main && this.#subs[place] === sub ? this.#records[place] : undefined;
@@ -66,7 +66,7 @@ export class RecordCache {
     }
   }
 
-  /** Drops the record of a revision once `expiringMax` others have expired, so that rewriting a few keys does not fill the cache. */
+  /** Schedules a record for eviction after `expiringMax` further calls, so that rewriting a few keys does not fill the cache. */
   expire(main: number, sub: number): void {
     const at = this.#expiringAt;
     const oldMain = this.#expiring[at]!;
@@ -79,17 +79,17 @@ export class RecordCache {
   }
 
   /**
-   * Reports a record that a scan did not find here, and caches a copy if a scan has also read it a moment ago: at most a quarter of the
-   * cache's size earlier. So pages that clients keep requesting get in, and scans too long to fit displace nothing.
+   * Handles a scan's cache miss: caches a copy of the record if a scan has also read it recently (see `isScannedAgain`).
+   * Ranges that clients request repeatedly are therefore cached, while a scan that is too large to fit evicts nothing.
    */
   offer(main: number, sub: number, record: Uint8Array): void {
     if (this.isScannedAgain(main, sub, record.length)) this.set(main, sub, record.slice());
   }
 
-  /** Notes that a scan reads a record of about this size, and returns whether one has also read it a moment ago. */
+  /** Notes that a scan reads a record. Returns whether scans have read at most a quarter of the cache's size since its last read. */
   isScannedAgain(main: number, sub: number, sizeBytes: number): boolean {
     this.#scanned ??= new Float64Array(2 * scannedPlaces);
-    // A collision only admits a record early.
+    // Two revisions can map to the same number. That is harmless: a record is then cached on its first read.
     const revision = main + sub * 7919;
     const at = 2 * (revision & (scannedPlaces - 1));
     this.#scannedBytes += sizeBytes + entryOverheadBytes;

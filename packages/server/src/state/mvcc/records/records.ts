@@ -65,7 +65,7 @@ export class Records {
     this.#isRetired = true;
   }
 
-  /** Returns the record of a version the index knows, which is likely to be requested again. */
+  /** Returns the record of a version that is in the index, and caches it. Use it for records that are likely to be read again. */
   at(revision: Revision): Uint8Array {
     const cached = this.#cache.get(revision.main, revision.sub);
     if (cached !== undefined) return cached;
@@ -90,7 +90,7 @@ export class Records {
     return record;
   }
 
-  /** The backend's means for other threads to read its records, if it has any. */
+  /** The backend's interface for reading records from other threads; undefined if the store has no file. */
   get sharing(): Backend["sharing"] {
     return this.#backend.sharing;
   }
@@ -119,7 +119,7 @@ export class Records {
 
   /** Reports that a put has replaced a version whose key and value have this size, so that the cache can soon drop it. */
   superseded({ main, sub }: Revision, bytes: number): void {
-    // Dropping a record in a slab would free nothing.
+    // Evict only large records. A small one shares a slab with others, so evicting it would free no memory.
     if (bytes > slabRecordBytesMax) this.#cache.expire(main, sub);
   }
 

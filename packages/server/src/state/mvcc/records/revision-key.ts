@@ -31,13 +31,13 @@ export function writeRevision(key: Uint8Array, main: number, sub: number): void 
   writeUint64(key, 9, sub);
 }
 
-/** Returns the parts of a key of the bucket. */
+/** Decodes a key of bucket "key" into its main revision, sub revision and tombstone flag. */
 export function decodeRevisionKey(key: Uint8Array): RevisionKey {
   assert(key.length === plainBytes || key.length === plainBytes + 1, "a key of bucket key is not a revision");
   return { main: readUint64(key, 0), sub: readUint64(key, 9), tombstone: key.length > plainBytes };
 }
 
-/** Writes a number in eight bytes, big endian, as bucket "meta" has them too. */
+/** Encodes a number as eight big-endian bytes, the format of the applied index and term in bucket "meta". */
 export function encodeUint64(value: number): Uint8Array {
   const bytes = new Uint8Array(8);
   writeUint64(bytes, 0, value);

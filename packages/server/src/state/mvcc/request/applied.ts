@@ -17,7 +17,7 @@ export interface Applied<Response> {
   readonly changes: AppliedEvents | undefined;
 }
 
-/** Returns a header with the revision alone, as responses inside transactions have it. */
+/** Returns a response header in which only the revision is set, as in the responses inside a transaction. */
 export function revisionHeader(revision: number): ResponseHeader {
   return ResponseHeader.create({ revision });
 }

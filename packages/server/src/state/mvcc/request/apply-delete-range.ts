@@ -15,7 +15,7 @@ export function applyDeleteRange(
   return atOnce(applyDeleteRangeInSlices(store, request, ctx));
 }
 
-/** Like `applyDeleteRange`, with the contract of `MvccStore.writeInSlices`. */
+/** Like `applyDeleteRange`, but yields between slices of a large deletion. See `MvccStore.writeInSlices` for the caller's duties. */
 export function* applyDeleteRangeInSlices(
   store: MvccStore,
   request: DeleteRangeRequest,

@@ -35,7 +35,7 @@ export function applyTxn(store: MvccStore, request: TxnRequest, ctx: TxnContext)
   return atOnce(applyTxnInSlices(store, request, ctx));
 }
 
-/** Like `applyTxn`, with the contract of `MvccStore.writeInSlices`. Only deletions yield. */
+/** Like `applyTxn`, but yields between slices of a large deletion. See `MvccStore.writeInSlices` for the caller's duties. */
 export function* applyTxnInSlices(
   store: MvccStore,
   request: TxnRequest,
@@ -67,7 +67,7 @@ export function* applyTxnInSlices(
   return { response, changes };
 }
 
-/** Returns whether a transaction only reads, whichever branch it takes: such a one needs no log entry. */
+/** Returns whether a transaction only reads, whichever branch it takes. A read-only transaction needs no log entry. */
 export function isReadOnly({ success, failure: otherwise }: TxnRequest): boolean {
   return success.every(isRead) && otherwise.every(isRead);
 }
@@ -151,7 +151,10 @@ class TxnReply {
     return this.#isBeyond(result.kvs) ? undefined : raw.RangeResponseRaw.encode(rangeResponse(result));
   }
 
-  /** Returns the request to read after the transaction, or undefined to read now. Single keys are deferred only once they add up. */
+  /**
+   * Returns the range request to run after the transaction, or undefined if the range must be read now. A single key is deferred only
+   * once the response has reached `inlineBytesMax`.
+   */
   #deferred(request: RangeRequest): RangeRequest | undefined {
     if (this.#deferredPath === undefined) return undefined;
     if (isSingleKey(request.rangeEnd) && this.#bytes < inlineBytesMax) return undefined;

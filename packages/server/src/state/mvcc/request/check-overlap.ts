@@ -3,8 +3,8 @@
  * two branches of one nested transaction may write the same key, since only one is taken. As in etcd, the puts of a nested
  * transaction are checked against the deletes of the enclosing level and of earlier nested transactions.
  *
- * Unlike in etcd, an open-ended delete is checked over its whole range. The options can request etcd's bug, by which the keys it
- * deletes may be put again, which can crash the server.
+ * Unlike in etcd, an open-ended delete is checked over its whole range. `lenientFromKey` reproduces etcd's bug, which lets
+ * the same transaction put keys in that range, and which can crash Go etcd.
  */
 import type { RequestOp } from "@etcd-ts/proto";
 import { SortedBytesMap } from "../../../lib/sorted-bytes-map.ts";

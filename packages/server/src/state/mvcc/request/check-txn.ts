@@ -9,8 +9,8 @@ import { type CheckOptions, checkDeleteRange, checkPut, checkRange } from "./che
 
 const maxTxnOps = 128;
 /**
- * Nesting multiplies the work: each operation is examined once per level, so a small request can be costly. More than
- * this many examinations are rejected. It allows 10,000 operations six levels deep.
+ * Maximum cost of validating a transaction. Each operation costs its nesting depth, because it is examined once per level.
+ * A costlier transaction is rejected. The limit allows 10,000 operations six levels deep.
  */
 const costMax = 65_536;
 

@@ -1,6 +1,6 @@
 /**
  * Compares of a transaction. A missing key compares as if all its numbers were 0, but a value compare of it is false
- * whatever the operator. Over an interval it must hold for every key; an empty interval counts as a missing key. An operand
+ * whatever the operator. A range compare must hold for every key; an empty interval counts as a missing key. An operand
  * that does not match the compare's target counts as unset, and a compare with an unknown operator is true.
  */
 import { type Compare, CompareResult, CompareTarget, KeyValue } from "@etcd-ts/proto";
@@ -13,7 +13,7 @@ type Compared = Pick<KeyValue, "createRevision" | "modRevision" | "version"> & P
 
 const missing = KeyValue.create();
 
-/** Returns whether the compare holds now. */
+/** Returns whether a transaction's compare is true at the store's current revision. */
 export function holds(store: MvccStore, compare: Compare): boolean {
   const { key, rangeEnd, target } = compare;
   if (!isSingleKey(rangeEnd)) {
@@ -44,7 +44,7 @@ function holdsFor(kv: Compared | undefined, compare: Compare): boolean {
   }
 }
 
-/** Returns a negative number, zero or a positive one as the version is below, at or above what the compare names. */
+/** Returns a negative number, zero or a positive number if the target field of `kv` is below, equal to or above the operand. */
 function differenceOf(kv: Compared, compare: Compare): number {
   switch (compare.target) {
     case CompareTarget.VALUE:

@@ -11,7 +11,7 @@ export class IntervalSet {
     return this.#intervals;
   }
 
-  /** Adds an interval; one whose end is at or below its start is empty. */
+  /** Adds an interval, merging it with any that it overlaps or touches. An empty interval (`end <= start`) is ignored. */
   add(interval: KeyInterval): void {
     if (interval.end !== undefined && compareBytes(interval.end, interval.start) <= 0) return;
     const from = this.#firstEndingFrom(interval.start);

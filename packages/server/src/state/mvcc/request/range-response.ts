@@ -1,4 +1,4 @@
-/** Responses of ranges: stored records go into them as they are, nothing is decoded. */
+/** Builds range responses from stored records, without decoding the records. */
 import type { raw } from "@etcd-ts/proto";
 import type { RangeResult } from "../store.ts";
 import { revisionHeader } from "./applied.ts";

@@ -9,13 +9,13 @@ import { intervalOf, type KeyInterval } from "../key-interval.ts";
 import type { MvccStore } from "../store.ts";
 import { findOnPath, refusedRange, type TxnPath, takePath } from "./txn-path.ts";
 
-/** With more writes than this, a range is assumed to overlap all of them. */
+/** Maximum number of writes that a range is checked against for overlap. If there are more, an overlap is assumed. */
 const comparedWritesMax = 256;
 
 /** A range that is still to be read. Open it before the store changes again. */
 export interface DeferredRange {
   readonly request: RangeRequest;
-  /** The revision in the header of its response. */
+  /** The revision to report in the header of this range's response. */
   readonly headerRevision: number;
 }
 
@@ -28,7 +28,7 @@ export interface TxnParts {
 /** The response of an applied transaction. If `deferred` is set, it takes the place of `responses`. */
 export interface AppliedTxn extends raw.TxnResponseRaw {
   deferred?: TxnParts;
-  /** Whether key-values are missing because the response would be too large. The writes still apply, but it must not be sent. */
+  /** Whether key-values are missing because the response would be too large. The writes still apply, but the response must not be sent. */
   isTooLarge?: boolean;
 }
 
@@ -66,7 +66,7 @@ export class RangeDeferral {
     });
   }
 
-  /** Returns the request to read instead; undefined if the transaction writes to the range both before and after reading it. */
+  /** Returns a request with the same result after the transaction, or undefined if the range is written both before and after its read. */
   equivalentOf(request: RangeRequest): RangeRequest | undefined {
     if (request.revision > 0) return request;
     const position = this.#positions.get(request)!;

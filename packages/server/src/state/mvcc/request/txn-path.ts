@@ -16,7 +16,7 @@ export interface TxnPath {
   readonly nested: readonly TxnPath[];
 }
 
-/** Evaluates the compares of each level until one fails; each compare counts as a range. */
+/** Evaluates the compares and returns the branches taken, including nested ones. Each evaluated compare counts as a range in `tally`. */
 export function takePath(store: MvccStore, request: TxnRequest, tally: OperationTally): TxnPath {
   const succeeded = request.compare.every((compare) => {
     tally.range();
@@ -29,7 +29,7 @@ export function takePath(store: MvccStore, request: TxnRequest, tally: Operation
   return { succeeded, operations, nested };
 }
 
-/** Returns the first failure that `check` reports for an operation that will be executed. */
+/** Calls `check` for each operation that will be executed, in order, and returns its first result that is not undefined. */
 export function findOnPath<T>(path: TxnPath, check: (operation: RequestOp) => T | undefined): T | undefined {
   let depth = 0;
   for (const operation of path.operations) {

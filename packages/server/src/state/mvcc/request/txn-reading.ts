@@ -2,8 +2,8 @@
  * A transaction that only reads, carried out in slices at one revision: its compares are evaluated and its ranges opened at once, so
  * that all of them see the same revision. The ranges are then read incrementally. Nothing is proposed or changed.
  *
- * Bounds: reading fails when the key-values are longer than `responseBytesMax` together. Until it is done or closed, compaction
- * keeps what it reads.
+ * Bounds: reading fails when the total size of the key-values exceeds `responseBytesMax`. Until the transaction is done or closed,
+ * it blocks the compaction of the revisions that it reads.
  */
 import { type RangeRequest, type RequestOp, ResponseHeader, raw, type TxnRequest } from "@etcd-ts/proto";
 import { type Failure, failure, isFailure } from "../failure.ts";

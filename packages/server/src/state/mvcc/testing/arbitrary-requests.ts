@@ -35,7 +35,7 @@ const maybe = <T>(arbitrary: fc.Arbitrary<T>, otherwise: T) =>
   fc.oneof({ weight: 4, arbitrary: fc.constant(otherwise) }, { weight: 1, arbitrary });
 const sometimes = fc.integer({ min: 0, max: 4 }).map((n) => n === 0);
 
-/** Fills in a revision counted back from the current one; 0 stays 0. */
+/** A function that builds a request from the store's current revision, so that generated revisions can be relative to it. */
 export type AtRevision<T> = (current: number) => T;
 
 const revision = maybe(
@@ -43,7 +43,7 @@ const revision = maybe(
   () => 0,
 );
 
-/** Range requests of every kind. */
+/** Generates range requests with random limits, revisions, sort options and filters. */
 export const arbitraryRange: fc.Arbitrary<AtRevision<RangeRequest>> = fc
   .record({
     span,
@@ -82,7 +82,7 @@ export const arbitraryRange: fc.Arbitrary<AtRevision<RangeRequest>> = fc
     });
   });
 
-/** Puts that pass the checks made before proposing. */
+/** Generates put requests that pass `checkPut`, the validation before a proposal. */
 export const arbitraryPut: fc.Arbitrary<PutRequest> = fc
   .record({ key, value, lease: maybe(fc.bigInt({ min: 1n, max: 4n }), 0n), prevKv: fc.boolean(), ignore: fc.nat(12) })
   .map(({ ignore, ...put }) =>
@@ -95,7 +95,7 @@ export const arbitraryPut: fc.Arbitrary<PutRequest> = fc
     }),
   );
 
-/** Deletes of keys and intervals. */
+/** Generates delete requests for single keys and for ranges. */
 export const arbitraryDelete: fc.Arbitrary<DeleteRangeRequest> = fc
   .record({ span, prevKv: fc.boolean() })
   .map(({ span: interval, prevKv }) => DeleteRangeRequest.create({ ...interval, prevKv }));
@@ -125,7 +125,7 @@ const arbitraryCompare: fc.Arbitrary<AtRevision<Compare>> = fc
     return Compare.create({ ...common, lease: parts.lease });
   });
 
-/** Transactions, nested ones too; what they write may overlap. */
+/** Generates transactions, including nested ones. A generated transaction may write the same key twice. */
 export const arbitraryTxn: fc.Arbitrary<AtRevision<TxnRequest>> = fc.letrec<{ txn: AtRevision<TxnRequest> }>((tie) => {
   const operation: fc.Arbitrary<AtRevision<RequestOp>> = fc.oneof(
     { maxDepth: 3 },

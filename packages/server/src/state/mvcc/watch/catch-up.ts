@@ -24,9 +24,9 @@ import type { PendingScan } from "./watcher.ts";
 import { type Watcher, type WatcherStream, watcherStates } from "./watcher.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 
-/** Events read before other work gets a turn. */
+/** Approximate maximum number of events that the catch-up reads before it yields to the event loop. */
 const runEvents = 4096;
-/** Bytes that a stream may be sent in one round. */
+/** Number of bytes that each stream may be sent per round: the quantum of deficit round robin. */
 const quantumBytes = 256 * 1024;
 /** Maximum bytes sent for one slice over all streams. The remaining streams read the slice again in their own turn. */
 const fanOutBytes = 1024 * 1024;
@@ -36,9 +36,9 @@ export interface CatchUpParts {
   readonly clock: Clock;
   readonly history: WatchHistory;
   readonly chunks: EventChunks;
-  /** The size from which a response is split into fragments. */
+  /** The size in bytes at which a response is split into fragments, for watchers that request fragments. */
   readonly fragmentBytes: number;
-  /** Size of a revision's events above which they are streamed. */
+  /** The total size in bytes above which a revision's events count as large, and are streamed instead of queued. */
   readonly largeBytes: number;
   /** The last revision whose events were passed to `notify`. */
   revision(): number;
@@ -52,7 +52,7 @@ export class CatchUp {
   readonly #index = new WatcherIndex();
   /** Streams that have lagging watchers and a sink that accepts events, in round-robin order. */
   readonly #turns = new Set<WatcherStream>();
-  /** Streams that wait for a turn among the long reads instead. */
+  /** Streams whose next watcher is replaying old revisions. They wait in the queue of long reads (`queueReplay`), not in `#turns`. */
   readonly #replays = new Set<WatcherStream>();
   readonly #pins: HistoryPins;
   #timer: Timer | undefined;
@@ -84,7 +84,7 @@ export class CatchUp {
     if (this.#pins.size === 0) this.#parts.chunks.clear();
   }
 
-  /** Delays compactions of what a watcher has yet to read, for a limited time. */
+  /** Pins the revisions that a watcher has yet to read, which delays their compaction for a limited time. */
   protect(watcher: Watcher): void {
     this.#pins.add(watcher);
   }
@@ -106,7 +106,7 @@ export class CatchUp {
     stream.queueReplay(() => this.#replays.delete(stream) && this.#serveStream(stream));
   }
 
-  /** Stops; nothing is delivered any more. */
+  /** Stops the catch-up, so that it delivers no more events. */
   close(): void {
     this.#timer?.cancel();
     this.#turns.clear();
@@ -122,7 +122,7 @@ export class CatchUp {
     });
   }
 
-  /** Gives a stream its turn, which goes to its next watcher; returns the cost in events. */
+  /** Serves the next lagging watcher of a stream for one round. Returns the cost of that work, measured in events. */
   #serveStream(stream: WatcherStream): number {
     this.#turns.delete(stream);
     const watcher = nextWatcherOf(stream);
@@ -175,7 +175,10 @@ export class CatchUp {
     return cost;
   }
 
-  /** Queues whole revisions for the watchers that `takes` accepts, up to a size and before a large one. Returns the last revision. */
+  /**
+   * Queues the events of whole revisions for the watchers that `takes` accepts. Stops before a large revision, or when the cost reaches
+   * `runEvents`. Returns the last revision covered, and the cost in events.
+   */
   #enqueue(
     batches: readonly RevisionEvents[],
     floor: number,
@@ -205,7 +208,7 @@ export class CatchUp {
     return { through: batches.at(-1)?.revision ?? this.#parts.revision(), cost };
   }
 
-  /** Sends what `#enqueue` has queued, and moves the watchers on; returns the bytes sent. */
+  /** Sends what `#enqueue` has queued, and advances the watchers' positions; returns the bytes sent. */
   #send(first: Watcher, cohort: readonly Watcher[], through: number): number {
     const served = cohort.filter(({ stream }) => stream.ready);
     let sentBytes = 0;
@@ -226,7 +229,7 @@ export class CatchUp {
     return sentBytes;
   }
 
-  /** Measures the next slice of a large revision. After the last, each watcher has its share to send, or moves on. */
+  /** Measures the next slice of a large revision. After the last slice, each watcher gets its share to send, or skips the revision. */
   #scan(scan: PendingScan): number {
     const cost = scan.measure();
     if (!scan.isDone) return cost;
@@ -252,7 +255,7 @@ export class CatchUp {
     watcher.large = undefined;
   }
 
-  /** Handles the loss of a watcher's pin. Its next turn shows whether it can go on. */
+  /** Handles the loss of a watcher's pin. The watcher is cancelled in its next turn if its position has been compacted. */
   #unpinned(watcher: Watcher): void {
     if (watcher.stream.sendingTo === watcher) watcher.stream.abortShare();
     else this.#leaveLarge(watcher);

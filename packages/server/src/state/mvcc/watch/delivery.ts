@@ -13,9 +13,9 @@ import type { Watcher } from "./watcher.ts";
 /** Headers and sizes of the responses that `deliver` writes. */
 export interface DeliveryParts {
   readonly headers: HeaderCache;
-  /** The size from which a response is split into fragments. */
+  /** The size in bytes at which a response is split into fragments, for watchers that request fragments. */
   readonly fragmentBytes: number;
-  /** Further revisions are added to a response up to this size. */
+  /** Maximum size in bytes of the events in a response that combines several revisions. A single revision may exceed it. */
   readonly answerBytes: number;
 }
 
@@ -31,7 +31,7 @@ export function deliver(
   const { pending, idField } = watcher;
   const eventFields: Uint8Array[] = [];
   let bytes = 0;
-  // Whole revisions: the first, and more while they fit.
+  // Take whole revisions only: always the first one, and further ones while they fit in `answerBytes`.
   let lastRevisionAt = 0;
   for (let at = 0; at < pending.length; at++) {
     if (at > 0 && pending[at]!.revision !== pending[at - 1]!.revision) {
@@ -57,7 +57,7 @@ export function deliver(
   return count;
 }
 
-/** Cuts events into pieces below a size, each of at least one event. */
+/** Splits encoded events into fragments that are smaller than `bytesMax`. An event that is too large gets a fragment of its own. */
 function* fragments(
   eventFields: readonly Uint8Array[],
   bytesMax: number,

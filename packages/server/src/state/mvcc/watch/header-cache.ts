@@ -10,7 +10,7 @@ export interface HeaderSource {
 }
 
 const tagHeader = 0x0a;
-/** The number of cached headers. A batch of revisions is sent to many streams in turn. */
+/** The number of cached headers. More than one is needed, because the same batch of revisions is sent to many streams in turn. */
 const slotCount = 64;
 
 interface Slot {
@@ -29,7 +29,7 @@ export class HeaderCache {
     this.#source = source;
   }
 
-  /** Returns the header itself, for responses that are encoded whole. */
+  /** Returns the header as an unencoded object, for responses that are encoded whole. */
   at(revision: number): ResponseHeader {
     return this.#source.at(revision);
   }

@@ -1,6 +1,6 @@
 /**
  * Protects the history from compaction for watchers that are behind because of a large revision, until they have caught up. A
- * compaction takes effect for everybody else at once, but frees its space only after them. A watcher loses its pin when a
+ * compaction takes effect for all other reads at once, but deletes its records only after that. A watcher loses its pin when a
  * compaction has waited for a minute, or while its client has read nothing for a few seconds.
  */
 import type { Clock, Timer } from "../../../ports/index.ts";

@@ -23,12 +23,12 @@ import { watchedRangeOf } from "./watched-range.ts";
 import type { RevisionShare } from "./watcher.ts";
 import { Watcher, type WatcherStream, watcherStates } from "./watcher.ts";
 
-/** The hub as its streams see it. */
+/** The shared state, settings and callbacks that the watch hub provides to each of its streams. */
 export interface StreamParts {
   readonly clock: Clock;
   readonly history: WatchHistory;
   readonly headers: HeaderCache;
-  /** Shared by all streams; empty between two calls into a stream. */
+  /** The buffer in which responses are encoded. All streams share it, so each must leave it empty when it returns. */
   readonly writer: ResponseWriter;
   readonly chunks: EventChunks;
   readonly metrics: WatchMetrics;
@@ -36,7 +36,7 @@ export interface StreamParts {
   readonly sendTimer: SampledTimer;
   /** Times the sending of responses to requests. */
   readonly controlTimer: SampledTimer;
-  /** Number of events that wait, over all streams. */
+  /** Total number of queued events in all streams. */
   readonly pending: { count: number };
   readonly fragmentBytes: number;
   readonly answerBytes: number;
@@ -77,13 +77,13 @@ export class HubStream implements WatchStream, WatcherStream {
   #progressTimer: Timer | undefined;
   #closed = false;
   #sender: RevisionSender | undefined;
-  /** Whether the client has cancelled the sender's watcher, which takes effect after the revision. */
+  /** Whether the client has cancelled the watcher that is being sent a large revision. The cancellation waits until that is sent. */
   #isCancelDue = false;
   resumeCount = 0;
   readonly lagging = new Set<Watcher>();
   deficitBytes = 0;
   readonly queueReplay: WatchSink["queueReplay"];
-  /** Number of events that wait for this stream. */
+  /** Number of events that are queued for this stream's watchers. */
   pendingEvents = 0;
 
   constructor(sink: WatchSink, parts: StreamParts) {
@@ -251,7 +251,7 @@ export class HubStream implements WatchStream, WatcherStream {
     this.#endShare(watcher);
   }
 
-  /** Sends the messages that were queued behind a large revision. */
+  /** Finishes sending a large revision: sends the responses and events that were queued behind it, and any deferred cancellation. */
   #endShare(watcher: Watcher): void {
     this.#sender = undefined;
     this.#outbox.release();
@@ -309,7 +309,7 @@ export class HubStream implements WatchStream, WatcherStream {
     assert(this.pendingEvents >= 0, "more events left than waited");
   }
 
-  /** Sends the response to a request. */
+  /** Sends a response without events, such as "created", "canceled" or a progress notification, and records its latency. */
   #control(response: Parameters<Outbox["control"]>[0]): void {
     const { controlTimer, metrics } = this.#parts;
     const begunMs = controlTimer.begin();

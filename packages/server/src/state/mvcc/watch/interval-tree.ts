@@ -1,5 +1,5 @@
 /**
- * Maps key intervals to their members, and finds the intervals that contain a key in O(log n + found).
+ * Maps key intervals to sets of values (their "members"), and finds the intervals that contain a key in O(log n + found).
  *
  * It is a treap ordered by (start, end), in which every node stores the highest end in its subtree. Priorities come from a fixed
  * pseudo-random sequence, not from the keys, so that no insertion order makes the tree deep. Members of equal intervals share one
@@ -25,7 +25,7 @@ interface Node<T> {
 
 type Tree<T> = Node<T> | undefined;
 
-/** Maps key intervals to their members, and finds the intervals that contain a key. */
+/** Maps each key interval to a set of values, and finds the intervals that contain a key. */
 export class IntervalTree<T> {
   #root: Tree<T>;
   #random = 0x9e3779b9;

@@ -17,7 +17,7 @@ export interface WatchSink {
   send(message: Uint8Array): boolean;
   /** Sends several messages at once, each with gRPC's 5-byte prefix. A sink without this method gets them one by one. */
   sendFramed?(frames: Uint8Array, count: number): boolean;
-  /** Takes the responses of large revisions. A sink without it gets each response whole. */
+  /** The sink for the responses of large revisions, which are written in pieces. If absent, each such response goes to `send` whole. */
   readonly pieces?: PieceSink;
   /** Runs a slice of a replay later, in its turn among long reads. Without it, a replay is served like any watcher that is behind. */
   readonly queueReplay?: (slice: () => void) => void;
@@ -29,7 +29,7 @@ export interface PieceSink {
   begin(sizeBytes: number): void;
   /** Writes the next bytes, which must not be modified afterwards. Returns the same as `send`. */
   write(bytes: Uint8Array): boolean;
-  /** Reports that a large revision is complete, so the stream may no longer be paused. */
+  /** Reports that a large revision has been sent completely, so the stream's `paused` may have become false. */
   done(): void;
   /** Ends the stream and closes it, because a response cannot be completed. */
   abort(): void;
@@ -55,7 +55,10 @@ function gathering(sink: WatchSink): PieceSink {
   };
 }
 
-/** Bytes passed to the sink at once. It may request a pause after each batch, and the data queued by then is sent in fewer responses. */
+/**
+ * The size in bytes at which buffered responses are passed to the sink. The sink may request a pause after each batch, and the events
+ * that queue up during the pause are combined into fewer responses.
+ */
 const handoverBytes = 8 * 1024;
 
 /** Sends the responses of one stream in order. */
@@ -63,11 +66,11 @@ export class Outbox {
   readonly #sink: WatchSink;
   readonly #writer: ResponseWriter;
   #pieces: PieceSink | undefined;
-  /** Responses to requests that wait for the end of a large revision; undefined outside of one. */
+  /** The control responses that are held back until a large revision has been sent; undefined while none is being sent. */
   #held: Uint8Array[] | undefined;
   /** Whether the sink asked for a pause. */
   paused = false;
-  /** Bytes written since the caller last set it to 0. */
+  /** Total size in bytes of the event responses written since the caller last reset this counter. */
   sentBytes = 0;
 
   constructor(sink: WatchSink, writer: ResponseWriter) {
@@ -94,7 +97,7 @@ export class Outbox {
     return this.#pieces;
   }
 
-  /** Holds other responses back until `release`. Also between fragments: etcd's client drops fragments that are interrupted. */
+  /** Holds back other responses until `release`, even between fragments, because etcd's client drops fragments that are interrupted. */
   reserve(): void {
     this.#held = [];
   }
@@ -106,7 +109,7 @@ export class Outbox {
     for (const message of held) if (!this.#sink.send(message)) this.paused = true;
   }
 
-  /** Writes a response with events; it goes out with `emit`, or with enough others. */
+  /** Buffers a response with events. The buffer is passed to the sink by `emit`, or when it reaches `handoverBytes`. */
   events(parts: ResponseParts): void {
     const size = sizeOfResponse(parts);
     if (!this.#writer.fits(size)) this.emit();

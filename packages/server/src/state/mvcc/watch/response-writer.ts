@@ -4,11 +4,11 @@
  *
  *   00 len len len len { header | watch_id | 38 01 (only of a fragment) | events … }
  *
- * Buffers are handed over with what is taken, and never written again.
+ * The caller owns the bytes that `take` returns: the writer never overwrites them.
  */
 import { assert } from "../../../lib/assert.ts";
 
-/** Bytes in front of each message. */
+/** The size in bytes of the gRPC prefix in front of each message. */
 export const framePrefixBytes = 5;
 const tagFragment = 0x38;
 
@@ -61,7 +61,7 @@ export class ResponseWriter {
     return this.#count === 0 || this.#at + framePrefixBytes + size <= this.#slab.length;
   }
 
-  /** Writes one response of a size measured before, that `fits`. */
+  /** Appends one response to the buffer. `size` is its `sizeOfResponse`, for which `fits` must have returned true. */
   write(parts: ResponseParts, size: number): void {
     if (this.#at + framePrefixBytes + size > this.#slab.length) {
       assert(this.#count === 0, "what is written must be taken first");
@@ -98,7 +98,7 @@ export class ResponseWriter {
   }
 }
 
-/** Below this size, a loop is faster than a call into native code. */
+/** Maximum number of bytes that are copied in a loop. Up to this size, a loop is faster than a call to the native `set`. */
 const loopBytesMax = 24;
 
 function put(slab: Uint8Array, at: number, piece: Uint8Array): number {

@@ -10,12 +10,12 @@ import type { WatchHistory } from "./watch-history.ts";
 import type { PendingScan, RevisionShare, Watcher } from "./watcher.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 
-/** Upper bound for the fields of a response that precede its events. */
+/** Maximum size in bytes of the fields of a response that precede its events. */
 export const headBytesMax = 80;
-/** Measuring an event for this many watchers costs as much as reading it. */
+/** Number of watcher visits that count as one unit of cost, which is the cost of reading one small event. */
 const visitsPerEvent = 16;
 
-/** The revision to scan, and how. */
+/** The revision that a `RevisionScan` measures, and the settings for reading it. */
 export interface ScanOptions {
   readonly history: WatchHistory;
   readonly revision: number;
@@ -24,7 +24,7 @@ export interface ScanOptions {
   readonly fragmentBytes: number;
 }
 
-/** Measures a revision in slices. Its watchers must have pinned it. */
+/** Computes, in slices, the size of the responses that each watcher gets for a revision. The watchers must have pinned the revision. */
 export class RevisionScan implements PendingScan {
   readonly #options: ScanOptions;
   readonly #index = new WatcherIndex();

@@ -18,7 +18,7 @@ import type { RevisionShare, Watcher } from "./watcher.ts";
 /** The size of one piece, which is one HTTP/2 frame. A paused stream has about this much queued. */
 const pieceBytes = 16 * 1024;
 const cacheBytesMax = 8 * 1024 * 1024;
-/** Memory of a cached chunk in addition to its bytes and its key. */
+/** Estimated memory overhead of a cached chunk in bytes, in addition to its content and its key. */
 const chunkOverheadBytes = 256;
 
 /** Consecutive events of a share, encoded. It is empty if the watcher wants none of the events that were read. */
@@ -27,7 +27,7 @@ interface Chunk {
   readonly nextSub: number;
 }
 
-/** Reads and encodes chunks, and caches the newest. */
+/** Reads and encodes the events of large revisions in chunks, and caches the most recently read chunks. */
 export class EventChunks {
   readonly #history: WatchHistory;
   readonly #cache = new Map<string, Chunk>();
@@ -39,7 +39,7 @@ export class EventChunks {
     this.#history = history;
   }
 
-  /** Returns the chunk of a watcher's share that starts at `sub`. It is the same each time. */
+  /** Returns the chunk of a watcher's share that starts at `sub`. A chunk that is read again has the same content. */
   get(watcher: Watcher, share: RevisionShare, sub: number): Chunk {
     const { position, noPut, noDelete, range } = watcher;
     const key = JSON.stringify([position, sub, share.withPrev, noPut, noDelete, range.start, range.end]);
@@ -93,9 +93,9 @@ export class RevisionSender {
   readonly #chunks: EventChunks;
   readonly #headers: HeaderCache;
   #begunCount = 0;
-  /** Bytes of events that the current response still lacks. */
+  /** Number of event bytes that remain to be sent for the current response. */
   #missingBytes = 0;
-  /** The start of the current chunk in the revision, and the bytes of it that were sent. */
+  /** The sub revision at which the current chunk starts. `#offset` is the number of its bytes that have been sent. */
   #sub: number;
   #offset = 0;
 

@@ -52,7 +52,7 @@ export class SharedEvent {
     this.#prevKv = (created ? undefined : history.prevKv(event.key, event.modRevision, floor)) ?? null;
   }
 
-  /** Returns the encoded field; with the previous value only after `loadPrev`. */
+  /** Returns the event encoded as the `events` field of a WatchResponse. If `withPrev` is true, call `loadPrev` first. */
   field(withPrev: boolean): Uint8Array {
     assert(!this.#evicted, "the event was dropped");
     if (!withPrev || this.#prevKv === null) {
@@ -70,7 +70,7 @@ export class SharedEvent {
     return 1 + sizeOfVarint32(size) + size;
   }
 
-  /** Copies its records out of the slabs that they share with others. Call it if the event has to wait for a paused stream. */
+  /** Copies the event's records out of their shared slabs, so that the slabs can be freed. Call it if the event must stay queued. */
   detach(): void {
     this.#kv = retainable(this.#kv);
     if (this.#prevKv) this.#prevKv = retainable(this.#prevKv);

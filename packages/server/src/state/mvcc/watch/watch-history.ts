@@ -10,7 +10,7 @@ import type { PlacedEvent, RevisionEvents } from "../stored-event.ts";
 /** The history that the store still has. */
 export interface WatchHistory {
   readonly currentRevision: number;
-  /** Revisions below it are gone; 0 or below before the first compaction. */
+  /** The revision of the last compaction, which is the oldest one that can be watched; 0 or less before the first compaction. */
   readonly compactRevision: number;
   /**
    * Returns whole revisions from `fromRevision` to `toRevision` inclusive, oldest first and without a gap. It returns
@@ -19,7 +19,7 @@ export interface WatchHistory {
    * revision or a pinned one, and `toRevision` not above the current one.
    */
   history(fromRevision: number, toRevision: number, limit: number): readonly RevisionEvents[];
-  /** Returns the events of one revision from position `sub` on. They are read lazily: iterate at once, and stop at will. */
+  /** Returns the events of one revision from position `sub` on. They are read lazily, so iterate immediately. Stopping early is fine. */
   eventsFrom(revision: number, sub: number): Iterable<PlacedEvent>;
   /**
    * Delays the physical compaction of a revision and all later ones until the returned function is called. The revision must not be

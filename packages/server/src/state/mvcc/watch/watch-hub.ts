@@ -36,9 +36,9 @@ export interface WatchHubOptions {
   readonly progressIntervalMs?: number;
   /** The maximum request size. Responses are split into fragments at this size plus 512 KiB. Default 1.5 MiB. */
   readonly maxRequestBytes?: number;
-  /** Responses with events of several revisions, and buffers for several responses, are filled up to this. Default 64 KiB. */
+  /** Maximum size of a response that combines several revisions, and the size of the buffer for encoding responses. Default 64 KiB. */
   readonly answerBytes?: number;
-  /** A revision with more bytes of watched events is not buffered, but streamed from the history. Default 256 KiB. */
+  /** Maximum size of a revision's watched events that is buffered. A larger revision is streamed from the history. Default 256 KiB. */
   readonly largeRevisionBytes?: number;
   /** Maximum number of watchers per stream. Default 1,000,000. */
   readonly watchersPerStreamMax?: number;
@@ -59,9 +59,12 @@ export interface WatchHubParts {
 }
 
 const grpcOverheadBytes = 512 * 1024;
-/** With more queued events than this, they are flushed before the batch is complete. */
+/** Number of queued events above which `notify` flushes them, without waiting for the end of the batch. */
 const flushAtEvents = 16_384;
-/** Limits the bytes copied at once for events larger than the default HTTP/2 window, which are queued even for a fast client. */
+/**
+ * Limits the fan-out of large events. An event of at least `eventBytesMin` (the default HTTP/2 window) is queued even for a fast
+ * client, so at most `bytesMax` of copies are made per revision. The remaining watchers read the revision from the history.
+ */
 const fanOut = { eventBytesMin: 64 * 1024, bytesMax: 4 * 1024 * 1024 } as const;
 
 /** Holds all watches of a member, and delivers each event to the watchers of its key. */
@@ -77,13 +80,13 @@ export class WatchHub {
   readonly #pending = { count: 0 };
   /** Streams that got events since the last flush. */
   #touched = new Set<WatcherStream>();
-  /** Last revision announced; events up to it are in the history. */
+  /** The last revision passed to `notify`. All events up to it are in the history. */
   #revision: number;
-  /** Bytes of the watched events of that revision, so far. */
+  /** Total size so far of the watched events of the revision that `notify` is handling. */
   #revisionBytes = 0;
-  /** Bytes of the copies of its large events, so far. */
+  /** Total size so far of the per-watcher copies of large events, in the revision that `notify` is handling. */
   #fanOutBytes = 0;
-  /** Watchers for which that revision is too large to buffer. */
+  /** The watchers that must read the current revision from the history, because it is too large to buffer for them. */
   readonly #diverted = new Set<Watcher>();
 
   constructor(parts: WatchHubParts) {
@@ -159,8 +162,8 @@ export class WatchHub {
   }
 
   /**
-   * Announces the next write revision, after the store applied it. `events` are all of it, in order. With a `span`, they are too many
-   * to read now, and the watchers of the span read them from the history.
+   * Announces the next write revision, after the store applied it. `events` are all its events, in order. If `span` is set, there are too
+   * many to read now, and the watchers whose range overlaps the span read them from the history.
    */
   notify(revision: number, events: Iterable<StoredEvent>, span?: KeySpan): void {
     assert(revision === this.#revision + 1, () => `revision ${revision} announced after ${this.#revision}`);
@@ -174,7 +177,7 @@ export class WatchHub {
     if (this.#pending.count > flushAtEvents) this.flush();
   }
 
-  /** Sends the events that were announced since the last time. */
+  /** Sends the events that `notify` has queued since the last flush. */
   flush(): void {
     if (this.#touched.size > 0) {
       const touched = this.#touched;
@@ -268,7 +271,7 @@ export class WatchHub {
     }
   }
 
-  /** Makes the diverted watchers read from the history, and pins it against compaction: a large revision, not slowness, delayed them. */
+  /** Moves the watchers in `#diverted` to the catch-up. They are not slow, so their history is pinned against compaction. */
   #streamFromHistory(): void {
     const watchers = [...this.#diverted];
     this.#diverted.clear();
@@ -316,10 +319,10 @@ class RecentEvents {
   #sizes: number[] = [];
   #head = 0;
   #bytes = 0;
-  /** Number of events at the end that `detach` has not seen. */
+  /** Number of events that were added since the last call of `detach`. */
   #newCount = 0;
 
-  /** Adds the newest event, and evicts the oldest ones that there is no room for then. */
+  /** Adds the newest event, and evicts the oldest events while the queue exceeds its limits. */
   add(event: SharedEvent): void {
     const size = event.sizeBytes;
     this.#events.push(event);

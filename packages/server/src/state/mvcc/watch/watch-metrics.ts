@@ -5,7 +5,7 @@ import type { Counter, Histogram, Metrics } from "../../../ports/index.ts";
 export interface WatchFigures {
   watchers(): number;
   streams(): number;
-  /** Watchers that read the history, or wait for their stream. */
+  /** Returns the number of lagging watchers, which must catch up from the history. */
   slowWatchers(): number;
   pendingEvents(): number;
 }

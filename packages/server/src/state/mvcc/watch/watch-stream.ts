@@ -21,14 +21,14 @@ export interface WatchRequest {
 export const watchRefusals = {
   emptyRange: "mvcc: watcher range is empty",
   duplicateId: "mvcc: duplicate watch ID provided on the WatchStream",
-  /** The refusal of a negative start revision, as releases from late 2025 on have it (etcd-io/etcd#20707). */
+  /** The error for a negative start revision, which etcd releases since late 2025 return (etcd-io/etcd#20707). */
   negativeStart: "etcdserver: mvcc: required revision has been compacted",
   tooManyWatchers: "mvcc: too many watchers on the WatchStream",
   /** The reason for cancelling a running watch whose response would be too large. Go etcd has no such message. */
   revisionTooLarge: "mvcc: the events of one revision exceed 2 GiB; watch with fragment enabled",
 } as const;
 
-/** Made by `WatchHub.openStream`. After `close`, calls do nothing. */
+/** One client's stream of watches, as returned by `WatchHub.openStream`. After `close`, its methods do nothing. */
 export interface WatchStream {
   /** Starts a watch, or sends the reason for rejecting it. */
   create(request: WatchRequest): void;
@@ -37,7 +37,7 @@ export interface WatchStream {
   /** Cancels a watch, confirms that to the client, and drops its queued events. An unknown ID is ignored. */
   cancel(watchId: number): void;
   /**
-   * Sends the progress of the whole stream, once all earlier events have been sent, and once for all pending requests.
+   * Sends a progress notification for the whole stream after all earlier events. Several pending requests get one notification.
    * As in etcd, a watch on a future revision does not delay it, because that watch has missed nothing.
    */
   progress(): void;

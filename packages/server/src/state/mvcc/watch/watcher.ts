@@ -21,7 +21,7 @@ export type WatcherState = (typeof watcherStates)[keyof typeof watcherStates];
 export interface WatcherStream {
   /** Whether events may be written now. */
   readonly ready: boolean;
-  /** Whether the sink takes bytes. Unlike `ready`, also true inside a large revision. */
+  /** Whether the sink accepts more data. Unlike `ready`, it can be true while a large revision is being sent. */
   readonly hasRoom: boolean;
   /** The number of times that the sink has resumed after a pause. */
   readonly resumeCount: number;
@@ -29,7 +29,7 @@ export interface WatcherStream {
   readonly lagging: Set<Watcher>;
   /** Bytes that the catch-up may still send to this stream; negative after it got more than its share. */
   deficitBytes: number;
-  /** Runs a slice of a replay among the long reads; undefined if the sink has none. */
+  /** The sink's `queueReplay`, which schedules a slice of a replay in the queue of long reads; undefined if the sink lacks it. */
   readonly queueReplay: ((slice: () => void) => void) | undefined;
   /** Returns whether one more event can be queued for a watcher. Unless the stream is paused, it is sent immediately. */
   hasRoomFor(watcher: Watcher): boolean;
@@ -62,7 +62,7 @@ export interface WatcherOptions {
   readonly range: WatchedRange;
   /** The first revision whose events the watcher still needs. */
   readonly position: number;
-  /** The last revision before its creation. */
+  /** The store's revision when the watcher was created. */
   readonly createdAt: number;
   readonly noPut: boolean;
   readonly noDelete: boolean;
@@ -75,7 +75,7 @@ export interface WatcherOptions {
 export class Watcher {
   readonly stream: WatcherStream;
   readonly id: number;
-  /** Field `watch_id` of its responses, encoded. */
+  /** The encoded `watch_id` field of this watcher's responses. */
   readonly idField: Uint8Array;
   readonly range: WatchedRange;
   readonly #createdAt: number;
@@ -88,11 +88,11 @@ export class Watcher {
   position: number;
   /** Events that wait for the stream, oldest first. */
   pending: SharedEvent[] = [];
-  /** Set while it is behind at a large revision: first the scan that measures it, then the result. */
+  /** Set while the watcher's position is a large revision: first to the scan that measures the revision, then to the watcher's share. */
   large: PendingScan | RevisionShare | undefined = undefined;
-  /** Whether it is in its stream's queue. */
+  /** Whether the watcher is in its stream's queue of watchers that have events to send. */
   queued = false;
-  /** Whether it got an event since the last periodic progress. */
+  /** Whether the watcher was sent an event since the last check for periodic progress notifications. */
   busy = false;
 
   constructor(options: WatcherOptions) {
@@ -109,12 +109,12 @@ export class Watcher {
     this.progressNotify = options.progressNotify;
   }
 
-  /** Whether it is reading revisions from before its creation. Unlike lagging, that is a finite amount of work. */
+  /** Whether the watcher is reading revisions from before its creation. Unlike lagging, that is a finite amount of work. */
   get isReplaying(): boolean {
     return this.position <= this.#createdAt && this.large === undefined;
   }
 
-  /** Returns whether it wants an event of this revision and type in its range. */
+  /** Returns whether an event of this revision and type passes the watcher's position and filters. The key is not checked. */
   wants(revision: number, type: EventType): boolean {
     return revision >= this.position && !(type === eventTypes.put ? this.noPut : this.noDelete);
   }
@@ -132,13 +132,13 @@ function encodeIdField(id: number): Uint8Array {
 
 /** The events of a large revision that one watcher gets. */
 export interface RevisionShare {
-  /** Whether they include previous values. */
+  /** Whether the events include the previous values of their keys. */
   readonly withPrev: boolean;
-  /** Positions of the first and the last one in the revision. */
+  /** The sub revisions of the first and the last event of the share. */
   readonly firstSub: number;
   lastSub: number;
   eventCount: number;
-  /** Bytes of the events of each response. There are several only for a watcher that requested fragments. */
+  /** The total size of the events in each response. There are several responses only for a watcher that requested fragments. */
   readonly responseBytes: number[];
 }
 

@@ -34,7 +34,7 @@ export class NaiveHistory implements WatchHistory {
     this.#sliceEvents = sliceEvents;
   }
 
-  /** Writes changes at one revision; deletions of missing keys are left out, and may leave nothing. */
+  /** Writes changes at one new revision, ignoring deletions of missing keys. Returns its events, or undefined if nothing changed. */
   write(changes: readonly Change[]): RevisionEvents | undefined {
     const revision = this.currentRevision + 1;
     const events: StoredEvent[] = [];

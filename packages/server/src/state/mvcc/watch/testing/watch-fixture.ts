@@ -13,20 +13,20 @@ import type { PieceSink } from "../outbox.ts";
 import { messagesOf } from "../response-writer.ts";
 import { type Change, NaiveHistory } from "./naive-history.ts";
 
-/** A change as text: `a=1` puts, `-a` deletes. */
+/** Parses a change from its short form: `a=1` is a put, and `-a` is a deletion. */
 export function changeOf(text: string): Change {
   if (text.startsWith("-")) return { type: eventTypes.delete, key: text.slice(1) };
   const [key = "", value = ""] = text.split("=");
   return { type: eventTypes.put, key, value };
 }
 
-/** A client of one stream. While `room` is 0 its sink pauses; each message or piece uses one up. */
+/** A test client of one watch stream. Each message or piece that it receives decrements `room`, and at 0 it pauses the stream. */
 export class WatchClient implements WatchSink {
   readonly stream: WatchStream;
   readonly framed: boolean;
   room = Number.POSITIVE_INFINITY;
   isAborted = false;
-  /** Bytes that the response which arrives in pieces still lacks. */
+  /** Number of bytes still to arrive of the response that is being received in pieces. */
   missingBytes = 0;
   #received: WatchResponse[] = [];
 
@@ -93,7 +93,7 @@ export class WatchClient implements WatchSink {
     });
   }
 
-  /** Messages since the last call. */
+  /** Returns the responses that were received since the last call. */
   take(): WatchResponse[] {
     const received = this.#received;
     this.#received = [];
@@ -122,7 +122,7 @@ export function inShort(message: WatchResponse): object {
   return { rev: header?.revision, ...set, ...(short.length > 0 ? { events: short } : {}) };
 }
 
-/** A store with a hub. */
+/** A test fixture: a `WatchHub` over a `NaiveHistory`, with a fake clock and recorded metrics. */
 export class WatchFixture {
   readonly clock = new FakeClock();
   readonly metrics = new RecordedMetrics();
@@ -152,7 +152,7 @@ export class WatchFixture {
     if (written !== undefined) this.hub.notify(written.revision, written.events);
   }
 
-  /** Writes one revision as its own batch. */
+  /** Writes one revision, notifies the hub and flushes it. */
   write(...changes: string[]): void {
     this.announce(...changes);
     this.hub.flush();
